@@ -1,7 +1,7 @@
-import { isTool } from "@mosaik/primitives";
+import { isId, isTool } from "@mosaik/primitives";
 import type { ObservedGroup } from "mosaik/internal";
 import type { NodeEvent } from "./fact.ts";
-import { nameIn, tagsOf } from "./identity.ts";
+import { nameIn, peerOfMember, tagsOf } from "./identity.ts";
 import { sanitize } from "./sanitize.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -129,7 +129,7 @@ function subjectOf({ name, peer, facts }: NodeEvent): string {
   if (isAbout && typeof about === "string") return about;
   if (name === "dial.failed") return peerId.exec(String(facts["target"]))?.[0] ?? peer;
   if (name !== "group.leader-changed" || typeof leader !== "string") return peer;
-  return leader.split("#")[0] ?? peer;
+  return peerOfMember(leader);
 }
 
 /** The key for grouping: events with the same key within a short time belong together. */
@@ -155,9 +155,7 @@ const phrases: ReadonlyMap<string, string> = new Map(
   Object.entries<string>({
     "peer.discovered": "joined the network",
     "peer.updated": "updated its catalog entry",
-    "group.leader-changed": "leads",
     "group.leader-lost": "lost its leader",
-    "group.role-changed": "changed its role in the group",
     "group.alarm": "raises an alarm",
   }),
 );
@@ -245,7 +243,6 @@ function factOf(
   if (typeof value !== "string") return String(value);
   const group = groups.find(({ id }) => id === value);
   if (group !== undefined) return sanitize(group.name, 40);
-  const [peer = ""] = value.split("#");
-  if (!/^[0-9a-f]{64}$/.test(peer)) return sanitize(value, 60);
-  return nameIn(snapshot, peer);
+  const peer = peerOfMember(value);
+  return isId(peer) ? nameIn(snapshot, peer) : sanitize(value, 60);
 }

@@ -42,7 +42,6 @@ export interface RemoteFunction {
   readonly id: string;
   readonly name: string;
   readonly version: number;
-  readonly codec: string;
   readonly handlers: readonly Handler[];
   readonly callers: readonly Caller[];
 }
@@ -53,8 +52,8 @@ type Draft = RemoteFunction & { readonly handlers: Handler[]; readonly callers: 
 export function functionsOf(snapshot: Snapshot): RemoteFunction[] {
   const found = new Map<string, Draft>();
   const draft = (reported: ServedFunctionInfo | CalledFunctionInfo): Draft => {
-    const { function: id, name, version, codec } = reported;
-    const known = found.get(id) ?? { id, name, version, codec, handlers: [], callers: [] };
+    const { function: id, name, version } = reported;
+    const known = found.get(id) ?? { id, name, version, handlers: [], callers: [] };
     found.set(id, known);
     return known;
   };
@@ -121,11 +120,11 @@ function countsOf({ outcomes, totalMs }: CalledFunctionInfo): Counts {
 function recent(now: Counts, before: Counts | undefined, elapsedMs: number | undefined): Recent {
   const from = before ?? none;
   const calls = now.calls - from.calls;
-  const totalMs = now.calls === 0 ? undefined : now.totalMs / now.calls;
+  const overallMeanMs = now.calls === 0 ? undefined : now.totalMs / now.calls;
   return {
     callsPerSecond: perSecond(now.calls, before?.calls, elapsedMs),
     failedShare: calls > 0 ? (now.failed - from.failed) / calls : undefined,
-    meanMs: calls > 0 ? (now.totalMs - from.totalMs) / calls : totalMs,
+    meanMs: calls > 0 ? (now.totalMs - from.totalMs) / calls : overallMeanMs,
   };
 }
 

@@ -1,4 +1,5 @@
 import { DisappearedSection } from "@mosaik/discovery";
+import { type MemberId, peerOf } from "@mosaik/groups";
 import { isTool, nodeName } from "@mosaik/primitives";
 import { NodeSection } from "@mosaik/transport/advanced";
 import { type DisappearedNode, roleFrom } from "mosaik/internal";
@@ -11,6 +12,11 @@ const idLetters = 8;
 /** A shortened id. */
 export function shortOf(id: string): string {
   return sanitize(id.slice(0, idLetters));
+}
+
+/** The peer in the id of a group's member. Events and diagnostics carry such ids as plain strings. */
+export function peerOfMember(member: string): string {
+  return peerOf(member as MemberId); // any other text is returned as it is, or cut short
 }
 
 /** The tags of a peer. */
@@ -87,24 +93,24 @@ export function roleStyle(role: string): {
   return { shape, letter, color: place % roleColors };
 }
 
-const ghosts = new WeakMap<Snapshot, ReadonlyMap<string, Peer>>();
+const disappeared = new WeakMap<Snapshot, ReadonlyMap<string, Peer>>();
 
 /** The peers that disappeared, as this page or the others last knew them. */
 function disappearedIn(snapshot: Snapshot): ReadonlyMap<string, Peer> {
-  const known = ghosts.get(snapshot);
+  const known = disappeared.get(snapshot);
   if (known !== undefined) return known;
-  const found = new Map(snapshot.departed.map(({ peer }) => [peer.id, peer]));
+  const found = new Map(snapshot.departed.map((peer) => [peer.id, peer]));
   for (const peer of snapshot.peers.values()) {
     for (const [id, one] of Object.entries(sectionOf(peer, DisappearedSection) ?? {})) {
-      if (!found.has(id)) found.set(id, ghostOf({ peer: id, ...one }));
+      if (!found.has(id)) found.set(id, missingPeer({ peer: id, ...one }));
     }
   }
-  ghosts.set(snapshot, found);
+  disappeared.set(snapshot, found);
   return found;
 }
 
-/** A peer that disappeared, in the form of one that is there. */
-export function ghostOf({ peer: id, tags, offers, at }: DisappearedNode): Peer {
+/** Turns the record of a node that has disappeared into a peer, so that screens can show it like any other. */
+export function missingPeer({ peer: id, tags, offers, at }: DisappearedNode): Peer {
   const owned = Object.entries(offers).map(([kind, ids]): [string, string[]] => [kind, [...ids]]);
   const entry = {
     tags: [...tags],

@@ -1,4 +1,5 @@
 import type { NodeEvent } from "./fact.ts";
+import { peerOfMember } from "./identity.ts";
 
 /** A term of a group with its leader. */
 export interface LeaderTerm {
@@ -29,7 +30,7 @@ export function leaderTermsOf(events: readonly NodeEvent[], group: string): Lead
       lost: new Map(),
     };
     if (typeof leader === "string") {
-      known.leader ??= leader.split("#")[0];
+      known.leader ??= peerOfMember(leader);
       known.from = known.reporters.size === 0 ? at : Math.min(known.from, at);
       known.reporters.add(peer);
       known.lost.delete(peer);

@@ -25,13 +25,6 @@ export interface Peer {
   readonly heardAt: number;
 }
 
-/** A peer that has left. */
-interface Departed {
-  readonly peer: Peer;
-  readonly at: number;
-  readonly reason: string;
-}
-
 /** The state of the network at a time. Immutable; unchanged parts are shared. */
 export interface Snapshot {
   /** Time of the last fact, ms; 0 without facts. */
@@ -41,8 +34,8 @@ export interface Snapshot {
   readonly me: string;
   readonly reach: Reach;
   readonly peers: ReadonlyMap<string, Peer>;
-  /** The newest last, at most {@link departedMax}. */
-  readonly departed: readonly Departed[];
+  /** The last known state of the peers that have left, the newest last. */
+  readonly departed: readonly Peer[];
 }
 
 /** Most departed peers that are kept. */
@@ -83,7 +76,7 @@ function applyFact(draft: Draft, fact: Fact): void {
       draft.reach = fact.reach;
       return;
     case "left":
-      return removePeer(draft, fact);
+      return removePeer(draft, fact.peer);
     case "entry":
       return updatePeer(draft, fact.peer, { entry: fact.entry, heardAt: fact.at });
     case "access":
@@ -106,11 +99,11 @@ function updatePeer(draft: Draft, id: string, to: Partial<Peer>): void {
   });
 }
 
-function removePeer(draft: Draft, { peer: id, at, reason }: Fact & { kind: "left" }): void {
+function removePeer(draft: Draft, id: string): void {
   const peer = draft.peers.get(id);
   if (peer === undefined) return;
   draft.peers.delete(id);
-  draft.departed = [...draft.departed, { peer, at, reason }].slice(-departedMax);
+  draft.departed = [...draft.departed, peer].slice(-departedMax);
 }
 
 function applySection(
@@ -123,11 +116,10 @@ function applySection(
   if (applied === undefined) return; // The page could not decode the message before this one. The next feed starts anew.
   // Every feed begins with the whole state, most of which the page already has.
   if (held !== undefined && "to" in delta && difference(held.value, delta.to) === undefined) return;
-  const { before } = held ?? {};
-  const isOld = held !== undefined && (before === undefined || at - before.at >= 2 * rateMs);
-  const next = { at, value: applied.value, before: isOld ? held : before };
-  const thin = next.before && { at: next.before.at, value: next.before.value };
-  const sections = new Map(known?.sections).set(name, { ...next, before: thin });
+  let before = held?.before;
+  if (held !== undefined && (before === undefined || at - before.at >= 2 * rateMs))
+    before = { at: held.at, value: held.value };
+  const sections = new Map(known?.sections).set(name, { at, value: applied.value, before });
   updatePeer(draft, id, { sections, heardAt: at });
 }
 

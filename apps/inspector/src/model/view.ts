@@ -8,7 +8,7 @@ import {
 import type { NetworkHealth, Problem } from "mosaik/operations";
 import type { NodeEvent } from "./fact.ts";
 import { functionsOf, type RemoteFunction } from "./functions.ts";
-import { ghostOf } from "./identity.ts";
+import { missingPeer } from "./identity.ts";
 import { observedNodesOf } from "./reports.ts";
 import { sanitize } from "./sanitize.ts";
 import type { Peer, Snapshot } from "./snapshot.ts";
@@ -61,7 +61,7 @@ export class View {
 
   /** The nodes that disappeared, as they were last known. */
   get missing(): readonly Peer[] {
-    return this.health.missing.map(ghostOf);
+    return this.health.missing.map(missingPeer);
   }
 
   get health(): NetworkHealth {

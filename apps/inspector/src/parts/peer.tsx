@@ -9,18 +9,21 @@ import type { Column } from "./data-table.tsx";
 import { formatMoment } from "./format.ts";
 import { Id, SafeText } from "./text.tsx";
 
+/** `turn` is the angle of the first corner, and `size` makes the polygon look as large as a circle. */
+const polygons = {
+  square: { corners: 4, turn: Math.PI / 4, size: 1.2 },
+  diamond: { corners: 4, turn: 0, size: 1.22 },
+  triangle: { corners: 3, turn: -Math.PI / 2, size: 1.35 },
+  hexagon: { corners: 6, turn: 0, size: 1.1 },
+  pentagon: { corners: 5, turn: -Math.PI / 2, size: 1.14 },
+};
+
 /** The SVG path of a shape around the origin. */
 function outlineOf(shape: Shape, radius: number): string {
   if (shape === "circle") {
     return `M${-radius},0a${radius},${radius} 0 1,0 ${2 * radius},0a${radius},${radius} 0 1,0 ${-2 * radius},0Z`;
   }
-  const [corners, turn, size] = {
-    square: [4, Math.PI / 4, 1.2],
-    diamond: [4, 0, 1.22],
-    triangle: [3, -Math.PI / 2, 1.35],
-    hexagon: [6, 0, 1.1],
-    pentagon: [5, -Math.PI / 2, 1.14],
-  }[shape] as [number, number, number];
+  const { corners, turn, size } = polygons[shape];
   const points = Array.from({ length: corners }, (_, at) => {
     const angle = turn + (2 * Math.PI * at) / corners;
     const reach = radius * size;
@@ -40,11 +43,6 @@ export function RoleMark({ role }: { readonly role: string }) {
       </text>
     </svg>
   );
-}
-
-/** The mark of a peer. */
-function PeerMark({ peer }: { readonly peer: Peer | undefined }) {
-  return <RoleMark role={roleOf(peer)} />;
 }
 
 /** A link to a screen. It has a URL that can be shared, but does not reload the page. */
@@ -81,20 +79,20 @@ export function PeerLink({ id, snapshot }: { readonly id: string; readonly snaps
       to={{ selected: id }}
       class={snapshot.peers.has(id) || id === snapshot.me ? "peer" : "peer gone"}
     >
-      <PeerMark peer={peerIn(snapshot, id)} />
+      <RoleMark role={roleOf(peerIn(snapshot, id))} />
       <bdi>{nameIn(snapshot, id)}</bdi>
     </Link>
   );
 }
 
 /** The id, role, tags, uptime and runtime of a peer, as parts of a `dl`. */
-export function PeerFacts({ peer, letters }: { readonly peer: Peer; readonly letters: number }) {
+export function PeerFacts({ peer }: { readonly peer: Peer }) {
   const node = sectionOf(peer, NodeSection);
   return (
     <>
       <dt>Id</dt>
       <dd>
-        <Id id={peer.id} letters={letters} />
+        <Id id={peer.id} letters={24} />
       </dd>
       <dt>Role</dt>
       <dd>{roleOf(peer)}</dd>

@@ -103,12 +103,12 @@ export function ScreenFrame({
         <div class="tools">{tools}</div>
       </header>
       <Notices />
-      {peers.length > 0 ? children : <OnlyNode />}
+      {peers.length > 0 ? children : <NoNodes />}
     </section>
   );
 }
 
-function OnlyNode() {
+function NoNodes() {
   return (
     <Empty title="No nodes to show">
       The inspector has not found any nodes in this network yet. They will appear here as soon as it

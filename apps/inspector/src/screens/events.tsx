@@ -102,9 +102,9 @@ function Lanes({
   const from = newest[0]?.at ?? 0;
   const to = Math.max(from + 1, newest.at(-1)?.at ?? 0);
   const known = peersOf(snapshot, true).map(({ id }) => id);
-  const tellers = new Set(newest.map(({ peer }) => peer));
-  const lanes = [...new Set([...known, ...tellers])]
-    .filter((id) => tellers.has(id))
+  const reporters = new Set(newest.map(({ peer }) => peer));
+  const lanes = [...new Set([...known, ...reporters])]
+    .filter((id) => reporters.has(id))
     .slice(0, lanesMax);
   return (
     <figure class="lanes">

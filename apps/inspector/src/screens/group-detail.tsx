@@ -3,7 +3,7 @@ import { useSignal } from "@preact/signals";
 import { formatSpan, type ObservedGroup, type ObservedMember } from "mosaik/internal";
 import { Fragment } from "preact";
 import { commandTimesOf } from "../model/command-times.ts";
-import { nameIn, writerIn } from "../model/identity.ts";
+import { nameIn, peerOfMember, writerIn } from "../model/identity.ts";
 import { leaderTermsOf } from "../model/leader-terms.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { CatchUpBar } from "../parts/catch-up.tsx";
@@ -54,19 +54,18 @@ const columns: readonly Column<ObservedMember>[] = [
     name: "hash",
     title: "State",
     by: ({ own }) => own?.checkpoint?.hash ?? "",
-    cell: ({ own }) =>
-      own === undefined ? (
-        dash
-      ) : own.catchUp !== undefined ? (
-        <CatchUpBar progress={own.catchUp} />
-      ) : own.checkpoint === undefined ? (
-        <NotYet />
-      ) : (
-        <span title={`at position ${own.checkpoint.position}`}>
-          <code>{sanitize(own.checkpoint.hash.slice(0, 8))}</code>
-          <small> @{formatCount(own.checkpoint.position)}</small>
+    cell: ({ own }) => {
+      if (own === undefined) return dash;
+      const { catchUp, checkpoint } = own;
+      if (catchUp !== undefined) return <CatchUpBar progress={catchUp} />;
+      if (checkpoint === undefined) return <NotYet />;
+      return (
+        <span title={`at position ${checkpoint.position}`}>
+          <code>{sanitize(checkpoint.hash.slice(0, 8))}</code>
+          <small> @{formatCount(checkpoint.position)}</small>
         </span>
-      ),
+      );
+    },
   },
 ];
 
@@ -132,7 +131,7 @@ export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
           })}
           label="Transfer leadership"
           question={`${nameIn(snapshot, leader)} will stop leading this group. Commands wait until a new leader is elected.`}
-          describe={({ to }) => `transferred to ${nameIn(snapshot, to.split("#")[0] ?? "")}`}
+          describe={({ to }) => `transferred to ${nameIn(snapshot, peerOfMember(to))}`}
         >
           <label>
             To{" "}
@@ -258,13 +257,13 @@ const step = 16;
 
 /** The newest entries of the leader's log. */
 function LogTail({ group }: { readonly group: ObservedGroup }) {
-  const teller =
+  const reporter =
     group.members.find(({ id, own }) => own && id === group.best.leader) ??
     group.members.find(({ own }) => own);
   const { snapshot } = view.value;
-  const last = teller?.own?.lastIndex ?? 0;
+  const last = reporter?.own?.lastIndex ?? 0;
   const from = Math.max(1, Math.floor((last - entriesShown) / step) * step);
-  const section = useSection(teller?.peer ?? "", GroupLogSection, { group: group.id, from }, 500);
+  const section = useSection(reporter?.peer ?? "", GroupLogSection, { group: group.id, from }, 500);
   return (
     <section aria-labelledby="log-tail">
       <h2 id="log-tail">Log</h2>

@@ -29,9 +29,9 @@ import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
 import { view } from "../shell/app.ts";
-import { route, updateRoute } from "../shell/route.ts";
+import { route } from "../shell/route.ts";
 import { matches } from "./nodes/filter.ts";
-import { PeerTable } from "./nodes/node-table.tsx";
+import { NodeTable } from "./nodes/node-table.tsx";
 import { WhyNotConnected } from "./nodes/why-not-connected.tsx";
 
 /** Explains that a node is not there. */
@@ -58,7 +58,7 @@ export function NodeScreen() {
     const peers = [...peersOf(snapshot), ...view.value.missing].filter(matches);
     return (
       <ScreenFrame title="Nodes">
-        <PeerTable peers={peers} selected="" onPick={(id) => updateRoute({ selected: id })} />
+        <NodeTable peers={peers} />
       </ScreenFrame>
     );
   }
@@ -90,7 +90,7 @@ function Identity({ peer }: { readonly peer: Peer }) {
     <section aria-labelledby="identity">
       <h2 id="identity">Identity</h2>
       <dl class="facts">
-        <PeerFacts peer={peer} letters={24} />
+        <PeerFacts peer={peer} />
         <dt>Addresses</dt>
         <dd>
           {(node?.addresses ?? peer.entry?.addresses ?? []).map((address) => (

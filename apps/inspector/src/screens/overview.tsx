@@ -104,7 +104,7 @@ function Problems({ problems }: { readonly problems: readonly Problem[] }) {
                 </small>
               )}
             </p>
-            <div class="deeds">
+            <div class="problem-actions">
               <Dismissals of={problem} />
               <PlaceLink subject={problem.subject} />
             </div>
@@ -199,15 +199,15 @@ function Figures() {
       {
         name: "Subscriptions",
         value: formatCount(now.subscriptions),
-        course: "subscriptions",
+        trend: "subscriptions",
         screen: "streams",
       },
-      { name: "Stream items", value: formatRate(now.items), course: "items", screen: "streams" },
-      { name: "Items lost in 1 h", value: formatCount(lost), course: "dropped", screen: "streams" },
+      { name: "Stream items", value: formatRate(now.items), trend: "items", screen: "streams" },
+      { name: "Items lost in 1 h", value: formatCount(lost), trend: "dropped", screen: "streams" },
       {
         name: "Function calls",
         value: formatRate(now.calls),
-        course: "calls",
+        trend: "calls",
         screen: "functions",
       },
     ] as const
@@ -215,14 +215,14 @@ function Figures() {
   if (figures.length === 0) return null;
   return (
     <dl class="figures">
-      {figures.map(({ name, value, course, screen }) => (
+      {figures.map(({ name, value, trend, screen }) => (
         <div key={name}>
           <dt>
             <Link screen={screen}>{name}</Link>
           </dt>
           <dd>{value}</dd>
-          <dd class="course">
-            <Sparkline values={trends.value[course]} label={`${name} in the last minutes`} />
+          <dd>
+            <Sparkline values={trends.value[trend]} label={`${name} in the last minutes`} />
           </dd>
         </div>
       ))}

@@ -228,7 +228,7 @@ export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
 }
 
 /** A live sample of the items that pass through a node. */
-export function Sample({
+function Sample({
   stream,
   onPick,
 }: {
@@ -350,7 +350,7 @@ export function Sample({
 }
 
 /** A form that sends an item through a producer, which validates it. */
-export function Publish({
+function Publish({
   stream,
   draft,
 }: {

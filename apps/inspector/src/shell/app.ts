@@ -24,7 +24,7 @@ export const clock = signal(Date.now());
 let serverAheadMs = 0;
 
 /** The states of the last five minutes, oldest first, with only the metrics of each peer. */
-export function pastViews(): readonly Snapshot[] {
+export function metricSamples(): readonly Snapshot[] {
   return history.samples;
 }
 

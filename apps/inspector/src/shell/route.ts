@@ -7,7 +7,7 @@ export interface Route {
   readonly selected: string;
   /** The search text. */
   readonly query: string;
-  /** Additional state of a screen, such as layers or the order of a table. */
+  /** Additional state of a screen, such as its tab or the order of a table. */
   readonly screenState: Readonly<Record<string, string>>;
 }
 
@@ -46,7 +46,7 @@ export function go(screen: string, to: Partial<Route> = {}): void {
 }
 
 /**
- * Changes a part of the route. Use "replace" for typing and dragging, which adds no history entry.
+ * Changes a part of the route. Use "replace" for typing, which adds no history entry.
  */
 export function updateRoute(to: Partial<Route>, how: "push" | "replace" = "push"): void {
   move({ ...route.value, ...to }, how);

@@ -5,7 +5,7 @@ import { type Peer, sectionOf } from "../../model/snapshot.ts";
 import { formatZone } from "../../parts/format.ts";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
-import { pastViews, view } from "../../shell/app.ts";
+import { metricSamples, view } from "../../shell/app.ts";
 import { route, setScreenState } from "../../shell/route.ts";
 import { Chart } from "./chart.tsx";
 import { ratesOf, type Sample } from "./rates.ts";
@@ -16,7 +16,7 @@ const linesMax = 12;
 /** A chart of a metric for all nodes. Counters are shown as rates. */
 export function Metrics() {
   const { snapshot } = view.value;
-  const views = pastViews();
+  const history = metricSamples();
   const described = new Map(
     peersOf(snapshot).flatMap((peer) => Object.entries(sectionOf(peer, MetricsSection) ?? {})),
   );
@@ -40,9 +40,9 @@ export function Metrics() {
   const peers = peersOf(snapshot).slice(0, linesMax);
   const lines = peers.map((peer) => ({
     name: nameOf(peer),
-    samples: views.map((past) => sampleOf(past.peers.get(peer.id), name)),
+    samples: history.map((past) => sampleOf(past.peers.get(peer.id), name)),
   }));
-  const times = views.map(({ at }) => at / 1_000);
+  const times = history.map(({ at }) => at / 1_000);
   const promql = isCounter
     ? `sum by (instance) (rate(${name}[1m]))`
     : `sum by (instance) (${name})`;

@@ -10,6 +10,7 @@ import { formatDateTime } from "../../parts/format.ts";
 import { PeerLink } from "../../parts/peer.tsx";
 import { Id } from "../../parts/text.tsx";
 import { view } from "../../shell/app.ts";
+import { updateRoute } from "../../shell/route.ts";
 
 function countOf(record: object | undefined): number {
   return record === undefined ? 0 : Object.keys(record).length;
@@ -66,16 +67,8 @@ function columnsInUse(): Column<Peer>[] {
   ];
 }
 
-/** A table of nodes. */
-export function PeerTable({
-  peers,
-  selected,
-  onPick,
-}: {
-  readonly peers: readonly Peer[];
-  readonly selected: string;
-  readonly onPick: (id: string) => void;
-}) {
+/** A table of nodes. A click on a row opens its node. */
+export function NodeTable({ peers }: { readonly peers: readonly Peer[] }) {
   return (
     <DataTable
       name="peers"
@@ -83,8 +76,7 @@ export function PeerTable({
       columns={columnsInUse()}
       rows={peers}
       keyOf={({ id }) => id}
-      isSelected={({ id }) => id === selected}
-      onPick={({ id }) => onPick(id)}
+      onPick={({ id }) => updateRoute({ selected: id })}
     />
   );
 }

@@ -1,3 +1,4 @@
+import { parseGroupName } from "@mosaik/store";
 import { useSignal } from "@preact/signals";
 import { sanitize } from "../../model/sanitize.ts";
 import { formatClock, formatCount, formatCountOf } from "../../parts/format.ts";
@@ -75,7 +76,7 @@ export function JobScreen(place: JobPlace) {
               <Signals
                 place={place}
                 job={job}
-                isOpen={!hasEnded(job) && !job.compensating && !queue.includes("#")}
+                isOpen={!hasEnded(job) && !job.compensating && parseGroupName(queue) === undefined}
               />
             </div>
           </div>

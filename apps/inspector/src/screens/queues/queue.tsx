@@ -1,3 +1,4 @@
+import { parseGroupName } from "@mosaik/store";
 import type { JobState } from "mosaik/advanced";
 import { useRef } from "preact/hooks";
 import { sanitize } from "../../model/sanitize.ts";
@@ -43,8 +44,8 @@ const tabs: readonly { readonly id: Tab; readonly title: string; readonly isRare
 
 /** The link to the screen that lists a queue. The jobs of a consumer group, `LOG#GROUP`, belong to its event log. */
 export function ListLink({ queue }: { readonly queue: string }) {
-  const [log = "", group] = queue.split("#");
-  if (group === undefined) return <Link screen="queues">Queues</Link>;
+  const log = parseGroupName(queue)?.log;
+  if (log === undefined) return <Link screen="queues">Queues</Link>;
   return (
     <Link screen="logs" to={{ selected: log }}>
       Event log <SafeText text={log} max={60} />
@@ -189,7 +190,7 @@ function Contents({ queue, report }: { readonly queue: string; readonly report: 
       <TabContents queue={queue} report={report} tab={tab} />
       <DangerZone>
         {showsLetters && <RemoveAll {...letters} />}
-        {!queue.includes("#") && (
+        {parseGroupName(queue) === undefined && (
           <ActionButton
             label="Drop this queue"
             discards={`the queue with its ${formatCountOf(jobCount, "job")} and ${formatCountOf(counts.schedules, "schedule")}`}

@@ -142,12 +142,7 @@ function linesOf(box: Box) {
 function BoxContent({ box }: { readonly box: Box }) {
   const { kind, title, named, more } = linesOf(box);
   const first = "channel" in box ? box.channel : box.nodes[0];
-  const tone =
-    first.kind === "node"
-      ? first.state === "missing"
-        ? "missing"
-        : ""
-      : first.kind.replace(" ", "-");
+  const tone = first.kind === "node" ? first.state : first.kind.replace(" ", "-");
   return (
     <div class={`box ${first.kind === "node" ? "nodes" : "channel"} is-${tone}`}>
       {kind !== "" && <small>{kind}</small>}
