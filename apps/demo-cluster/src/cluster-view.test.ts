@@ -37,15 +37,6 @@ test("what departed nodes consumed still counts, also when they are forgotten", 
   expect(view.items).toBe(500);
 });
 
-test("the summaries of an aggregator go with it", () => {
-  const view = new ClusterView();
-  settle(view, [{ role: "aggregator", name: "aggregator-1" }]);
-  view.summarised(one, { at: 1, windowMs: 1, readings: 3, sensors: 1, number: 0 });
-  expect(view.summaries.get(one)?.readings).toBe(3);
-  view.departed(one, "left", 2);
-  expect(view.summaries.size).toBe(0);
-});
-
 test("the newest status counts", () => {
   const view = new ClusterView();
   settle(view, [{ role: "seed", name: "seed" }]);

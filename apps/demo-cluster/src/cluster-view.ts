@@ -1,14 +1,10 @@
 import { WatchSource } from "@mosaik/primitives";
 import type { GroupStatus, PeerEntry } from "mosaik";
-import { claimOf, type Role, type Status, type Summary } from "./contract.ts";
+import { claimOf, type Role, type Status } from "./contract.ts";
+import type { LatestState } from "./latest.ts";
 import type { LedgerState } from "./ledger.ts";
 import type { Ranges } from "./ranges.ts";
 import type { TotalsState } from "./totals.ts";
-
-/** A summary with its number among those of its aggregator. */
-export interface NumberedSummary extends Summary {
-  readonly number: number;
-}
 
 /** The known facts about a node. */
 export interface NodeView {
@@ -26,7 +22,6 @@ export interface LinkView {
   readonly from: string;
   readonly to: string;
   readonly items: number;
-  readonly bytes: number;
   readonly dropped: number;
   readonly lagMs: number | undefined;
   /** When the consumer reported it, milliseconds of its wall clock. */
@@ -53,12 +48,11 @@ const departedMax = 64;
  */
 export class ClusterView {
   readonly #nodes = new Map<string, NodeView>();
-  readonly #summaries = new Map<string, NumberedSummary>();
   readonly #changes = new WatchSource(0);
   readonly #acknowledged = new Map<string, Ranges>();
   #ledger: LedgerView | undefined;
   readonly #totals = new Map<number, TotalsState>();
-  readonly #shares = new Map<number, NonNullable<Status["latest"]>>();
+  readonly #shares = new Map<number, LatestState>();
   #forgottenItems = 0;
 
   /** Counts every change. */
@@ -69,11 +63,6 @@ export class ClusterView {
   /** All known nodes by peer id, the departed ones included. */
   get nodes(): ReadonlyMap<string, NodeView> {
     return this.#nodes;
-  }
-
-  /** The newest summary of each aggregator, by its peer id. */
-  get summaries(): ReadonlyMap<string, NumberedSummary> {
-    return this.#summaries;
   }
 
   /** The nodes that are there. */
@@ -121,7 +110,6 @@ export class ClusterView {
     const known = this.#nodes.get(peer);
     if (known === undefined) return;
     this.#nodes.set(peer, { ...known, departed: { at: now, reason } });
-    this.#summaries.delete(peer);
     const gone = [...this.#nodes.values()].filter((node) => node.departed !== undefined);
     const [oldest] = gone.sort((a, b) => (a.departed?.at ?? 0) - (b.departed?.at ?? 0));
     if (gone.length > departedMax && oldest !== undefined) {
@@ -148,12 +136,12 @@ export class ClusterView {
   }
 
   /** The states of the map of newest summaries on this node, by version; the newest is last. */
-  get shares(): ReadonlyMap<number, NonNullable<Status["latest"]>> {
+  get shares(): ReadonlyMap<number, LatestState> {
     return this.#shares;
   }
 
   /** The map of newest summaries changed on this node. */
-  shared(latest: NonNullable<Status["latest"]>): void {
+  shared(latest: LatestState): void {
     remember(this.#shares, latest.version, latest);
     this.#changed();
   }
@@ -166,13 +154,6 @@ export class ClusterView {
   /** The view of the summaries changed on this node. */
   folded(totals: TotalsState): void {
     remember(this.#totals, totals.nextOffset, totals);
-    this.#changed();
-  }
-
-  /** An aggregator sent the summary of a window. */
-  summarised(peer: string, summary: NumberedSummary): void {
-    if (this.#nodes.get(peer)?.departed !== undefined) return;
-    this.#summaries.set(peer, summary);
     this.#changed();
   }
 
@@ -195,7 +176,6 @@ function linksOf(node: NodeView): LinkView[] {
     from: input.peer,
     to: node.peer,
     items: input.items,
-    bytes: input.bytes,
     dropped: input.dropped,
     lagMs: input.lagMs,
     at: last.at,

@@ -1,9 +1,8 @@
 import { stderrLog } from "@mosaik/cli/terminal";
 import { createGroupKey } from "mosaik";
-import type { Role } from "./contract.ts";
 import { bundleNodeProcess } from "./node-bundle.ts";
 import { createObserver, type Observer } from "./observer.ts";
-import { type RunningMember, Supervisor } from "./supervisor.ts";
+import { type Member, type RunningMember, Supervisor } from "./supervisor.ts";
 
 /** How many processes of each role there are at the start, beside the seed. */
 export interface Cast {
@@ -16,7 +15,7 @@ export interface Cast {
 export interface Cluster {
   readonly supervisor: Supervisor;
   readonly observer: Observer;
-  /** Resolves once every process of the cast is up; rejects where one is not. */
+  /** Resolves once every process of the cast is up; rejects if one fails to start. */
   readonly started: Promise<readonly RunningMember[]>;
   /** Stops all nodes and ends their processes. Idempotent. */
   close(): Promise<void>;
@@ -38,7 +37,7 @@ export interface ClusterInit {
 /**
  * Starts a seed, then all other nodes at once, including the dashboard's.
  *
- * @throws `Error` where the seed or the dashboard's node does not come up; nothing is left then.
+ * @throws `Error` if the seed or the dashboard's node does not start. No process is left running.
  */
 export async function createCluster(init: ClusterInit): Promise<Cluster> {
   const { network, log, metrics, say, signal, cast } = init;
@@ -73,12 +72,11 @@ export async function createCluster(init: ClusterInit): Promise<Cluster> {
   }
 }
 
-function rolesOf(cast: Cast): Exclude<Role, "dashboard">[] {
-  const many = <Item>(count: number, item: Item): Item[] =>
-    Array.from({ length: count }, () => item);
+function rolesOf({ sensors, aggregators, recorders }: Cast): Member["role"][] {
+  const many = (count: number, role: Member["role"]) => Array.from({ length: count }, () => role);
   return [
-    ...many(cast.sensors, "sensor" as const),
-    ...many(cast.aggregators, "aggregator" as const),
-    ...many(cast.recorders, "recorder" as const),
+    ...many(sensors, "sensor"),
+    ...many(aggregators, "aggregator"),
+    ...many(recorders, "recorder"),
   ];
 }

@@ -67,9 +67,7 @@ const Subscribed = z.object({
   stream: z.string().max(128),
   peer,
   items: count,
-  bytes: count,
   dropped: count,
-  uptimeMs: ms,
 });
 const Input = Subscribed.extend({
   /** From the making of an item to its arrival: the mean since the status before. */

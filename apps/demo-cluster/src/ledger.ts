@@ -5,14 +5,14 @@ import { z } from "zod";
 import { add, count, Ranges } from "./ranges.ts";
 
 /** An entry of the ledger: the number of readings that an aggregator received in one window. */
-export const Entry = z.object({
+const Entry = z.object({
   /** The id of the process that wrote it. It changes with each restart. */
   writer: z.string().min(1).max(128),
   number: z.number().int().positive(),
   readings: z.number().int().nonnegative(),
 });
 /** See {@link Entry}. */
-export type Entry = z.infer<typeof Entry>;
+type Entry = z.infer<typeof Entry>;
 
 /** The replicated state of the ledger. */
 export const LedgerState = z.object({

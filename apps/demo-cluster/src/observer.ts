@@ -7,9 +7,6 @@ import { joinLedger, type LedgerGroup } from "./ledger.ts";
 import { Reporter } from "./reporter.ts";
 import { stateOf, type Total, Totals } from "./totals.ts";
 
-/** The name of the dashboard's node. */
-export const observerName = "dashboard";
-
 /** The dashboard's node. It is a node like any other, and the dashboard's only source of data. */
 export interface Observer {
   readonly node: Node;
@@ -30,7 +27,7 @@ export async function createObserver(init: {
   const node = await createNode({
     network: init.network,
     seeds: [init.seed],
-    tags: tagsOf("dashboard", observerName),
+    tags: tagsOf("dashboard", "dashboard"),
     listen: ["127.0.0.1:0"],
     log: init.log,
   });
@@ -40,9 +37,7 @@ export async function createObserver(init: {
   const statuses = node.streams.consume(Statuses, { peers: anyOf(flowOf(Statuses).from) });
   void reporter.follow(statuses, (status, peer) => view.reported(peer, status));
   const summaries = node.streams.consume(Summaries, { peers: anyOf(flowOf(Summaries).from) });
-  void reporter.follow(summaries, (summary, peer, number) =>
-    view.summarised(peer, { ...summary, number }),
-  );
+  void reporter.follow(summaries, () => {}); // only their sequence numbers are checked
   const ledger = await joinLedger(node, init.key, "observer");
   reporter.keeps(ledger);
   followLedger(ledger, view);

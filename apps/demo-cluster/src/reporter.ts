@@ -78,12 +78,12 @@ export class Reporter {
   }
 
   /**
-   * Reads a consumer to its end and checks the numbers of its items. `take` is called with each item and its
-   * number; the next one is read when it is done.
+   * Reads a consumer to its end and checks the numbers of its items. The next item is read when `take` has
+   * finished with the previous one.
    */
   async follow<Item extends Stamped>(
     consumer: Consumer<Item>,
-    take: (item: Item, producer: string, number: number) => void | Promise<void>,
+    take: (item: Item, producer: string) => void | Promise<void>,
   ): Promise<void> {
     const audit = new Audit();
     this.#consumers.set(consumer, audit);
@@ -91,22 +91,20 @@ export class Reporter {
       audit.add(delivery);
       if (delivery.kind === "gap") continue;
       this.#late(consumer.definition.name + delivery.producer, Date.now() - delivery.item.at);
-      const taken = take(delivery.item, delivery.producer, delivery.sequence);
+      const taken = take(delivery.item, delivery.producer);
       if (taken !== undefined) await taken;
     }
   }
 
-  /** Joins a consumer group of a stream, so that this node gets only some of the items. */
+  /** Joins a consumer group of a stream, so that this node gets only some of the items, and measures their lag. */
   share<Item extends Stamped>(
     stream: StreamDefinition<Item, never>,
-    take: (item: Item) => void,
     options: { readonly group: string; readonly peers: PeerPredicate },
   ): void {
     const worker = this.#node.streams.work(
       stream,
       (item, { producer }) => {
         this.#late(stream.name + producer, Date.now() - item.at);
-        take(item);
       },
       options,
     );
@@ -188,6 +186,6 @@ export class Reporter {
 }
 
 function figures(stream: string, of: SubscriptionInfo): Status["outputs"][number] {
-  const { peer, items, bytes, dropped, uptimeMs } = of;
-  return { stream, peer, items, bytes, dropped, uptimeMs: Math.max(0, uptimeMs) };
+  const { peer, items, dropped } = of;
+  return { stream, peer, items, dropped };
 }

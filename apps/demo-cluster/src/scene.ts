@@ -28,7 +28,7 @@ export function subscribed(
   peer: PeerId,
   figures: Partial<Status["inputs"][number]> = {},
 ): Status["inputs"][number] {
-  return { stream, peer, items: 0, bytes: 0, dropped: 0, uptimeMs: 1_000, ...figures };
+  return { stream, peer, items: 0, dropped: 0, ...figures };
 }
 
 /** A status that knows some peers. */

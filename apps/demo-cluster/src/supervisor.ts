@@ -89,7 +89,7 @@ export class Supervisor {
   }
 
   /** A name of a role that no member has had. */
-  nextName(role: Member["role"]): string {
+  #nextName(role: Member["role"]): string {
     for (let number = 1; ; number++) {
       const name = role === "seed" && number === 1 ? role : `${role}-${number}`;
       if (!this.#members.has(name)) return name;
@@ -99,9 +99,9 @@ export class Supervisor {
   /**
    * Starts a member, or a new process of one that ended, and waits until its node is up.
    *
-   * @throws `Error` where it runs already, or ends before its node is up.
+   * @throws `Error` if it is already running, or ends before its node is up.
    */
-  start(role: Member["role"], name = this.nextName(role)): Promise<RunningMember> {
+  start(role: Member["role"], name = this.#nextName(role)): Promise<RunningMember> {
     if (this.#closing !== undefined) throw new Error("the supervisor is closed");
     if (this.#children.has(name)) throw new Error(`${name} runs already`);
     const spawnedAt = performance.now();
@@ -202,7 +202,7 @@ export class Supervisor {
     );
   }
 
-  /** Follows a process; resolves once its node is up, rejects where it ends before. */
+  /** Follows a process; resolves once its node is up, and rejects if it ends before that. */
   #untilUp(child: ChildProcess, name: string): Promise<RunningMember> {
     return new Promise((resolve, reject) => {
       let reason = "";

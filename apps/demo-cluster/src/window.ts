@@ -5,10 +5,7 @@ interface Range {
   readonly max: number;
 }
 
-/**
- * The readings of one window of time, for one summary. Decides nothing but sums: the order of the
- * readings does not matter.
- */
+/** Collects the readings of one window of time for a summary. Their order does not matter. */
 export class SummaryWindow {
   readonly #readings: Reading[] = [];
   readonly #sensors = new Set<string>();
@@ -19,7 +16,7 @@ export class SummaryWindow {
     this.#readings.push(reading);
   }
 
-  /** The summary of what was added, and the window begins anew. */
+  /** Returns the summary of what was added, and empties the window. */
   close(at: number, windowMs: number): Summary {
     const all = this.#readings.splice(0);
     const sensors = this.#sensors.size;

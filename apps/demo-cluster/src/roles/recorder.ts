@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { archive, SummaryLog } from "../archive.ts";
-import { anyOf, flowOf, type Reading, Summaries, type Summary, Telemetry } from "../contract.ts";
+import { anyOf, flowOf, type Reading, Summaries, Telemetry } from "../contract.ts";
 import { Digests, writeDigest } from "../digests.ts";
 import { followLatest } from "../latest.ts";
 import { joinLedger } from "../ledger.ts";
@@ -10,26 +10,22 @@ import { inBackground, whenOpen } from "../shared-data.ts";
 import { Totals } from "../totals.ts";
 import type { RoleContext, Work } from "./role.ts";
 
-/** How many items of each stream are kept. Beyond that, the oldest are dropped. */
+/** How many readings are kept. Beyond that, the older half is dropped. */
 const keptMax = 10_000;
 
 /** Writing a report takes this long. */
 const writingMs = 1_500;
 
 /**
- * Stores the newest readings, its share of the summaries, and copies of the aggregators' replicated state. Records the summaries into an
- * event log, archives its share of them, writes reports and digests, and analyses samples.
+ * Keeps the newest readings and copies of the aggregators' replicated state. Records the summaries into an event log,
+ * archives its share of them, writes reports and digests, and analyses samples.
  */
 export function recorder({ node, name, reporter, key }: RoleContext): Work {
   const readings: Reading[] = [];
-  const summaries: Summary[] = [];
   const raw = node.streams.consume(Telemetry, { peers: anyOf(flowOf(Telemetry).from) });
   void reporter.follow(raw, (reading) => keep(readings, reading));
   const aggregators = { peers: anyOf(flowOf(Summaries).from) };
-  reporter.share(Summaries, (summary) => keep(summaries, summary), {
-    ...aggregators,
-    group: "recorders",
-  });
+  reporter.share(Summaries, { ...aggregators, group: "recorders" });
   whenOpen(node, SummaryLog, (log) => {
     node.streams.record(Summaries, log, aggregators);
     log.work("archive", archive, { concurrency: 4 });
@@ -56,7 +52,7 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
   return { close: () => {} };
 }
 
-function keep<Item>(kept: Item[], item: Item): void {
-  kept.push(item);
+function keep(kept: Reading[], reading: Reading): void {
+  kept.push(reading);
   if (kept.length > keptMax) kept.splice(0, kept.length / 2);
 }

@@ -46,7 +46,7 @@ export function notFlowing({ cluster }: Stage, way: "from" | "to", peer: string)
   return missingLinks(view, { where: (link) => link[way].peer === peer, itemsMin: 1 });
 }
 
-/** From when on a member's part is measured, for people: its node is up; what came before is Node. */
+/** Explains that a time was measured from when a member's node was up, and says how long its process took to start. */
 export function sinceUp(member: RunningMember): string {
   const now = performance.now();
   const startMs = Math.round(member.state.at - member.spawnedAt);

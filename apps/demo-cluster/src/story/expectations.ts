@@ -15,7 +15,7 @@ export function missingPeers(view: ClusterView, expected: ReadonlySet<string>): 
     }
     const status = node.status;
     if (status === undefined) {
-      // commands and inspectors only look
+      // Commands and inspectors have no role, and send no status.
       if (node.role !== undefined) complaints.push(`${node.name} has said nothing yet`);
     } else {
       const known = new Set([...status.peers, node.peer]);

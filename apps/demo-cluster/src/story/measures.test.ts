@@ -17,7 +17,6 @@ const carried = (
     from: sensor,
     to: reader,
     items,
-    bytes: 0,
     dropped: 0,
     lagMs: 1,
     at,

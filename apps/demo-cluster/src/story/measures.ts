@@ -21,8 +21,7 @@ export interface Carried {
 /** The current subscriptions to readings between other nodes than the given one. */
 export function readingsWithout(view: ClusterView, peer: string): Carried[] {
   return view.links.flatMap((link) => {
-    const sensor = view.nodes.get(link.from);
-    const status = sensor === undefined ? undefined : sensor.status;
+    const status = view.nodes.get(link.from)?.status;
     const apart = link.from !== peer && link.to !== peer;
     if (link.stream !== Telemetry.name || !apart || status === undefined) return [];
     return { link, offered: status.offered, offeredAt: status.at };
@@ -75,8 +74,7 @@ export function droppedFor(nodes: readonly NodeView[], peer: string): Map<string
 
 /** Differences between the account of a consumer and those of its sensors. */
 export function untold(nodes: readonly NodeView[], peer: string): string[] {
-  const consumer = nodes.find((node) => node.peer === peer);
-  const status = consumer === undefined ? undefined : consumer.status;
+  const status = nodes.find((node) => node.peer === peer)?.status;
   if (status === undefined) return ["the consumer says nothing"];
   let gaps = 0;
   const differing = nodes.flatMap((node) => {
