@@ -37,8 +37,6 @@ export interface MachineOptions {
   readonly isListening?: boolean;
   /** How far its wall clock is ahead, in milliseconds. Default: 0. */
   readonly clockErrorMs?: number;
-  /** Keeps its wall clock exactly right, for a model that cannot judge wrong clocks. Default: false. */
-  readonly hasTrueClock?: boolean;
   readonly options?: Pick<NodeOptions, "tags" | "tickets" | "seeds" | "tuning">;
   /** Adds services to each of its nodes, or replaces standard ones. */
   readonly services?: (machine: Machine) => ServiceFactories;
@@ -168,7 +166,7 @@ export class Machine {
     if (!keepsIdentity && this.processes.length > 0) this.#key = dice.bytes(32);
     const errorAtStartMs = this.#clockErrorMs;
     // Even good clocks differ by some milliseconds, and no two machines have been up for the same time.
-    const skewMs = this.#options.hasTrueClock ? 0 : errorAtStartMs + 40 * (dice.next() - 0.5);
+    const skewMs = errorAtStartMs + 40 * (dice.next() - 0.5);
     const clock = sim.world.clock({ skewMs, uptimeMs: 1e6 * dice.next() });
     const transport = sim.network.transport({ address: this.address });
     const { admit } = sim.conditions;
@@ -236,7 +234,6 @@ export class Machine {
 
   /** Sets its wall clock forward, or back if `ms` is negative. */
   stepClock(ms: number): void {
-    if (this.#options.hasTrueClock) return;
     this.#clockErrorMs += ms;
     this.process?.clock.step(ms);
   }

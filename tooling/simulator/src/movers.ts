@@ -20,19 +20,21 @@ interface Plan {
   readonly drainMs: number;
 }
 
-/** The first five hit the mover, and the others the source or the target. */
-const strikes: readonly FaultName[] = [
+const strikesAtMover: readonly FaultName[] = [
   "kill-client",
   "pause-client",
   "isolate-client",
   "mute",
   "deafen",
+];
+/** Those that do not hit the mover hit the source or the target. */
+const strikes: readonly FaultName[] = [
+  ...strikesAtMover,
   "kill-leader",
   "pause-leader",
   "isolate-leader",
   "transfer",
 ];
-const strikesAtMover = strikes.slice(0, 5);
 
 /** How long the moves go on, in milliseconds. It is enough for several of them, even if a mover is killed. */
 const stormMs = 15_000;

@@ -43,7 +43,7 @@ export class Nemesis {
     return this.#isStormy;
   }
 
-  /** The faults that have not ended yet. */
+  /** The faults that have not ended yet. A fault is listed only after its first `await`, so it does not see itself before that. */
   get ongoing(): FaultRecord[] {
     return [...this.#running.keys()];
   }
