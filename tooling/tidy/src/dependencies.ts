@@ -18,13 +18,13 @@ const peersOf: ReadonlyMap<string, string> = new Map([
   ["@noble/hashes", "@libp2p/noise"],
 ]);
 
-/** Each package of others that a published package depends on is imported, and has a row with its reason. */
+/** Each third-party package that a published package depends on is imported, and has a row with its reason. */
 export const dependenciesExplained: Rule = (repository) => {
   const found: Violation[] = [];
   const users = new Map<string, string[]>();
   for (const own of repository.packages.values()) {
     if (!own.folder.startsWith("packages/")) continue;
-    for (const name of othersOf(own)) {
+    for (const name of thirdPartyOf(own)) {
       const user = own.folder.slice("packages/".length);
       users.set(name, [...(users.get(name) ?? []), user]);
       if (isImported(repository, own, name)) continue;
@@ -50,12 +50,12 @@ export const dependenciesExplained: Rule = (repository) => {
   return found;
 };
 
-/** The packages of others that a package depends on, also those built into it and those that its users may leave out. */
-function othersOf(own: PackageFolder): string[] {
+/** The third-party packages that a package depends on, including bundled ones and peer dependencies. */
+function thirdPartyOf(own: PackageFolder): string[] {
   const { dependencies, devDependencies = {}, peerDependencies } = own.manifest;
-  const within = Object.entries(devDependencies).filter(([name]) => isBuiltIn(name));
+  const bundled = Object.entries(devDependencies).filter(([name]) => isBuiltIn(name));
   const all = Object.entries({
-    ...Object.fromEntries(within),
+    ...Object.fromEntries(bundled),
     ...dependencies,
     ...peerDependencies,
   });

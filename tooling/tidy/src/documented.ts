@@ -4,6 +4,7 @@ import {
   lineOf,
   type PackageFolder,
   type Repository,
+  resolveImport,
   type SourceModule,
 } from "./repository.ts";
 import type { Rule, Violation } from "./violation.ts";
@@ -95,8 +96,7 @@ function followExport(
 ): Violation[] {
   if (moduleSpecifier === undefined || !ts.isStringLiteral(moduleSpecifier)) return [];
   if (!moduleSpecifier.text.startsWith(".")) return []; // another package's, checked there
-  const path = new URL(moduleSpecifier.text, `file:///${module.path}`).pathname.slice(1);
-  const target = repository.modules.get(path);
+  const target = repository.modules.get(resolveImport(module, moduleSpecifier.text));
   if (target === undefined) return [];
   if (exportClause === undefined) return checkExports(repository, target, names, seen);
   if (!ts.isNamedExports(exportClause)) return checkExports(repository, target, undefined, seen);

@@ -1,5 +1,10 @@
 import { arrows, isOwn, mayUse, packageOf } from "./arrows.ts";
-import type { PackageFolder, Repository, SourceModule } from "./repository.ts";
+import {
+  type PackageFolder,
+  type Repository,
+  resolveImport,
+  type SourceModule,
+} from "./repository.ts";
 import type { Rule, Violation } from "./violation.ts";
 
 const rule = "package-arrows";
@@ -11,7 +16,7 @@ export function isBuiltIn(name: string): boolean {
   );
 }
 
-/** Packages stand only on packages below them: in their package.json and in their imports. */
+/** Packages depend only on packages below them, both in their package.json and in their imports. */
 export const packageArrows: Rule = (repository) => {
   const found: Violation[] = [];
   for (const own of repository.packages.values()) {
@@ -27,8 +32,8 @@ export const packageArrows: Rule = (repository) => {
 function checkManifest({ folder, manifest }: PackageFolder): Violation[] {
   const place = { rule, file: `${folder}/package.json`, line: 1 };
   if (arrows[manifest.name] === undefined) {
-    const problem = `${manifest.name} has no place among the packages`;
-    return [{ ...place, problem, fix: "give it one in tooling/tidy/src/arrows.ts" }];
+    const problem = `${manifest.name} is not in the table of allowed dependencies`;
+    return [{ ...place, problem, fix: "add it to tooling/tidy/src/arrows.ts" }];
   }
   const found: Violation[] = [];
   for (const field of ["dependencies", "devDependencies", "peerDependencies"] as const) {
@@ -38,7 +43,7 @@ function checkManifest({ folder, manifest }: PackageFolder): Violation[] {
       found.push({
         ...place,
         problem,
-        fix: "no arrow leads there: move what it needs further down",
+        fix: "it may not depend on that package: move what it needs to a lower one",
       });
     }
   }
@@ -54,7 +59,7 @@ function checkImports(
   const inTests = module.kind === "test" || module.kind === "outside";
   for (const { specifier, line } of module.imports) {
     const place = { rule, file: module.path, line };
-    if (leaves(module.path, specifier, folder) && !inTests) {
+    if (leaves(module, specifier, folder) && !inTests) {
       const problem = `'${specifier}' is a file of another package`;
       found.push({ ...place, problem, fix: "import the package by its name" });
     }
@@ -74,7 +79,7 @@ function checkImports(
       found.push({
         ...place,
         problem,
-        fix: "no arrow leads there: move what it needs further down",
+        fix: "it may not depend on that package: move what it needs to a lower one",
       });
     } else if (name !== manifest.name && !isListed(manifest, name)) {
       const problem = `'${specifier}' is in no list of dependencies`;
@@ -84,10 +89,8 @@ function checkImports(
   return found;
 }
 
-function leaves(path: string, specifier: string, folder: string): boolean {
-  if (!specifier.startsWith(".")) return false;
-  const target = new URL(specifier, `file:///${path}`).pathname.slice(1);
-  return !target.startsWith(`${folder}/`);
+function leaves(module: SourceModule, specifier: string, folder: string): boolean {
+  return specifier.startsWith(".") && !resolveImport(module, specifier).startsWith(`${folder}/`);
 }
 
 function isListed(

@@ -2,7 +2,12 @@ import { packageOf } from "./arrows.ts";
 import { placeOf } from "./file-kind.ts";
 import { adapters, choosers, isOperation, libp2p, operationImports, pure } from "./places.ts";
 import { impurities } from "./purity.ts";
-import type { ImportLine, Repository, SourceModule } from "./repository.ts";
+import {
+  type ImportLine,
+  type Repository,
+  resolveImport,
+  type SourceModule,
+} from "./repository.ts";
 import type { Rule, Violation } from "./violation.ts";
 
 /** Files import only what their place allows: see the lists in `places.ts`. */
@@ -131,8 +136,7 @@ function targetOf(
   specifier: string,
 ): SourceModule | undefined {
   if (!specifier.startsWith(".")) return undefined;
-  const path = new URL(specifier, `file:///${module.path}`).pathname.slice(1);
-  return repository.modules.get(path);
+  return repository.modules.get(resolveImport(module, specifier));
 }
 
 function isLibp2p(specifier: string): boolean {

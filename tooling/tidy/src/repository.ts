@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
+import { join, posix } from "node:path";
 import ts from "typescript";
 import { type FileKind, kindOf } from "./file-kind.ts";
 
@@ -82,6 +82,11 @@ export function parseRepository(files: ReadonlyMap<string, string>): Repository 
     modules.set(path, { path, kind: kindOf(path), folder, ast, imports: importsOf(ast) });
   }
   return { files, modules, packages };
+}
+
+/** The path from the root of the repository that a relative import in a module leads to. */
+export function resolveImport({ path }: SourceModule, specifier: string): string {
+  return posix.join(posix.dirname(path), specifier);
 }
 
 /** The line of a node, from 1. */
