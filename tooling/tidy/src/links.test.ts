@@ -10,6 +10,11 @@ it("links that lead to no file or heading are found", () => {
   expect(brokenAt(linksLead, files)).toEqual(["docs/b.md:2", "docs/b.md:3", "docs/b.md:4"]);
 });
 
+it("links to missing images are found", () => {
+  const files = { "docs/a.md": "![](a.png)\n![](b.svg)", "docs/a.png": "" };
+  expect(brokenAt(linksLead, files)).toEqual(["docs/a.md:2"]);
+});
+
 it("claims about security without a test are found", () => {
   const text =
     "# Security\n- a\n## What holds\n- b ([test](b.test.ts))\n- c\n## What does not hold\n- d";

@@ -14,7 +14,7 @@ export const linksLead: Rule = ({ files }) => {
         const document = files.get(target);
         const exists = document !== undefined || paths.some((one) => one.startsWith(`${target}/`));
         const isThere = heading === undefined || headingsOf(document ?? "").includes(heading);
-        if (/\.(png|svg)$/.test(target) || (exists && isThere)) continue; // images are not read
+        if (exists && isThere) continue;
         const problem = `'${link}' leads nowhere`;
         found.push({ rule: "links", file, line: index + 1, problem, fix: "correct the link" });
       }

@@ -45,7 +45,7 @@ export interface PackageFolder {
 
 /** The files of a repository, and what they mean. */
 export interface Repository {
-  /** Texts by path from the root. */
+  /** Texts by path from the root. Images and fonts have an empty text. */
   readonly files: ReadonlyMap<string, string>;
   readonly modules: ReadonlyMap<string, SourceModule>;
   /** Packages by name. */
@@ -58,9 +58,9 @@ export async function readRepository(root: string): Promise<Repository> {
   const stdout = execFileSync("git", args, { cwd: root, encoding: "utf8", maxBuffer: 2 ** 26 });
   const texts = new Map<string, string>();
   for (const path of stdout.split("\n").sort()) {
-    if (path === "" || path === "pnpm-lock.yaml" || /\.(png|svg|ico|woff2)$/.test(path)) continue;
+    if (path === "" || path === "pnpm-lock.yaml") continue;
     const text = await readFile(join(root, path), "utf8").catch(() => undefined); // deleted by now
-    if (text !== undefined) texts.set(path, text);
+    if (text !== undefined) texts.set(path, /\.(png|svg|ico|woff2)$/.test(path) ? "" : text);
   }
   return parseRepository(texts);
 }
