@@ -6,7 +6,7 @@ import { sweepIntervalMs, watchLimits } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";
 import { Announcer, type Dissemination } from "../gossip/gossip.ts";
 import type { WatchMessage } from "../wire.ts";
-import { isSelected, selectors } from "./selectors.ts";
+import { matchesSelectors, selectors } from "./selectors.ts";
 import { SourceLink } from "./source-link.ts";
 
 /** The remedy for a network without sources. */
@@ -227,7 +227,7 @@ export class CatalogWatcher implements Dissemination {
     this.#keepSpares();
     this.#expirePeers();
     const unwanted = [...this.#store.catalog.peers.values()].filter(
-      (entry) => !isSelected(entry, this.#wanted),
+      (entry) => !matchesSelectors(entry, this.#wanted),
     );
     this.#store.drop(unwanted.map(({ peer }) => peer));
     this.#reportMissingSource();

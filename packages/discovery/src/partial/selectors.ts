@@ -17,7 +17,10 @@ export const selectors = {
 const known = new WeakMap<PeerEntry, readonly string[]>();
 
 /** True if any of the wanted selectors matches an entry. */
-export function isSelected(entry: PeerEntry, wanted: Pick<ReadonlySet<string>, "has">): boolean {
+export function matchesSelectors(
+  entry: PeerEntry,
+  wanted: Pick<ReadonlySet<string>, "has">,
+): boolean {
   const own = known.get(entry) ?? selectorsOf(entry);
   return own.some((selector) => wanted.has(selector));
 }

@@ -5,7 +5,7 @@ import type { CatalogStore, ReceivedEntry } from "../catalog/store.ts";
 import { syncLimits, watchLimits } from "../config.ts";
 import type { PeerEntry } from "../discovery.ts";
 import { type WatchLink, type WatchMessage, WatchProtocol } from "../wire.ts";
-import { isSelected, selectedPeer } from "./selectors.ts";
+import { matchesSelectors, selectedPeer } from "./selectors.ts";
 
 /** The callbacks of a {@link WatchServer}. */
 export interface WatchServerListener {
@@ -148,7 +148,7 @@ export class WatchServer {
       const { me, peers } = this.#store.catalog;
       for (const entry of [me, ...peers.values()]) {
         if (entry.peer === watcher.link.peer) continue;
-        if (isSelected(entry, others)) watcher.due.add(entry.peer);
+        if (matchesSelectors(entry, others)) watcher.due.add(entry.peer);
       }
     }
     watcher.unanswered += 1;
@@ -159,7 +159,7 @@ export class WatchServer {
     for (const selector of ended) selectors.delete(selector);
     for (const peer of told) {
       const entry = this.#entryOf(peer);
-      if (entry !== undefined && !isSelected(entry, selectors)) told.delete(peer);
+      if (entry !== undefined && !matchesSelectors(entry, selectors)) told.delete(peer);
     }
   }
 
@@ -184,7 +184,7 @@ export class WatchServer {
     for (const watcher of [...this.#watchers.values()]) {
       if (sources !== undefined) this.#addSpares(watcher, sources);
       for (const { peer, entry } of changed) {
-        const isWanted = entry !== undefined && isSelected(entry, watcher.selectors);
+        const isWanted = entry !== undefined && matchesSelectors(entry, watcher.selectors);
         if (isWanted || watcher.told.has(peer) || peer === watcher.link.peer) watcher.due.add(peer);
       }
       this.#send(watcher);
@@ -222,7 +222,7 @@ export class WatchServer {
       else if (version !== undefined) gone.push({ peer, version });
       bytes += signed?.byteLength ?? 0;
       const entry = this.#entryOf(peer);
-      if (entry !== undefined && isSelected(entry, watcher.selectors)) told.add(peer);
+      if (entry !== undefined && matchesSelectors(entry, watcher.selectors)) told.add(peer);
       else if (signed !== undefined) told.delete(peer); // one that is unreachable may still say that it left
     }
     if (gone.length > 0) {

@@ -14,7 +14,7 @@ import {
   newEventLayout,
   setRetention,
 } from "../event-log/operations/log-operations.ts";
-import { messageOf } from "../jobs/failure.ts";
+import { thrownMessage } from "../jobs/failure.ts";
 import type { JobOptions } from "../jobs/queue/job.ts";
 import { decodeJobId, jobOptions, queueFormats } from "../jobs/queue/job-format.ts";
 import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/adding.ts";
@@ -119,7 +119,7 @@ export function decodeOutboxEntry(bytes: Uint8Array, ageMs: number): Result<Outb
     checkCollectionName(entry.name);
     checkSpace(entry.space);
   } catch (error) {
-    return fail(`the payload is not a job or an event: ${messageOf(error)}`);
+    return fail(`the payload is not a job or an event: ${thrownMessage(error)}`);
   }
   if (entry.kind !== "queue" || entry.job.delayMs === undefined) return ok(entry);
   return ok({ ...entry, job: { ...entry.job, delayMs: Math.max(0, entry.job.delayMs - ageMs) } });

@@ -13,7 +13,7 @@ import { call } from "../engine/operation.ts";
 import type { LoggedEvent } from "../event-log/event-api.ts";
 import { getLog } from "../event-log/operations/log-operations.ts";
 import { workerBackoff } from "../jobs/config.ts";
-import { messageOf } from "../jobs/failure.ts";
+import { thrownMessage } from "../jobs/failure.ts";
 import { pageAfter, ViewCheckpoints, type ViewProgress } from "./checkpoints.ts";
 import { checkpointIntervalMs } from "./config.ts";
 import type { LogViewDefinition } from "./define-view.ts";
@@ -59,7 +59,7 @@ export class LogView<Value> extends View<Value> {
     // Both loops end by throwing when the view ends.
     Promise.all([this.#keepFolding(), this.#keepSaving()]).catch((error: unknown) => {
       if (this.ended.aborted) return;
-      const internal = () => new MosaikError("INTERNAL", messageOf(error), { cause: error });
+      const internal = () => new MosaikError("INTERNAL", thrownMessage(error), { cause: error });
       this.stop(definition.name, isMosaikError(error) ? error : internal());
     });
   }
@@ -171,7 +171,7 @@ export class LogView<Value> extends View<Value> {
       if (entry !== undefined) this.put(entry.key, entry.value);
     } catch (cause) {
       const { offset } = info;
-      const message = `its functions threw on the event with the offset ${offset}: ${messageOf(cause)}`;
+      const message = `its functions threw on the event with the offset ${offset}: ${thrownMessage(cause)}`;
       throw new MosaikError("HANDLER_FAILED", message, { cause, data: { offset } });
     }
     this.#progress = { nextOffset: info.offset + 1, version, missed: this.missed };

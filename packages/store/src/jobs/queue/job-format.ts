@@ -9,7 +9,7 @@ import {
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import { Values } from "../../encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
-import { messageOf } from "../failure.ts";
+import { thrownMessage } from "../failure.ts";
 import { type QueueSpans, queueSpans } from "../spans.ts";
 import { isCompensating, mustRestart } from "../workflow/operations/compensation.ts";
 import type { AddedJob, Job, JobOptions, JobStatus } from "./job.ts";
@@ -177,7 +177,7 @@ export class JobFormat<Value, Result> {
         ? { ...status, result: this.#results.decode(output, id) }
         : { ...status, progress: this.#progress.decode(output, id) };
     } catch (cause) {
-      return { ...status, unreadable: messageOf(cause) };
+      return { ...status, unreadable: thrownMessage(cause) };
     }
   }
 
@@ -221,7 +221,7 @@ export class JobFormat<Value, Result> {
         ...this.status(stored),
         ...parentOf(stored),
         value: undefined,
-        unreadable: messageOf(cause),
+        unreadable: thrownMessage(cause),
       };
     }
   }
