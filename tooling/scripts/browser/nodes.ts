@@ -27,7 +27,7 @@ export const stopNode = defineBrowserCommand<[pid: number, signal: "SIGKILL" | "
   async (_context, pid, signal) => {
     const child = nodes.get(pid);
     nodes.delete(pid);
-    if (!child || child.exitCode !== null) return;
+    if (!child || child.exitCode !== null || child.signalCode !== null) return;
     child.kill(signal);
     await once(child, "exit");
   },
