@@ -64,12 +64,14 @@ export function Metrics() {
               ))}
             </select>
           </label>
-          <button
-            type="button"
-            onClick={() => void navigator.clipboard.writeText(promql).catch(() => {})}
-          >
-            Copy PromQL
-          </button>
+          {isSecureContext && (
+            <button
+              type="button"
+              onClick={() => void navigator.clipboard.writeText(promql).catch(() => {})}
+            >
+              Copy PromQL
+            </button>
+          )}
         </>
       }
     >
