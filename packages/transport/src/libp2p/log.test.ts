@@ -18,6 +18,13 @@ describe("a log line", () => {
     expect(logLine("words")).toBe("words");
   });
 
+  it("has room for the remedy of a long error, and marks what it cuts", () => {
+    const error = new MosaikError("CONFLICT", `${"a reason, ".repeat(60)}so do this`);
+    expect(logLine("failed", { error })).toMatch(/so do this"$/);
+    expect(logLine("failed", { text: "x".repeat(5_000), next: 1 })).toMatch(/x… next=1$/);
+    expect(logLine("x".repeat(5_000))).toMatch(/x…$/);
+  });
+
   it("leaves out what is secret", () => {
     const facts = { secret: "abc", readKey: "def", seeds: ["mosaik:pGduZXR3b3JrZWxvY2FsZXNlZWRz"] };
     const line = logLine("starts", facts);

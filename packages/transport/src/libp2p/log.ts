@@ -127,8 +127,8 @@ function environmentNamespaces(): string {
   }
 }
 
-/** The maximum length of a fact and of a line, in characters. */
-const factLengthMax = 256;
+/** The maximum length of a fact and of a line, in characters. A fact has room for an error with its remedy and its cause. */
+const factLengthMax = 1_024;
 const lineLengthMax = 2_048;
 /** How many causes of an error are shown, and how many stack frames of each. */
 const causesMax = 3;
@@ -142,7 +142,7 @@ export function logLine(message: string, facts: LogFacts = {}): string {
   const told = Object.entries(facts).map(
     ([name, fact]) => ` ${sanitizeText(name)}=${shown(name, fact)}`,
   );
-  return (sanitizeText(message) + told.join("")).slice(0, lineLengthMax);
+  return shortened(sanitizeText(message) + told.join(""), lineLengthMax);
 }
 
 /** A line, followed by the stack frames of its error and of that error's causes. */
@@ -153,7 +153,7 @@ function stackedLine(message: string, facts: LogFacts = {}): string {
     if (depth > 0) lines.push(`  caused by ${shown("cause", error.message)}`);
     const frames = String(error.stack).match(/^ +at .*$/gm) ?? [];
     lines.push(
-      ...frames.slice(0, framesMax).map((frame) => sanitizeText(frame.slice(0, factLengthMax))),
+      ...frames.slice(0, framesMax).map((frame) => sanitizeText(shortened(frame, factLengthMax))),
     );
     error = error.cause;
   }
@@ -163,11 +163,15 @@ function stackedLine(message: string, facts: LogFacts = {}): string {
 function shown(name: string, fact: unknown): string {
   if (/secret|password|token|ticket|key$/i.test(name)) return "(hidden)";
   const text = textOf(fact);
-  const safe = sanitizeText(text.slice(0, factLengthMax)).replaceAll(
+  const safe = sanitizeText(shortened(text, factLengthMax)).replaceAll(
     /mosaik:[\w-]{16,}/g,
     "(an invite)",
   );
   return safe === "" || /[\s"=]/.test(safe) ? JSON.stringify(safe) : safe;
+}
+
+function shortened(text: string, lengthMax: number): string {
+  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`;
 }
 
 function textOf(fact: unknown): string {
