@@ -200,7 +200,7 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   protocol: "add the service to that node; inspection needs the diagnostics service",
   section: "run the same version of mosaik on both sides",
   collection:
-    "use the definition that created the collection; mosaik collections ls shows its kind and codec",
+    "choose another name, or use the definition that created the collection; mosaik collections ls shows its kind and codec",
   witness: "query another member",
   address: "use an address such as 192.0.2.1:4180 or /ip4/192.0.2.1/tcp/4180",
   invite: "copy the whole line, from 'mosaik:' to its end, and use the network that it is for",

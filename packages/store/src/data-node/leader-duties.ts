@@ -5,6 +5,7 @@ import { type Stamp, splitParts } from "../engine/commands.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import { call } from "../engine/operation.ts";
 import { decodeFailure, encodeWrite } from "../engine/requests.ts";
+import { schedulesCollection } from "../jobs/schedule/record-operations.ts";
 import { expireLeases } from "../lock/ending-operations.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
 import type { KeyspaceMember } from "./member.ts";
@@ -111,7 +112,10 @@ export class LeaderDuties {
     if (typeof result === "string") return; // only the frames of clients fail as a whole
     for (const [at, outcome] of splitParts(result.outcomes).slice(expiries.length).entries()) {
       const [step, error] = [scheduled[at], decodeFailure(outcome)];
-      if (step && error) schedules.log.warn(`${step.ifRefused}: ${error.message}`, { error });
+      if (step === undefined || error === undefined) continue;
+      // The collection that holds the schedules is internal, so its name would only confuse.
+      const reason = error.message.replace(`collection "${schedulesCollection.name}": `, "");
+      schedules.log.warn(`${step.ifRefused}: ${reason}`, { code: error.code });
     }
   }
 }

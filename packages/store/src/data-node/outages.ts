@@ -43,6 +43,6 @@ export function whyOffline(
   const present = voters.filter(({ bonded }) => bonded).length;
   const count = `${present} of ${voters.length} voting data nodes can be reached`;
   return present * 2 > voters.length
-    ? `${count}, but they have not elected a leader; if this lasts, read their warnings, and if some have lost their data, see \`mosaik data recover\``
+    ? `${count}, but they have not elected a leader yet, which is normal just after a start or a failure; if this lasts, read their warnings, and if some have lost their data, see \`mosaik data recover\``
     : `only ${count}, and more than half are needed; start the missing ones`;
 }

@@ -538,7 +538,7 @@ function checkMatch(
   throw new MosaikError(
     "INCOMPATIBLE",
     `it is stored with kind "${stored.kind}" and codec "${stored.codec}", but was opened with kind "${kind}" and ` +
-      `codec "${codec}"; use the definition that created it, choose another name, or drop it with node.data.drop()`,
+      `codec "${codec}"; all kinds share one namespace, so choose another name, use the definition that created it, or drop it with node.data.drop()`,
     { detail: "collection", data: { kind: stored.kind, codec: stored.codec } },
   );
 }

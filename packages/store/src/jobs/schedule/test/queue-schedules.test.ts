@@ -99,6 +99,7 @@ describe("a schedule of a queue", () => {
         /"tick" of the queue "ticks" skips .* the queue is full/,
       );
       expect(warnings).toEqual([warning, warning]);
+      expect(warnings.join()).not.toContain("mosaik/schedules");
       expect(await collect(node.schedule.list())).toMatchObject([{ last: undefined }]);
       await cluster.sleep(35_000);
       expect(warnings).toHaveLength(23); // the first twenty, and one for every ten seconds
