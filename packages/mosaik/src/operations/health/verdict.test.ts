@@ -169,6 +169,21 @@ test("a node with a default name is replaced by the same script on any host", ()
   expect(titlesWith("process=api@pod-2")).toEqual(["worker@pod-1/old disappeared"]);
 });
 
+test("programs without a name are one problem, whenever they disappeared", () => {
+  const script = (at: number) => ({ tags: ["process=import@vm"], offers: {}, at });
+  const disappeared = {
+    a: script(now - 300_000),
+    b: script(now - 200_000),
+    c: { ...script(now - 199_000), offers: { "group.member": ["g"] } },
+    ...gone("db-1").disappeared,
+  };
+  expect(titles(assess([node("seed", { disappeared })])).sort()).toEqual([
+    "db-1 disappeared",
+    "import@vm/a and import@vm/b disappeared",
+    "import@vm/c disappeared",
+  ]);
+});
+
 test("commands and inspectors come and go without a problem", () => {
   const disappeared = { x: { tags: [toolTag], offers: {}, at: now } };
   const slow = { waitingItems: 32 };

@@ -1,4 +1,4 @@
-import { spaceOfMachine } from "@mosaik/store";
+import { defaultSpace, spaceOfMachine } from "@mosaik/store";
 import type { ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
 import { countOf, formatCatchUp, formatMargin, listOf } from "../format.ts";
@@ -232,6 +232,13 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
   });
 }
 
+/** The name of a group for people, who know the groups of the data nodes as key spaces. */
+function plainName({ name }: ObservedGroup): string {
+  const space = spaceOfMachine(name);
+  if (space === undefined) return name;
+  return space === defaultSpace ? "the key space" : `the space ${space}`;
+}
+
 function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[] {
   return Object.values(group.best.members).flatMap(({ peer, lag = 0, bonded }) => {
     const catchUp = group.reports.get(peer)?.catchUp;
@@ -240,7 +247,7 @@ function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[]
       found({
         ...about("lag", group, "warning"),
         id: `lag ${group.id} ${peer}`,
-        title: `${snapshot.nameOf(peer)} is ${catchUp ? "catching up" : "behind"} in ${group.name}`,
+        title: `${snapshot.nameOf(peer)} is ${catchUp ? "catching up" : "behind"} in ${plainName(group)}`,
         evidence: catchUp ? formatCatchUp(catchUp) : `${lag} positions behind the leader`,
         remedy: catchUp
           ? "wait before you stop another member; if it makes no progress, check its disk and its connection"

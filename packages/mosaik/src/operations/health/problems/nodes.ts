@@ -59,11 +59,40 @@ export function nodesAway(snapshot: NetworkSnapshot, blamed: Peers): FoundProble
   const absent = [...missing].filter((peer) => !known.has(peer));
   for (const peer of absent) known.add(peer);
   return [
-    ...together(gone).map((several) => disappeared(snapshot, several)),
+    ...together(gone.filter((one) => !isAnonymous(one))).map((some) => disappeared(snapshot, some)),
+    ...anonymousGone(snapshot, gone.filter(isAnonymous)),
     ...unanswering(snapshot, silent),
     ...absent.map((peer) => absentVoter(snapshot, peer)),
     ...dark(snapshot, known),
     ...unreachable(snapshot, known),
+  ];
+}
+
+/** True for a node that had no given name and was in no group. It may be a worker, or a script that was meant to end. */
+function isAnonymous({ tags, offers }: DisappearedNode): boolean {
+  return givenName(tags) === undefined && !("group.member" in offers);
+}
+
+/** Reports all anonymous nodes that disappeared as one problem, so that scripts do not bury the other problems. */
+function anonymousGone(
+  snapshot: NetworkSnapshot,
+  gone: readonly DisappearedNode[],
+): FoundProblem[] {
+  const [first] = gone;
+  if (first === undefined) return [];
+  const peers = gone.map(({ peer }) => peer);
+  return [
+    found({
+      id: `node ${first.peer}`,
+      severity: "warning",
+      subject: { kind: "node", id: first.peer },
+      title: `${listOf(peers.map(snapshot.nameOf).sort())} disappeared`,
+      evidence: `${countOf(peers.length, "program")} crashed, froze, lost the connection or exited without node.close()`,
+      remedy:
+        "start again what should be running, and let scripts call node.close() before they exit",
+      since: Math.min(first.at, snapshot.at),
+      causedBy: peers,
+    }),
   ];
 }
 
@@ -92,7 +121,7 @@ function disappeared(snapshot: NetworkSnapshot, gone: readonly DisappearedNode[]
   const isOne = others.length === 0;
   const cause = isOne
     ? "it did not leave gracefully: it crashed, froze or was cut off"
-    : `${peers.length} nodes disappeared at about the same time, so their machine or network probably failed`;
+    : `${peers.length} nodes disappeared at about the same time, perhaps because their machine or network failed`;
   return found({
     id: `node ${first}`,
     severity: "warning",
