@@ -23,8 +23,7 @@ x-node: &node
 
 x-data: &data
   <<: *node
-  command:
-    [mosaik, node, --dir=/data/node, --founders=3, "--listen=0.0.0.0:4180", --log-format=json]
+  command: [mosaik, node, --dir=/data/node, "--listen=0.0.0.0:4180", --log-format=json]
 
 x-client: &client
   <<: *node

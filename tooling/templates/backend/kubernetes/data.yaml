@@ -35,15 +35,7 @@ spec:
       containers:
         - name: data
           image: backend-data
-          command:
-            [
-              mosaik,
-              node,
-              --dir=/data/node,
-              --founders=3,
-              "--listen=0.0.0.0:4180",
-              --log-format=json,
-            ]
+          command: [mosaik, node, --dir=/data/node, "--listen=0.0.0.0:4180", --log-format=json]
           args: [--tag=name=$(POD)]
           envFrom: [{ secretRef: { name: backend-keys } }]
           env:
