@@ -19,7 +19,7 @@ const stop = new AbortController();
 function on(signal: "SIGINT" | "SIGTERM" | "SIGHUP", exitCode: number): void {
   process.on(signal, () => {
     if (stop.signal.aborted) process.exit(exitCode);
-    stop.abort(new Interrupted(signal, signal === "SIGTERM" ? 0 : exitCode));
+    stop.abort(new Interrupted(signal, exitCode));
   });
 }
 

@@ -1,5 +1,4 @@
 import { type ErrorCode, MosaikError, type MosaikErrorInit } from "@mosaik/primitives";
-import { Exit, exitCodes, Interrupted } from "./exit.ts";
 
 export { Exit, exitCodes, Interrupted } from "./exit.ts";
 
@@ -13,16 +12,6 @@ export class CliError extends MosaikError {
     super(code, message, init);
     this.hint = init.hint;
   }
-}
-
-/** The exit code that shells give a process that SIGTERM has ended. */
-const terminatedExitCode = 143;
-
-/** Throws an error again. SIGTERM is a clean end for most commands, but not if 0 would claim that a task is done. */
-export function failIfTerminated(error: unknown): never {
-  throw error instanceof Interrupted && error.exitCode === exitCodes.ok
-    ? new Exit(terminatedExitCode)
-    : error;
 }
 
 /** The message of whatever was thrown. */

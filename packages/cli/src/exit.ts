@@ -15,10 +15,12 @@ export const exitCodes = {
 /** The abort reason when the process receives a signal. */
 export class Interrupted extends Error {
   override readonly name: string = "Interrupted";
+  readonly signal: string;
   readonly exitCode: number;
 
   constructor(signal: string, exitCode: number) {
     super(`interrupted by ${signal}`);
+    this.signal = signal;
     this.exitCode = exitCode;
   }
 }

@@ -50,7 +50,7 @@ const footer = `
 Options can also come from MOSAIK_<OPTION> variables, ./mosaik.config.json or a context,
 in that order of precedence. 'mosaik config show --sources' shows where each value comes from.
 Exit codes: 0 ok, 1 failed, 2 usage, 3 not found, 4 unreachable, 5 no quorum, 6 refused,
-7 unhealthy, 124 timed out, 130 interrupted.`;
+7 unhealthy, 124 timed out, 130 interrupted, 143 terminated.`;
 
 /** Runs a command and returns its exit code. It reads and writes only through `environment`. */
 export async function run(args: readonly string[], environment: Environment): Promise<number> {

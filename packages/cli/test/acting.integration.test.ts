@@ -37,12 +37,18 @@ describe("continuous commands", () => {
   test("SIGTERM ends an import that waits for input, and not as a success", async () => {
     const stop = new AbortController();
     async function* silence(): AsyncGenerator<string> {
-      stop.abort(new Interrupted("SIGTERM", 0));
+      stop.abort(new Interrupted("SIGTERM", 143));
       yield await new Promise<string>(() => {});
     }
     const args = ["collections", "import", "prices", ...writing, ...cluster.join];
     const ended = await invoke(args, { input: silence(), signal: stop.signal });
     expect(ended).toMatchObject({ exitCode: 143, out: "" });
+  });
+
+  test("a snapshot that SIGTERM interrupts is not a success", async () => {
+    const signal = AbortSignal.abort(new Interrupted("SIGTERM", 143));
+    const args = ["groups", "snapshot", "counter", "--out", "interrupted.state", ...cluster.join];
+    expect(await invoke(args, { signal })).toMatchObject({ exitCode: 143, out: "" });
   });
 
   test("streams sub prints items and gaps, up to the limit", async () => {
@@ -214,7 +220,7 @@ describe("lock", () => {
       signal: stop.signal,
     });
     await vi.waitFor(() => expect(readFileSync(file, "utf8")).toBe("started\n"), 60_000);
-    stop.abort(new Interrupted("SIGTERM", 0));
+    stop.abort(new Interrupted("SIGTERM", 143));
     expect((await running).exitCode).toBe(143);
     expect(readFileSync(file, "utf8")).toBe("stopped\n");
   });

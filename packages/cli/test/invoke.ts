@@ -53,7 +53,7 @@ export async function invoke(
 ): Promise<Invoked> {
   const stop = new AbortController();
   const { until, by = "SIGINT", signal = stop.signal } = options;
-  const end = new Interrupted(by, by === "SIGINT" ? 130 : 0);
+  const end = new Interrupted(by, by === "SIGINT" ? 130 : 143);
   const out = sink(options.columns, (text) => {
     options.onOut?.(text);
     if (until?.test(out.text())) stop.abort(end);

@@ -257,23 +257,20 @@ test("things that are used together are parted only by force", async () => {
 });
 
 test.each([
-  ["SIGINT", 130, 130],
-  ["SIGTERM", 0, 143],
-] as const)(
-  "%s calls a move off, and the exit code does not claim success",
-  async (name, code, expected) => {
-    await using _job = await holdJob();
-    const stop = new AbortController();
-    const { exitCode, out } = await mosaik("data move emails --to jobs --drain 10m --yes", {
-      signal: stop.signal,
-      onErr: (text) =>
-        text.includes("waiting for running jobs") && stop.abort(new Interrupted(name, code)),
-    });
-    expect([exitCode, JSON.parse(out).outcome]).toEqual([expected, "called-off"]);
-    expect((await mosaik("data move --cancel --yes")).err).toContain("no such move is under way");
-    expect(await places()).toContain("emails in default");
-  },
-);
+  ["SIGINT", 130],
+  ["SIGTERM", 143],
+] as const)("%s calls a move off, and the exit code does not claim success", async (name, code) => {
+  await using _job = await holdJob();
+  const stop = new AbortController();
+  const { exitCode, out } = await mosaik("data move emails --to jobs --drain 10m --yes", {
+    signal: stop.signal,
+    onErr: (text) =>
+      text.includes("waiting for running jobs") && stop.abort(new Interrupted(name, code)),
+  });
+  expect([exitCode, JSON.parse(out).outcome]).toEqual([code, "called-off"]);
+  expect((await mosaik("data move --cancel --yes")).err).toContain("no such move is under way");
+  expect(await places()).toContain("emails in default");
+});
 
 test("an interruption at the last step leaves the data where the command says, and never frozen", async () => {
   const stop = new AbortController();

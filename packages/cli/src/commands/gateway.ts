@@ -19,7 +19,7 @@ import { CliError } from "../errors.ts";
 import { withCustomNode } from "../network/join.ts";
 import { cutIfStalled } from "../network/stalled-streams.ts";
 import { Printer } from "../output/printer.ts";
-import { whenAborted } from "../output/repeat.ts";
+import { whenTerminated } from "../output/repeat.ts";
 
 /** Serves the definitions of a module over HTTP until it is interrupted, and then finishes the open requests. */
 export async function runGateway(
@@ -69,7 +69,7 @@ export async function runGateway(
       if (printer.format !== "table") printer.item(facts, () => []);
       else printer.lines(Object.entries(urls).map(([name, at]) => [{ text: name.padEnd(9) + at }]));
       try {
-        await whenAborted(signal);
+        await whenTerminated(signal);
       } finally {
         // The probes must still answer while the requests drain.
         await node.close();

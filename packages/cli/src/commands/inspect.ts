@@ -10,7 +10,7 @@ import { serveInspector } from "../inspector/serve.ts";
 import { readKeyOf } from "../network/inspect.ts";
 import { startCliNode, withCustomNode } from "../network/join.ts";
 import { notice, Printer } from "../output/printer.ts";
-import { whenAborted } from "../output/repeat.ts";
+import { whenTerminated } from "../output/repeat.ts";
 
 /** Options of `inspect`. */
 export type InspectCommandOptions = ActFlags & {
@@ -43,7 +43,7 @@ export async function inspect(
     }
     // The command outlives data nodes that keep their data in memory. It holds nothing of the old data, so it goes on.
     const stopAccepting = every(systemClock, acceptLossEveryMs, () => node.data.acceptDataLoss());
-    await whenAborted(signal).finally(stopAccepting);
+    await whenTerminated(signal).finally(stopAccepting);
   });
 }
 

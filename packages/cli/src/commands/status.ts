@@ -6,7 +6,7 @@ import { Exit, exitCodes } from "../errors.ts";
 import { readKeyOf } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { notice, Printer } from "../output/printer.ts";
-import { whenAborted } from "../output/repeat.ts";
+import { whenTerminated } from "../output/repeat.ts";
 import { stateStyles } from "../terminal/overview.ts";
 
 /**
@@ -40,7 +40,7 @@ async function serveStatus(
     options,
     `serving the problems as Prometheus metrics at ${server.url}/metrics`,
   );
-  await whenAborted(signal);
+  await whenTerminated(signal);
 }
 
 /** Prints the health of the network in one line; exits with 7 if it has a problem. */

@@ -9,7 +9,7 @@ import {
 import { readArgument, readLines } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError, failIfTerminated } from "../../errors.ts";
+import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { notice, Printer } from "../../output/printer.ts";
@@ -153,7 +153,7 @@ export async function importEntries(
     }
     const text = `${written} ${written === 1 ? "entry" : "entries"} written${expired > 0 ? `, ${expired} had expired` : ""}`;
     printer.one({ collection: name, entries: written, expired }, () => [[{ text }]]);
-  }).catch(failIfTerminated);
+  });
 }
 
 async function* batchesOf(

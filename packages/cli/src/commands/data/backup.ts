@@ -10,7 +10,7 @@ import { keyspaceMachine, readBackedUpSpace } from "@mosaik/store/machine";
 import { sqliteEngine } from "@mosaik/store/node";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError, failIfTerminated, unwritable } from "../../errors.ts";
+import { CliError, unwritable } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
@@ -46,9 +46,7 @@ export async function backUp(
   const printer = new Printer(environment, options);
   const file = resolve(environment.cwd, name);
   if (options.fromDir !== undefined)
-    return saveFolder(environment, options, resolve(environment.cwd, options.fromDir), file).catch(
-      failIfTerminated,
-    );
+    return saveFolder(environment, options, resolve(environment.cwd, options.fromDir), file);
   await withNode(environment, options, async (session) => {
     const [all, groups] = await Promise.all([
       readSpaces(environment, options, session).then(withStopped),
@@ -83,7 +81,7 @@ export async function backUp(
       ),
     ];
     printer.one({ file, bytes: size, spaces }, () => lines.map((text) => [{ text }]), file);
-  }).catch(failIfTerminated);
+  });
 }
 
 /** Adds the spaces whose data nodes were all stopped. Only the other data nodes remember those. */

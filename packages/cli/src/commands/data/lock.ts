@@ -1,7 +1,7 @@
 import { isMosaikError, onAbort } from "@mosaik/primitives";
 import type { JoinFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError, Exit, exitCodes, failIfTerminated } from "../../errors.ts";
+import { CliError, Exit, exitCodes } from "../../errors.ts";
 import { startCliNode, withCustomNode } from "../../network/join.ts";
 import { notice } from "../../output/printer.ts";
 import { startCommand } from "../node/child-command.ts";
@@ -55,6 +55,6 @@ export async function runLocked(
       process.off("SIGTSTP", ignore);
       await lock.release();
     }
-  }).catch(failIfTerminated);
+  });
   throw new Exit(exitCode);
 }

@@ -12,7 +12,7 @@ import {
 } from "@mosaik/store/tools";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError, failIfTerminated } from "../../errors.ts";
+import { CliError } from "../../errors.ts";
 import { type ClientNode, deadlineOf, type NodeSession, withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { factLines, formatDuration, notice, Printer } from "../../output/printer.ts";
@@ -99,7 +99,7 @@ export async function move(
       else environment.stderr.write(unfinishedWarning(plan));
       throw error;
     }
-  }).catch(failIfTerminated);
+  });
 }
 
 /** Never leaves a set frozen after Ctrl-C: the move is called off, or finished if it is too late for that. */

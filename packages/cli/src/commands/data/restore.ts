@@ -4,7 +4,7 @@ import { defaultSpace, keyspaceMachineName } from "@mosaik/store";
 import { readBackedUpSpace } from "@mosaik/store/machine";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError, failIfTerminated } from "../../errors.ts";
+import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { type RestoreFlags, recoverIn, restoreSnapshots, verifyFile } from "../groups/recover.ts";
@@ -12,6 +12,9 @@ import { findGroup, readGroupViews } from "../groups/views.ts";
 import { findSnapshots } from "./backup-file.ts";
 import { chooseSpaces, quoted, readSpaces, type SpacesFlag } from "./data-nodes.ts";
 import { findSplitMoves, undoesMove } from "./split-moves.ts";
+
+const lossWarning =
+  "data loss: a restore discards everything that was written since the backup, including jobs and events from the PostgreSQL outbox, which does not deliver them again";
 
 /**
  * Replaces each space that a backup has with its state there. After any error except `UNKNOWN_OUTCOME`, nothing has
@@ -75,6 +78,7 @@ export async function restore(
     const untouched = live.map(({ name }) => name).filter((name) => !spaces.includes(name));
     if (untouched.length > 0)
       notice(environment, options, `these spaces stay as they are: ${quoted(untouched)}`);
+    notice(environment, options, lossWarning);
 
     const { restored, saved } = await restoreSnapshots(
       environment,
@@ -92,7 +96,7 @@ export async function restore(
       ...(saved ? [[{ text: `the previous data was saved to ${saved.file}` }]] : []),
       [{ text: isNamed ? `restored ${quoted(spaces)} from ${path}` : `restored ${path}` }],
     ]);
-  }).catch(failIfTerminated);
+  });
 }
 
 /** Reads a backup to its end, and describes the spaces in it. */

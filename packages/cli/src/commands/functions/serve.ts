@@ -7,7 +7,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { withCustomNode } from "../../network/join.ts";
 import { jsonOf, Printer } from "../../output/printer.ts";
-import { whenAborted } from "../../output/repeat.ts";
+import { whenTerminated } from "../../output/repeat.ts";
 import { hasProcessGroups, supervise } from "../node/child-command.ts";
 import { codecs } from "../streams/definition.ts";
 import { startFunctionNode } from "./call.ts";
@@ -39,7 +39,7 @@ export async function serveFunction(
       printer.one({ serving: name, peer: node.peer }, () => [
         [{ text: `serving '${name}' on node ${node.nameOf(node.peer)}; Ctrl-C stops it` }],
       ]);
-      await whenAborted(signal);
+      await whenTerminated(signal);
     },
     { listen: "for-peers", logs: "text" },
   );

@@ -11,7 +11,7 @@ import { rememberRevocations } from "../../network/admission.ts";
 import { readKeyOf } from "../../network/inspect.ts";
 import { baseInit, type CliNode } from "../../network/join.ts";
 import { notice, Printer } from "../../output/printer.ts";
-import { whenAborted } from "../../output/repeat.ts";
+import { whenTerminated } from "../../output/repeat.ts";
 import type { Line } from "../../terminal/text.ts";
 
 type Relay = NonNullable<Libp2pTransportOptions["relay"]>;
@@ -69,7 +69,7 @@ export async function runNode(
       data: data === "none" ? undefined : data,
       spaces: options.space,
     });
-    await whenAborted(environment.signal);
+    await whenTerminated(environment.signal);
   } finally {
     notice(environment, options, "leaving the network");
     await node.close();
@@ -155,7 +155,7 @@ function announce(printer: Printer, node: CliNode, service: Service): void {
     network,
     name,
     peer,
-    addresses: [...addresses],
+    addresses: addresses.map(formatAddress),
     invite,
     ...service,
   };
@@ -165,7 +165,7 @@ function announce(printer: Printer, node: CliNode, service: Service): void {
     [{ text: `network  ${network}` }],
     [{ text: `name     ${name}` }],
     [{ text: `peer     ${peer}` }],
-    ...addresses.map((address) => [{ text: `address  ${formatAddress(address)}` }]),
+    ...facts.addresses.map((address) => [{ text: `address  ${address}` }]),
     ...(data === undefined ? [] : [[{ text: `data     ${data}` }]]),
     ...(spaces === undefined ? [] : [[{ text: `space    ${spaces.join(", ")}` }]]),
     ...(health === undefined ? [] : [[{ text: `health   ${health}` }]]),
