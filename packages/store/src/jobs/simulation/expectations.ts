@@ -7,7 +7,10 @@ import type { KeyspaceMember } from "../../data-node/member.ts";
 export const expectedCodes: readonly string[] = ["UNAVAILABLE", "NO_QUORUM", "UNKNOWN_OUTCOME"];
 
 /** Repeats a call for as long as the faults make it fail. */
-export async function insist<Value>(sim: Simulation, call: () => Promise<Value>): Promise<Value> {
+export async function insist<Value>(
+  sim: Pick<Simulation, "sleep">,
+  call: () => Promise<Value>,
+): Promise<Value> {
   for (;;) {
     try {
       return await call();

@@ -36,6 +36,14 @@ export class Books {
       }
     | undefined;
 
+  execute(name: string, attempt: number): void {
+    this.executions.push({ name, attempt });
+  }
+
+  apply(idempotencyKey: string, effect: Effect): void {
+    this.effects.set(idempotencyKey, effect);
+  }
+
   count(effect: Effect): number {
     return [...this.effects.values()].filter((one) => one === effect).length;
   }

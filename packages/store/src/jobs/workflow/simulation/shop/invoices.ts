@@ -35,7 +35,7 @@ export const newInvoice: Invoice = {
 
 /** Marks the invoice of an order as paid, in one of the ways in which people change a value. */
 export async function markPaid(
-  { node }: Process,
+  { node }: Pick<Process, "node">,
   release: Release,
   { number }: Order,
   step: Step,

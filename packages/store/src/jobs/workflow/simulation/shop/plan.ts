@@ -67,19 +67,24 @@ export function planOf(dice: Dice, seed: number): Plan {
     flaw: dice.pick(flaws),
     reusesName: dice.chance(0.2),
     faults: isCalm ? [] : dice.sample(faults, dice.between(1, 3)),
-    orders: Array.from({ length: dice.between(6, 12) }, (_, number) => ({
-      number,
-      bank: dice.pick(["fine", "fine", "fine", "slow", "slow", "down", "busy", "declines"]),
-      notes: dice.between(0, 3),
-      hasLateNote: dice.chance(0.3),
-      decision: dice.chance(0.75) ? "approval" : dice.pick(["withdrawal", "timeout"]),
-      carrier:
-        number === 0 && dice.chance(0.3)
-          ? "outage"
-          : dice.pick(["fine", "fine", "fine", "down", "down", "refuses"]),
-      cancelledIn: dice.chance(0.25)
-        ? dice.pick(["charge", "insure", "quote:air", "ship", "sms"])
-        : undefined,
-    })),
+    orders: Array.from({ length: dice.between(6, 12) }, (_, number) => drawOrder(dice, number)),
+  };
+}
+
+/** Draws what happens to an order. Only the first order of a shop can meet an outage. */
+export function drawOrder(dice: Dice, number: number): Order {
+  return {
+    number,
+    bank: dice.pick(["fine", "fine", "fine", "slow", "slow", "down", "busy", "declines"]),
+    notes: dice.between(0, 3),
+    hasLateNote: dice.chance(0.3),
+    decision: dice.chance(0.75) ? "approval" : dice.pick(["withdrawal", "timeout"]),
+    carrier:
+      number === 0 && dice.chance(0.3)
+        ? "outage"
+        : dice.pick(["fine", "fine", "fine", "down", "down", "refuses"]),
+    cancelledIn: dice.chance(0.25)
+      ? dice.pick(["charge", "insure", "quote:air", "ship", "sms"])
+      : undefined,
   };
 }

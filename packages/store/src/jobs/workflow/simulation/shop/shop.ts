@@ -1,5 +1,5 @@
 // The application: three releases of one workflow, written as people write it.
-import { isMosaikError, sleep } from "@mosaik/primitives";
+import { type Clock, isMosaikError, sleep } from "@mosaik/primitives";
 import type { Process } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineMap } from "../../../../index.ts";
@@ -59,7 +59,7 @@ export class Limiter {
 /** What a handler needs of its process. */
 export interface Host {
   readonly plan: Plan;
-  readonly process: Process;
+  readonly process: Pick<Process, "node" | "dice"> & { readonly clock: Clock };
   readonly release: Release;
   readonly limiter: Limiter;
   /** The number of handlers that are waiting for a lock. */
@@ -177,7 +177,7 @@ export class Fulfilment {
   ): Promise<void> {
     const apply = (what: Effect, step: Step): void => {
       this.#trace(`has the effect ${what}`);
-      this.#books.effects.set(step.idempotencyKey, what);
+      this.#books.apply(step.idempotencyKey, what);
     };
     return this.#run.step(
       effect,
@@ -196,7 +196,7 @@ export class Fulfilment {
   /** A request takes time on its way there and back. Once it is sent, no signal stops it. */
   async #execute(name: string, { attempt }: Step, work: () => unknown): Promise<void> {
     const { clock, dice } = this.#host.process;
-    this.#books.executions.push({ name, attempt });
+    this.#books.execute(name, attempt);
     this.#trace(`executes ${name}, attempt ${attempt}`);
     await sleep(clock, dice.between(1, 80));
     await work();

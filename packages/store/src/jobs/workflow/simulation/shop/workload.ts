@@ -8,26 +8,14 @@ import type {
   Workload,
   WorkloadRun,
 } from "@mosaik/simulator";
-import type { JobWorker, SignalDefinition } from "../../../index.ts";
+import type { JobWorker } from "../../../index.ts";
 import { affects, insist } from "../../../simulation/expectations.ts";
-import { Books, type SentSignal } from "./books.ts";
-import { Invoices, newInvoice } from "./invoices.ts";
+import { Books } from "./books.ts";
 import { checkOrder } from "./model.ts";
 import { busyMs, type Order, type Plan, planOf, type Release } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
-import {
-  Checkout,
-  definitionsOf,
-  docks,
-  Fulfilment,
-  type Host,
-  Limiter,
-  Note,
-  type Numbered,
-  numberOf,
-  Reserved,
-  Withdrawal,
-} from "./shop.ts";
+import { definitionsOf, docks, Fulfilment, type Host, Limiter, numberOf } from "./shop.ts";
+import { idOf, Website } from "./website.ts";
 
 /** How long the orders may take after the last fault and the last deploy, in milliseconds. */
 const endingMsMax = 300_000;
@@ -53,8 +41,9 @@ export const shop: Workload<Plan> = {
   create: (sim, plan, dice) => new Story(sim, plan, dice),
 };
 
-const { Orders, Approval } = definitionsOf("new");
-const idOf = ({ number }: Order): string => `order ${number}`;
+const { Orders } = definitionsOf("new");
+
+type SimulatedHost = Host & { readonly process: Process };
 
 class Story implements WorkloadRun {
   readonly #sim: Simulation;
@@ -65,7 +54,7 @@ class Story implements WorkloadRun {
   readonly #website: Machine;
   /** The machines of the workers, each with the release that its next process will run. */
   readonly #installed = new Map<Machine, Release>();
-  readonly #hosts: Host[] = [];
+  readonly #hosts: SimulatedHost[] = [];
   #isCalm = true;
   #isOver = false;
 
@@ -90,26 +79,23 @@ class Story implements WorkloadRun {
   }
 
   async act(): Promise<void> {
-    const customers = [...this.#books].map(([order, books]) => this.#buy(order, books));
+    const website = this.#openWebsite();
+    const customers = [...this.#books].map(([order, books]) => website.buy(order, books));
     await Promise.all([...customers, this.#deploy()]);
   }
 
   async settle(): Promise<void> {
     const sim = this.#sim;
     const orders = await this.#node.open(Orders);
-    const reservations = await this.#node.open(Reserved);
-    const invoices = await this.#node.open(Invoices);
+    const website = this.#openWebsite();
     for (const endMs = sim.now + endingMsMax; sim.now < endMs; await sim.sleep(500)) {
       const { completed, failed, cancelled } = await insist(sim, () => orders.counts());
       if (completed + failed + cancelled === this.#books.size) break;
     }
     await this.#checkLeaks();
     for (const [order, books] of this.#books) {
-      const job = await insist(sim, () => orders.get(idOf(order)));
-      const timeline = await insist(sim, () => orders.steps(idOf(order)));
-      const reserved = (await insist(sim, () => reservations.get(idOf(order)))) ?? 0;
-      const invoice = await insist(sim, () => invoices.get(String(order.number)));
-      books.end = job && { job, timeline, reserved, invoice };
+      books.end = await website.readEnd(order);
+      const { job, timeline = [] } = books.end ?? {};
       sim.count(job?.state === "completed" ? "shippedOrders" : "refusedOrders");
       sim.count("refunds", books.count("refund"));
       sim.count("unreceivedSignals", timeline.filter(({ state }) => state === "unreceived").length);
@@ -131,6 +117,10 @@ class Story implements WorkloadRun {
     return process.node;
   }
 
+  #openWebsite(): Website {
+    return new Website(this.#sim, this.#node, this.#dice, this.#plan);
+  }
+
   /** Rolls each release out to one worker after the other, so that releases run side by side. */
   async #deploy(): Promise<void> {
     const { deploys, reusesName } = this.#plan;
@@ -146,60 +136,20 @@ class Story implements WorkloadRun {
     }
   }
 
-  /** Plays the customer of an order, and the operator who cancels it. */
-  async #buy(order: Order, books: Books): Promise<void> {
-    const sim = this.#sim;
-    const dice = this.#dice;
-    const id = idOf(order);
-    const orders = await this.#node.open(Orders);
-    // The website is deployed too, so its values may have either format, whatever the workers run.
-    const format = (number: number): Numbered => (dice.chance(0.3) ? { number } : number);
-    const send = async <Value>(
-      signal: SignalDefinition<Value>,
-      wrap: (number: number) => Value,
-    ) => {
-      await sim.sleep(dice.pick([0, dice.between(0, 1_000)]));
-      await insist(sim, async () => {
-        const sent: SentSignal = { name: signal.name, answer: "unknown" };
-        const number = books.signals.push(sent) - 1;
-        sent.answer = (await orders.signal(id, signal, wrap(number))) ? "accepted" : "refused";
-        sim.trace(`${id} has ${sent.answer} the signal ${number} (${sent.name})`);
-      });
-    };
-    const cancel = async (): Promise<void> => {
-      const isDue = () => books.executions.some(({ name }) => name === order.cancelledIn);
-      if (order.cancelledIn === undefined || !(await sim.until(isDue, busyMs))) return;
-      await sim.sleep(dice.pick([0, dice.between(0, 2_000)]));
-      sim.trace(`cancel ${id}`);
-      books.isCancelled = true;
-      await insist(sim, () => orders.cancel(id));
-    };
-
-    await sim.sleep(dice.between(0, busyMs - 2_000));
-    const value = format(order.number);
-    const invoices = Invoices.createHandle(this.#node.data.client);
-    await insist(sim, () => invoices.setIfAbsent(String(order.number), newInvoice));
-    await insist(sim, () => orders.add(value, { id }));
-    const cancelling = cancel();
-    for (let left = order.notes; left > 0; left--) await send(Note, Number);
-    await send(Checkout, Number);
-    // With a reused name, an order may be bound to the old release, which must be able to read its approval.
-    if (order.decision === "approval")
-      await send(Approval, this.#plan.reusesName ? Number : format);
-    if (order.decision === "withdrawal") await send(Withdrawal, Number);
-    if (order.hasLateNote) await send(Note, Number);
-    // An impatient customer submits the order again.
-    if (dice.chance(0.3)) await insist(sim, () => orders.add(value, { id }));
-    await cancelling;
-  }
-
   #work(process: Process): Program {
     const sim = this.#sim;
     const plan = this.#plan;
     const { machine, node, dice } = process;
     const release = this.#installed.get(machine) ?? "old";
     const trace = (line: string): void => sim.trace(`${machine.name} ${line}`);
-    const host: Host = { plan, process, release, limiter: new Limiter(), lockWaits: 0, trace };
+    const host: SimulatedHost = {
+      plan,
+      process,
+      release,
+      limiter: new Limiter(),
+      lockWaits: 0,
+      trace,
+    };
     this.#hosts.push(host);
     trace(`runs the ${release} release`);
     const orders = definitionsOf(release, plan.flaw).Orders.createHandle(node.data.client);
@@ -227,7 +177,7 @@ class Story implements WorkloadRun {
   }
 
   /** A closing worker waits only for the steps that are running, and for the locks that its handlers have asked for. */
-  async #close(host: Host, worker: JobWorker): Promise<void> {
+  async #close(host: SimulatedHost, worker: JobWorker): Promise<void> {
     const sim = this.#sim;
     let isClosed = false;
     const closing = worker.close().then(() => {
