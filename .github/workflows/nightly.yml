@@ -60,8 +60,8 @@ jobs:
             run: pnpm sim first-node --seeds 500 --from "$FROM" && pnpm sim first-node --planted
           - name: planted bugs in streams
             run: pnpm sim streams --planted
-          - name: shared data in processes
-            run: go -C tooling/porcupine test && pnpm soak data --minutes 10 --seed "$FROM"
+          - name: all workloads in processes
+            run: go -C tooling/porcupine test && pnpm soak all --minutes 10 --seed "$FROM"
           - name: operations in processes
             run: pnpm soak operations --minutes 10 --seed "$FROM"
           - name: false alarms

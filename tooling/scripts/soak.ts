@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 
 const runs: Readonly<Record<string, string>> = {
-  data: "../../packages/mosaik/test/soak/main.ts",
+  all: "../../packages/mosaik/test/soak/main.ts",
   operations: "../../packages/mosaik/test/soak/main.ts",
   groups: "../../packages/groups/test/processes/main.ts",
 };

@@ -64,9 +64,9 @@ function checkImports(
       found.push({ ...place, problem, fix: "import the package by its name" });
     }
     const name = packageOf(specifier);
-    // A workload sits beside its feature, but runs on whole nodes.
+    // A workload sits beside its feature, but runs on whole nodes. The soak test runs workloads in real processes.
     const isForWorkloads = name === "mosaik" || name === "@mosaik/simulator";
-    if (isForWorkloads && module.path.includes("/simulation/")) continue;
+    if (isForWorkloads && /\/(simulation|test\/soak)\//.test(module.path)) continue;
     if (name === undefined || inTests) {
       if (name !== undefined && packages.has(name) && !mayUse(manifest.name, name, true)) {
         const problem = `a test of ${manifest.name} imports ${name}`;

@@ -278,7 +278,9 @@ export class FileLogBackend implements LogBackend {
   #file(name: string): Promise<OpenFile> {
     const known = this.#open.get(name);
     if (known) return known;
-    const open = this.#directory.open(name, name.startsWith("log-") ? "through" : "buffered");
+    let writes: "through" | "buffered" = name.startsWith("log-") ? "through" : "buffered";
+    PLANTED: if (globalThis.plantedBug === "unsynced-journal") writes = "buffered";
+    const open = this.#directory.open(name, writes);
     this.#open.set(name, open);
     open.catch(() => this.#open.delete(name)); // callers of `open` handle it
     return open;

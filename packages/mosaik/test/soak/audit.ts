@@ -1,6 +1,4 @@
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
-import type { PorcupineOperation } from "../../../groups/test/processes/porcupine.ts";
+import { askPorcupine, type PorcupineOperation } from "../../../groups/test/processes/porcupine.ts";
 import {
   checkCopies,
   checkExclusion,
@@ -10,38 +8,72 @@ import {
   checkOrder,
   checkSchedule,
   isCopyOf,
+  partOf,
 } from "../../../store/src/simulation/checks.ts";
-import type { Step } from "../../../store/src/simulation/events.ts";
+import type { Step, Values } from "../../../store/src/simulation/events.ts";
 import { Journal } from "../../../store/src/simulation/journal.ts";
-import type { Role } from "../../../store/src/simulation/program.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Witness } from "./witness.ts";
+
+/** For how long a holding that has ended is still compared with new ones, in milliseconds. */
+const holdingKeptMs = 30_000;
+
+/**
+ * Lets the clients rest, waits until everything works, and checks all that has happened since the last audit. It then
+ * forgets that, so that neither the memory nor the time of the checks grows with the length of a run.
+ *
+ * @throws if a promise was broken. The journal has the violations.
+ */
+export async function audit(
+  cluster: Cluster,
+  witness: Witness,
+  historyFile: string | undefined,
+  say: (line: string) => void,
+): Promise<void> {
+  const { journal } = cluster;
+  const { violations } = journal;
+  const beganAt = cluster.now;
+  await expectRecovery(cluster, witness);
+  for (const model of cluster.models) violations.push(...(await model.audit()));
+
+  const steps = witness.steps();
+  violations.push(...checkAlways(cluster), ...checkInvariants(steps));
+  if (witness.hasGap) say("the witness has missed changes, so only Porcupine checks this order");
+  else {
+    violations.push(...checkSteps(journal, steps));
+    cluster.count("audits with every step");
+  }
+  const history = historyOf(journal, steps[0]?.state ?? {});
+  const verdict = askPorcupine(history, historyFile, say);
+  if (verdict === "passed") cluster.count("operations that Porcupine passed", history.length);
+  else violations.push(`the check of Porcupine has ${verdict === "failed" ? "failed" : "not run"}`);
+  if (violations.length > 0) throw new Error("an audit has failed");
+
+  countAndForget(cluster);
+  witness.forget();
+  say(`audit: no violation, after ${Math.round(cluster.now - beganAt)} ms`);
+}
 
 /** Lets the writers rest, and waits until the witness has seen all that they wrote. */
 export async function quieten(cluster: Cluster, witness: Witness): Promise<void> {
   await cluster.setWriting(false);
   await cluster.settle();
-  const book = await witness.readBook();
-  await cluster.expect("the witness has the whole book", () => isCopyOf(book, witness.book));
-  for (let reads = 0; !(await witness.hasCache()); reads++) {
-    if (reads === 1_000) throw new Error("the witness does not get the content of the cache");
-  }
+  await cluster.expect("the witness has the whole book", async () =>
+    isCopyOf(await witness.readBook(), witness.book),
+  );
+  await cluster.expect("the witness has the whole cache", () => witness.hasCache());
 }
 
 /** Waits until everything works, now that the faults have ended. */
-export async function expectRecovery(cluster: Cluster, witness: Witness): Promise<void> {
+async function expectRecovery(cluster: Cluster, witness: Witness): Promise<void> {
   const { journal } = cluster;
   await quieten(cluster, witness);
   const calmAt = cluster.now;
-  const clients = cluster.clients.flatMap(({ part }) =>
-    part.kind === "clients" ? part.clients : [],
-  );
-  const playing = (role: Role) => clients.filter(({ roles }) => roles.includes(role));
-  for (const kind of ["watch", "replica"] as const) {
-    await cluster.expect(`every ${kind} has the final state`, () =>
-      playing(kind).every(({ number }) => {
-        const copy = journal.copies.findLast((one) => one.of === kind && one.process === number);
-        return copy !== undefined && isCopyOf(witness.book, copy.values);
+  for (const copier of ["watch", "key watch", "prefix watch", "replica"] as const) {
+    await cluster.expect(`every ${copier} has the final state`, () =>
+      cluster.playing(copier === "replica" ? copier : "watch").every((process) => {
+        const copy = journal.copies.findLast((one) => one.of === copier && one.process === process);
+        return copy !== undefined && isCopyOf(partOf(witness.book, copier), copy.values);
       }),
     );
   }
@@ -60,33 +92,47 @@ export async function expectRecovery(cluster: Cluster, witness: Witness): Promis
   });
 }
 
-/** The checks of the simulation. Those that need every step are left out unless the witness has seen them all. */
-export function* audit(
-  cluster: Cluster,
-  steps: readonly Step[],
-  isComplete: boolean,
-): Generator<string> {
-  const { journal } = cluster;
-  yield* journal.violations;
-  yield* checkInvariants(isComplete ? steps : []);
+/** The checks of the simulation that need nothing but the journal, and so hold for a run that was cut short. */
+export function* checkAlways({ journal, epochMs }: Cluster): Generator<string> {
   yield* checkExclusion(withDecisivePauses(journal));
-  yield* checkSchedule(journal, cluster.epochMs);
-  for (const name of readdirSync(cluster.folder).filter((one) => one.startsWith("output-"))) {
-    const lines = readFileSync(join(cluster.folder, name), "utf8").split("\n");
-    yield* lines
-      .filter((line) => /please report|machine threw/.test(line))
-      .map((line) => `${name}: ${line}`);
-  }
-  if (!isComplete) return;
+  yield* checkSchedule(journal, epochMs);
+}
+
+/** The checks of the simulation that need every step. */
+function* checkSteps(journal: Journal, steps: readonly Step[]): Generator<string> {
+  // The copies that were kept from before the last audit have been checked.
+  const copies = new Journal();
+  copies.copies.push(
+    ...journal.copies.filter(({ version }) => version >= (steps[0]?.version ?? 0)),
+  );
   yield* checkOrder(journal, atEarliest(journal, steps));
   yield* checkExpiry(journal, steps);
-  yield* checkCopies(journal, steps);
+  yield* checkCopies(copies, steps);
   yield* checkJobs(journal, steps, false);
 }
 
-/** The operations on the book. Porcupine's model has no clock, so it cannot judge the entries of the cache. */
-export function historyOf(journal: Journal): PorcupineOperation[] {
-  return [...journal.operations.values()].flatMap((operation) => {
+/** Counts what an audit has checked, and keeps only what the next audit needs of it. */
+function countAndForget(cluster: Cluster): void {
+  const { operations, holdings, copies, jobRuns } = cluster.journal;
+  for (const { name, outcome, error } of operations.values())
+    cluster.count(error ?? { ok: name, failed: "not applied", unknown: "caller died" }[outcome]);
+  operations.clear();
+  for (const [id, { endedAt }] of holdings) {
+    if (endedAt < cluster.now - holdingKeptMs) holdings.delete(id);
+  }
+  cluster.count("jobs", jobRuns.splice(0).length);
+  const latest = new Map(copies.map((copy) => [`${copy.of} ${copy.process}`, copy]));
+  cluster.count("copies", copies.length - latest.size);
+  copies.splice(0, copies.length, ...latest.values());
+}
+
+/** The operations on the book, after writes that set up its first state. Porcupine's model has no clock, so it cannot judge the entries of the cache. */
+function historyOf(journal: Journal, first: Values): PorcupineOperation[] {
+  const setUp = { client: 99, name: "set up", calledAt: 0, returnedAt: 0, outcome: "ok" } as const;
+  const start = Object.entries(first)
+    .filter(([key]) => key.startsWith("book/"))
+    .map(([key, value]) => ({ ...setUp, writes: { [key]: value } }));
+  const operations = [...journal.operations.values()].flatMap<PorcupineOperation>((operation) => {
     const {
       process: client,
       name,
@@ -105,6 +151,7 @@ export function historyOf(journal: Journal): PorcupineOperation[] {
     );
     return isOfBook ? { ...call, reads, excluded, writes } : [];
   });
+  return [...start, ...operations];
 }
 
 /**

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { createNode, defineMap, type Node } from "mosaik";
+import { defineMap } from "mosaik";
 import { z } from "zod";
 import type { Cluster } from "./cluster.ts";
 
@@ -10,7 +10,7 @@ const entriesPerWrite = 20;
 
 /** Stores some megabytes in entries of 10 kB. */
 export async function storeBallast(cluster: Cluster, megabytes: number): Promise<void> {
-  await using node = await connect(cluster);
+  await using node = await cluster.connect();
   const ballast = await node.open(Ballast);
   for (let first = 0; first < megabytes * entriesPerMegabyte; first += entriesPerWrite) {
     const keys = Array.from({ length: entriesPerWrite }, (_, at) => first + at);
@@ -20,16 +20,12 @@ export async function storeBallast(cluster: Cluster, megabytes: number): Promise
 
 /** Reads everything that {@link storeBallast} has stored, and throws if an entry is missing or has changed. */
 export async function expectBallast(cluster: Cluster, megabytes: number): Promise<void> {
-  await using node = await connect(cluster);
+  await using node = await cluster.connect();
   const ballast = await node.open(Ballast);
   let intact = 0;
   for await (const [key, text] of ballast.entries()) if (text === textOf(key)) intact++;
   const stored = megabytes * entriesPerMegabyte;
   if (intact !== stored) throw new Error(`${intact} of ${stored} large entries are intact`);
-}
-
-function connect({ shared: { network, secret }, seeds }: Cluster): Promise<Node> {
-  return createNode({ network, secret, seeds, listen: [] });
 }
 
 function textOf(key: number): string {

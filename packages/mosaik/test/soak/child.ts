@@ -1,32 +1,29 @@
 import { openSync, writeSync } from "node:fs";
 import { flushCompileCache } from "node:module";
 import { RecoverAction } from "@mosaik/groups";
-import { seededRandom } from "@mosaik/primitives";
-import { systemClock } from "@mosaik/primitives/system";
-import { createNode, type Node } from "mosaik";
-import { Program, type Role, roles } from "../../../store/src/simulation/program.ts";
+import { createNode } from "mosaik";
 import { Firewall } from "./firewall.ts";
-import { type Heartbeat, type Launch, type Line, machineMs, type Order } from "./messages.ts";
+import {
+  type Heartbeat,
+  type Launch,
+  type Line,
+  machineMs,
+  type Order,
+  type Running,
+} from "./messages.ts";
 
-const heartbeatMs = 100;
+const heartbeatMs = 250;
+/** How often a process of clients looks whether its timers are late, in milliseconds. */
+const stallCheckMs = 100;
 /** A process whose timers are later than this counts as paused, in milliseconds. */
 const latenessMsMax = 250;
-/** The mean pause between two operations of a role, in milliseconds. */
-const pauseMs = 400;
 
-/** What differs between a data node and a process of clients. */
-interface Running {
-  describe(): Omit<Heartbeat, "at">;
-  obey(order: Order): Promise<void>;
-  close(): Promise<unknown>;
-}
-
-/** Runs a data node or some clients with the default options, until SIGTERM closes them. */
+/** Runs the nodes of a process with the default options, until SIGTERM closes them. */
 export async function runProcess(launch: Launch): Promise<void> {
   const firewall = new Firewall();
   firewall.block(launch.blocked);
   const now = (): number => machineMs() - launch.originMs;
-  const starting = launch.kind === "data node" ? runDataNode(launch) : runClients(launch, now);
+  const starting = start(launch, now);
   process.on("message", async (order: Order) => {
     if (order.kind === "block") firewall.block(order.ports);
     else await (await starting).obey(order);
@@ -40,8 +37,28 @@ export async function runProcess(launch: Launch): Promise<void> {
   }, heartbeatMs);
 }
 
+async function start(launch: Launch, now: () => number): Promise<Running> {
+  if (launch.kind === "data node") return runDataNode(launch);
+  const journal = openSync(launch.journal, "a");
+  // A synchronous append is there even if the process is killed next, and puts the events of all processes in order.
+  const report = (line: Line): void => void writeSync(journal, `${JSON.stringify(line)}\n`);
+  // Each kind loads only its own programs, because starting processes takes much of the soak's processor time.
+  if (launch.kind === "clients") {
+    const { runClients } = await import("./clients.ts");
+    onStall(now, (from, to) => {
+      for (const { number } of launch.clients) report({ kind: "stall", process: number, from, to });
+    });
+    return runClients(launch, now, report);
+  }
+  const { flood } = await import("./workloads/greedy.ts");
+  const { network, secret, seeds } = launch;
+  const node = await createNode({ network, secret, seeds, listen: [] });
+  void flood(node, launch.flood, report); // an error ends the process, and thereby the soak
+  return { describe: () => ({ isWriting: true }), obey: async () => {}, close: () => node.close() };
+}
+
 async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Running> {
-  const { network, secret, seeds, dir, founders, port } = launch;
+  const { network, secret, seeds, dir, founders, spaces, port } = launch;
   const listen = [`127.0.0.1:${port}`];
   const node = await createNode({
     network,
@@ -50,13 +67,19 @@ async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Runn
     listen,
     dir,
     founders,
+    space: spaces,
   });
   const { dataNode } = node;
   if (dataNode === undefined) throw new Error("a node with a folder is not a data node");
   return {
     describe: () => {
-      const { online, state, reason, role, term, instance, alarms } = dataNode.group.status.value;
-      const status = { online, state, reason, role, term, instance, settled: dataNode.settled };
+      const { online, state, reason, instance, alarms } = dataNode.group.status.value;
+      const leads: Record<string, number> = {};
+      for (const [space, { group }] of dataNode.spaces) {
+        const { role, term } = group.status.value;
+        if (role === "leader") leads[space] = term;
+      }
+      const status = { online, state, reason, leads, instance, settled: dataNode.settled };
       return { isWriting: false, dataNode: { ...status, alarms: alarms.map((one) => one.reason) } };
     },
     obey: async ({ kind }) => {
@@ -68,52 +91,6 @@ async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Runn
   };
 }
 
-async function runClients(
-  launch: Launch & { kind: "clients" },
-  now: () => number,
-): Promise<Running> {
-  const { network, secret, seeds } = launch;
-  const journal = openSync(launch.journal, "a");
-  // A synchronous append is there even if the process is killed next, and puts the events of all processes in order.
-  const report = (line: Line): void => void writeSync(journal, `${JSON.stringify(line)}\n`);
-  onStall(now, (from, to) => {
-    for (const { number } of launch.clients) report({ kind: "stall", process: number, from, to });
-  });
-  const nodes = await Promise.all(
-    launch.clients.map(({ port }) =>
-      createNode({ network, secret, seeds, listen: [`127.0.0.1:${port}`] }),
-    ),
-  );
-  const random = seededRandom(launch.seed);
-  // A program that has rested never writes again, so a new one takes over. Each needs a life of its own for its tags.
-  let life = launch.life * 1_000;
-  const play = (isPlayed: (role: Role) => boolean): Program[] =>
-    launch.clients.map((client, at) => {
-      const node = nodes[at] as Node; // there is one for each client
-      const setting = { node, clock: systemClock, random, now, pauseMs, report };
-      return new Program(
-        { ...setting, process: client.number, life: ++life },
-        client.roles.filter(isPlayed),
-      );
-    });
-  const isWriter = (role: Role): boolean => roles.indexOf(role) < roles.indexOf("elect");
-  const standing = play((role) => !isWriter(role));
-  let writers: Program[] = [];
-  return {
-    describe: () => ({ isWriting: writers.length > 0 }),
-    obey: async ({ kind }) => {
-      if (kind === "write" && writers.length === 0) writers = play(isWriter);
-      if (kind !== "rest") return;
-      await Promise.all(writers.map((program) => program.rest()));
-      writers = [];
-    },
-    close: () => {
-      for (const program of [...standing, ...writers]) program.stop();
-      return Promise.all(nodes.map((node) => node.close()));
-    },
-  };
-}
-
 /** Reports each time in which this process did not run its timers, because it was stopped or the machine was busy. */
 function onStall(now: () => number, report: (from: number, to: number) => void): void {
   let last = now();
@@ -121,6 +98,6 @@ function onStall(now: () => number, report: (from: number, to: number) => void):
     const from = last;
     last = now();
     // The stall is over once the other timers that were due have run, too.
-    if (last - from > heartbeatMs + latenessMsMax) setImmediate(() => report(from, now()));
-  }, heartbeatMs);
+    if (last - from > stallCheckMs + latenessMsMax) setImmediate(() => report(from, now()));
+  }, stallCheckMs);
 }

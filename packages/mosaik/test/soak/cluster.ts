@@ -1,15 +1,19 @@
 import { type ChildProcess, fork } from "node:child_process";
+import { Console } from "node:console";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { closeSync, openSync, readFileSync } from "node:fs";
+import { closeSync, createWriteStream, openSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Random, randomInteger } from "@mosaik/primitives";
 import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
+import { createNode, isMosaikError, type Node } from "mosaik";
 import { processEnv } from "../../../../tooling/scripts/processes/env.ts";
 import { Journal } from "../../../store/src/simulation/journal.ts";
-import type { Role } from "../../../store/src/simulation/program.ts";
+import { GrowingFile } from "./growing-file.ts";
 import {
+  type ClientRole,
+  type FloodName,
   type Heartbeat,
   type Launch,
   type Line,
@@ -17,9 +21,21 @@ import {
   type Order,
   type Part,
 } from "./messages.ts";
+import { buildUndoLibrary, Disk } from "./power/disk.ts";
+import type { Model } from "./workloads/workload.ts";
 
 /** The time in which anything must work again, in milliseconds. It is many times what a quiet machine needs. */
-const patienceMs = 120_000;
+const patienceMs = 300_000;
+
+/** What a story asks of its cluster. */
+export interface Setup {
+  /** The key spaces, which all data nodes serve. The first is `"default"`. */
+  readonly spaces: readonly string[];
+  /** Whether the data nodes get a {@link Disk}, which needs Linux and a C compiler. */
+  readonly canLosePower: boolean;
+  /** Matches what no process may log, beside the reports of bugs. */
+  readonly forbiddenOutput?: RegExp;
+}
 
 /** Data nodes and clients in real processes on this machine, and the journal of what the clients saw. */
 export class Cluster {
@@ -29,28 +45,55 @@ export class Cluster {
   readonly journal: Journal = new Journal();
   /** What all processes have in common. */
   readonly shared: Pick<Launch, "network" | "secret" | "journal" | "originMs" | "planted">;
-  /** The time of the wall clock at which the checker's time is zero. */
-  readonly epochMs: number = Date.now();
+  readonly spaces: readonly string[];
+  /** They get every line of the journal. */
+  readonly models: Model[] = [];
+  /** How often each thing has happened. */
+  readonly counts: Map<string, number> = new Map();
   /** The machines that belong to the deployment, whether their processes run or not. */
   hosts: Host[] = [];
   /** Whether clients that start should write. */
   isWriting = false;
   readonly #ports = new Set<number>();
-  readonly #journalFile: number;
-  /** The start of a line of the journal whose end was not read yet. */
-  #partial = "";
+  readonly #journalFile: GrowingFile;
+  readonly #forbiddenOutput: RegExp | undefined;
+  readonly #undoLibrary: string | undefined;
+  /** Where the clients in this process log. */
+  readonly #log: Console;
+  readonly #closing = new AbortController();
+  #readAt = 0;
   #hostCount = 0;
   #clientCount = 0;
   #apart: ReadonlySet<Host> = new Set();
 
-  constructor(folder: string, random: Random, reaper: ProcessReaper, planted: string | undefined) {
+  constructor(
+    folder: string,
+    random: Random,
+    reaper: ProcessReaper,
+    setup: Setup,
+    planted: string | undefined,
+  ) {
     this.folder = folder;
     this.random = random;
     this.reaper = reaper;
     const secret = randomBytes(32).toString("hex");
     const journal = join(folder, "journal");
     this.shared = { network: "soak", secret, journal, originMs: machineMs(), planted };
-    this.#journalFile = openSync(journal, "a+");
+    this.spaces = setup.spaces;
+    this.#log = new Console(createWriteStream(join(folder, "output-of-checker")));
+    this.#journalFile = new GrowingFile(journal);
+    this.#forbiddenOutput = setup.forbiddenOutput;
+    this.#undoLibrary = setup.canLosePower ? buildUndoLibrary(folder) : undefined;
+  }
+
+  /** Aborts when the run is over. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** The time of the wall clock at which the checker's time was zero. */
+  get epochMs(): number {
+    return Date.now() - this.now;
   }
 
   /** The checker's time, in milliseconds. */
@@ -70,11 +113,29 @@ export class Cluster {
     return this.dataNodes.map(({ ports }) => `127.0.0.1:${ports[0]}`);
   }
 
-  /** The leader with the highest term, or any data node if there is none. */
-  get leader(): Host {
-    const leaders = this.dataNodes.filter(({ status }) => status?.role === "leader");
-    leaders.sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0));
-    return leaders[0] ?? this.pick(this.dataNodes);
+  /** The leader of a space with the highest term, or any data node if there is none. */
+  leaderOf(space: string): Host {
+    const termOf = ({ status }: Host): number => status?.leads[space] ?? 0;
+    const leaders = this.dataNodes.filter((host) => termOf(host) > 0);
+    return leaders.sort((a, b) => termOf(b) - termOf(a))[0] ?? this.pick(this.dataNodes);
+  }
+
+  /** The numbers of the clients that have a role. */
+  playing(role: ClientRole): number[] {
+    return this.hosts
+      .flatMap(({ part }) => (part.kind === "clients" ? part.clients : []))
+      .filter(({ roles }) => roles.includes(role))
+      .map(({ number }) => number);
+  }
+
+  count(what: string, times = 1): void {
+    this.counts.set(what, (this.counts.get(what) ?? 0) + times);
+  }
+
+  /** Creates a client in this process, where no fault hits it. */
+  connect(): Promise<Node> {
+    const { network, secret } = this.shared;
+    return createNode({ network, secret, seeds: this.seeds, listen: [], log: this.#log });
   }
 
   pick<Item>(items: readonly Item[]): Item {
@@ -85,21 +146,29 @@ export class Cluster {
   async addDataNode(founders: number): Promise<Host> {
     const name = `data-${this.#hostCount++}`;
     const [port, dir] = [await this.#newPort(), join(this.folder, `disk-of-${name}`)];
-    return this.#add(name, { kind: "data node", port, dir, founders });
+    const disk = this.#undoLibrary === undefined ? undefined : new Disk(dir, this.#undoLibrary);
+    return this.#add(name, { kind: "data node", port, dir, founders, spaces: this.spaces }, disk);
   }
 
   /** Adds a machine with one client for each list of roles, without starting it. */
-  async addClients(rolesOfEach: readonly (readonly Role[])[]): Promise<Host> {
+  async addClients(rolesOfEach: readonly (readonly ClientRole[])[]): Promise<Host> {
     const clients = [];
     for (const roles of rolesOfEach)
       clients.push({ number: this.#clientCount++, port: await this.#newPort(), roles });
     return this.#add(`clients-${this.#hostCount++}`, { kind: "clients", clients });
   }
 
+  /** Adds a machine with a greedy client, without starting it. */
+  addGreedyClient(flood: FloodName): Host {
+    return this.#add(`greedy-${this.#hostCount++}`, { kind: "greedy client", flood });
+  }
+
   /** Takes a machine out of the deployment for good. */
   async remove(host: Host, how: "close" | "kill"): Promise<void> {
     this.hosts = this.hosts.filter((other) => other !== host);
     await host.stop(how);
+    this.#readOutput(host);
+    host.output.close();
   }
 
   /** Cuts some machines off from all others. An empty list heals the network. */
@@ -130,7 +199,7 @@ export class Cluster {
     // The others need a moment to notice what has just been done to one of them.
     const since = this.now + 300;
     await this.expect("the data nodes have settled", () => {
-      const instance = this.leader.status?.instance;
+      const instance = this.leaderOf("default").status?.instance;
       return this.dataNodes.every(
         ({ status, heartbeat }) =>
           status?.settled && status.instance === instance && (heartbeat?.at ?? 0) > since,
@@ -138,12 +207,15 @@ export class Cluster {
     });
   }
 
-  /** Waits until a condition holds. Throws if that takes too long, or if a process has ended by itself. */
-  async expect(what: string, holds: () => boolean): Promise<void> {
+  /** Waits until a condition holds. Throws if that takes too long, if a process has ended by itself, or after a violation. */
+  async expect(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
     const endMs = this.now + patienceMs;
-    for (this.readJournal(); !holds(); this.readJournal()) {
+    for (;;) {
+      this.readReports();
       const failure = this.hosts.find((host) => host.failure !== undefined)?.failure;
       if (failure !== undefined) throw new Error(failure);
+      if (this.journal.violations.length > 0) throw new Error("a violation has ended the run");
+      if (await holds()) return;
       if (this.now > endMs) {
         const states = this.dataNodes.map(
           ({ name, status }) => `${name}: ${JSON.stringify(status)}`,
@@ -156,25 +228,80 @@ export class Cluster {
     }
   }
 
-  /** Takes the new lines of the journal's file. */
-  readJournal(): void {
-    const lines = (this.#partial + readFileSync(this.#journalFile, "utf8")).split("\n");
-    this.#partial = lines.pop() ?? "";
-    for (const text of lines) {
+  /** Repeats a call for as long as it fails in a way that faults or a busy machine explain. */
+  async insist<Result>(
+    call: () => Promise<Result>,
+    isExpected = (error: unknown): boolean =>
+      isMosaikError(error) && (error.retryable || error.code === "UNKNOWN_OUTCOME"),
+  ): Promise<Result> {
+    for (const endMs = this.now + patienceMs; ; await sleep(500)) {
+      try {
+        return await call();
+      } catch (error) {
+        const isOver = this.now > endMs || this.journal.violations.length > 0;
+        if (isOver || !isExpected(error)) throw error;
+      }
+    }
+  }
+
+  /** Reads all items of something, and begins again if that fails. */
+  collect<Item>(read: () => AsyncIterable<Item>): Promise<Item[]> {
+    return this.insist(async () => {
+      const items: Item[] = [];
+      for await (const item of read()) items.push(item);
+      return items;
+    });
+  }
+
+  /** Takes the new lines of the journal's file, and of the output of the processes. */
+  readReports(): void {
+    const readAt = this.now;
+    for (const text of this.#journalFile.newLines()) {
       const line: Line = JSON.parse(text);
-      if (line.kind === "stall") this.journal.pauses.push(line);
-      else this.journal.take(line);
+      for (const model of this.models) model.take(line);
+      switch (line.kind) {
+        case "stall":
+          this.journal.pauses.push(line);
+          break;
+        case "count":
+          this.count(line.what, line.times);
+          break;
+        case "append":
+        case "event":
+        case "function":
+        case "step":
+        case "effect":
+          break;
+        default:
+          if (line.kind === "held") this.count(line.name);
+          this.journal.take(line);
+      }
+    }
+    for (const host of this.hosts) this.#readOutput(host);
+    this.#readAt = readAt;
+  }
+
+  #readOutput({ name, output, clientNumbers }: Host): void {
+    for (const line of output.newLines()) {
+      if (/please report|machine threw/.test(line) || this.#forbiddenOutput?.test(line))
+        this.journal.violations.push(`${name} has logged: ${line}`);
+      // The warning was logged at some time since the reports were last read.
+      if (line.includes("could not be recorded")) {
+        const period = { from: this.#readAt, to: this.now };
+        for (const process of clientNumbers) this.journal.unrecorded.push({ process, ...period });
+      }
     }
   }
 
   /** Kills all processes. */
   async close(): Promise<void> {
-    await Promise.all(this.hosts.map((host) => host.stop("kill")));
-    closeSync(this.#journalFile);
+    this.#closing.abort();
+    await Promise.all(this.hosts.map((host) => this.remove(host, "kill")));
+    this.#journalFile.close();
   }
 
-  #add(name: string, part: Part): Host {
-    const host = new Host(this, name, part);
+  #add(name: string, part: Part, disk?: Disk): Host {
+    const host = new Host(this, name, part, disk);
     this.hosts.push(host);
     return host;
   }
@@ -195,11 +322,18 @@ export class Host {
   heartbeat: Heartbeat | undefined;
   /** Set if its process has ended by itself. */
   failure: string | undefined;
+  /** What its processes have printed. */
+  readonly output: GrowingFile;
   readonly #cluster: Cluster;
+  readonly #disk: Disk | undefined;
+  /** Set while its process is meant to die, and called when it has. */
+  #died: (() => void) | undefined;
   #child: ChildProcess | undefined;
   #lives = 0;
 
-  constructor(cluster: Cluster, name: string, part: Part) {
+  constructor(cluster: Cluster, name: string, part: Part, disk?: Disk) {
+    this.output = new GrowingFile(join(cluster.folder, `output-of-${name}`));
+    this.#disk = disk;
     this.#cluster = cluster;
     this.name = name;
     this.part = part;
@@ -214,16 +348,17 @@ export class Host {
   }
 
   get dir(): string {
-    if (this.part.kind === "clients") throw new Error(`${this.name} has no disk`);
+    if (this.part.kind !== "data node") throw new Error(`${this.name} has no disk`);
     return this.part.dir;
   }
 
-  /** The file that has the output of its processes. */
-  get output(): string {
-    return join(this.#cluster.folder, `output-of-${this.name}`);
+  get disk(): Disk {
+    if (this.#disk === undefined) throw new Error(`${this.name} cannot lose power`);
+    return this.#disk;
   }
 
   get ports(): number[] {
+    if (this.part.kind === "greedy client") return [];
     return (this.part.kind === "clients" ? this.part.clients : [this.part]).map(({ port }) => port);
   }
 
@@ -238,17 +373,19 @@ export class Host {
       life: ++this.#lives,
       seed: randomInteger(cluster.random, 0, 2 ** 31),
     };
-    const output = openSync(this.output, "a");
+    const output = openSync(this.output.path, "a");
     const child = fork(join(import.meta.dirname, "launch.ts"), [JSON.stringify(launch)], {
       execArgv: ["--conditions=mosaik-source"],
       env: {
         NODE_COMPILE_CACHE: processEnv["NODE_COMPILE_CACHE"],
         ...process.env,
+        ...this.#disk?.env,
       },
       stdio: ["ignore", output, output, "ipc"],
     });
     closeSync(output);
     this.#child = child;
+    this.#died = undefined;
     cluster.reaper.add(child.pid ?? 0);
     child.on("message", (heartbeat: Heartbeat) => {
       if (this.#child === child) this.heartbeat = heartbeat;
@@ -257,7 +394,9 @@ export class Host {
       cluster.reaper.remove(child.pid ?? 0);
       if (this.#child !== child) return;
       this.#child = undefined;
-      this.failure = `${this.name} ended by itself: ${signal ?? code}`;
+      this.heartbeat = undefined;
+      if (this.#died !== undefined && signal === "SIGKILL") this.#died();
+      else this.failure = `${this.name} ended by itself: ${signal ?? code}`;
     });
     await Promise.race([once(child, "message"), once(child, "exit")]);
     if (cluster.isWriting) this.tell({ kind: "write" });
@@ -276,11 +415,19 @@ export class Host {
     const timer = setTimeout(() => child.kill("SIGKILL"), patienceMs);
     const [code, signal] = await exited;
     clearTimeout(timer);
-    cluster.readJournal();
+    cluster.readReports();
     for (const number of this.clientNumbers)
       cluster.journal.exited(number, how === "kill" ? killedAt : cluster.now, how === "kill");
     if (how === "close" && code !== 0)
       throw new Error(`${this.name} did not close: ${signal ?? code}`);
+  }
+
+  /** Resolves when its process has died in the middle of a sync. See {@link Disk.dieInSyncOf}. */
+  dieInSyncOf(pattern: string): Promise<void> {
+    this.disk.dieInSyncOf(pattern);
+    return new Promise((resolve) => {
+      this.#died = resolve;
+    });
   }
 
   /** Stops its process with SIGSTOP for some time. Clients report the pause themselves, as they do any other stall. */

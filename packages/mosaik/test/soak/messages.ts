@@ -1,3 +1,4 @@
+import type { Effect } from "../../../store/src/jobs/workflow/simulation/shop/books.ts";
 import type { Event } from "../../../store/src/simulation/events.ts";
 import type { Role } from "../../../store/src/simulation/program.ts";
 
@@ -12,27 +13,53 @@ export type Launch = {
   readonly originMs: number;
   /** The ports that it cannot reach at its start. */
   readonly blocked: readonly number[];
-  /** The name of a bug of `mutants.ts` to plant. */
+  /** The name of a bug of `planted-bugs.ts` to plant. */
   readonly planted: string | undefined;
   readonly life: number;
   readonly seed: number;
 } & Part;
 
-/** What a process runs: one data node, or some clients. */
+/** What a process runs: one data node, some clients, or a greedy client. */
 export type Part =
   | {
       readonly kind: "data node";
       readonly port: number;
       readonly dir: string;
       readonly founders: number;
+      readonly spaces: readonly string[];
     }
-  | { readonly kind: "clients"; readonly clients: readonly ClientPlan[] };
+  | { readonly kind: "clients"; readonly clients: readonly ClientPlan[] }
+  | { readonly kind: "greedy client"; readonly flood: FloodName };
 
 /** A client, which is a node of its own. The checks know it as the process `number`. */
 interface ClientPlan {
   readonly number: number;
   readonly port: number;
-  readonly roles: readonly Role[];
+  readonly roles: readonly ClientRole[];
+}
+
+/** What a client does: a role of the program of `pnpm sim data`, or a part of another workload. */
+export type ClientRole = Role | "append" | StandingRole;
+/** The parts of the other workloads that run for as long as their process. */
+export type StandingRole =
+  | "follow"
+  | "consume"
+  | "stream"
+  | "topic"
+  | "serve"
+  | "call"
+  | "old-shop"
+  | "new-shop";
+
+/** What a greedy client can flood the data nodes with. */
+export const floodNames = ["small-writes", "bulk-writes", "large-writes", "bulk-reads"] as const;
+export type FloodName = (typeof floodNames)[number];
+
+/** What differs between the kinds of process. */
+export interface Running {
+  describe(): Omit<Heartbeat, "at">;
+  obey(order: Order): Promise<void>;
+  close(): Promise<unknown>;
 }
 
 /** What the parent tells a process. */
@@ -52,22 +79,60 @@ export interface Heartbeat {
     readonly online: boolean;
     readonly state: string;
     readonly reason: string | undefined;
-    readonly role: string;
-    readonly term: number;
+    /** The terms of the spaces that it leads. */
+    readonly leads: Readonly<Record<string, number>>;
     readonly instance: string;
     readonly alarms: readonly string[];
   };
 }
 
-/** A line of the journal: an event of a program, or a time in which the timers of a client did not run. */
+/** A line of the journal: an event of a program, something to count, or a time in which the timers of a client did not run. */
 export type Line =
   | Event
+  | EventLogLine
+  | CallLine
+  | ShopLine
+  | { readonly kind: "count"; readonly what: string; readonly times?: number }
   | {
       readonly kind: "stall";
       readonly process: number;
       readonly from: number;
       readonly to: number;
     };
+
+/** An append, with all its repetitions. */
+export interface Append {
+  readonly kind: "append";
+  readonly value: string;
+  readonly calledAt: number;
+  /** `failed`: every call has promised that nothing was written. */
+  readonly outcome: "ok" | "failed" | "unknown";
+  readonly returnedAt: number;
+}
+
+/** An append, or an event that somebody has seen at an offset. */
+type EventLogLine =
+  | Append
+  | {
+      readonly kind: "event";
+      readonly seenBy: "producer" | "follower" | "worker";
+      readonly process: number;
+      readonly value: string;
+      readonly offset: number;
+    };
+
+/** What has happened to a call. It is `refused` if its caller was promised that it has not run. */
+export interface CallLine {
+  readonly kind: "function";
+  readonly id: string;
+  readonly fate: "ran" | "refused" | "answered";
+}
+
+/** An entry in the books of an order. */
+type ShopLine = { readonly order: number } & (
+  | { readonly kind: "step"; readonly name: string; readonly attempt: number }
+  | { readonly kind: "effect"; readonly idempotencyKey: string; readonly effect: Effect }
+);
 
 /** A monotonic clock that all processes of a machine share, in milliseconds. */
 export function machineMs(): number {

@@ -80,6 +80,7 @@ const episodes: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     const second = new Host(cluster, `second-${name}`, { ...part, ...{ port: 0 } });
     await second.start();
     await second.stop("kill");
+    second.output.close();
     if (second.failure === undefined) throw new Error(`two processes use the folder of ${name}`);
   },
 
@@ -98,7 +99,7 @@ const episodes: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   async "lost majority"({ cluster, witness }) {
     await quieten(cluster, witness);
     witness.isQuiet = true;
-    const survivor = cluster.leader;
+    const survivor = cluster.leaderOf("default");
     const instance = survivor.status?.instance;
     const period = { from: cluster.now, to: Number.POSITIVE_INFINITY };
     cluster.journal.restores.push(period);
@@ -131,17 +132,23 @@ const episodes: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
 export const operations: SoakStory = {
   dataNodes: founders,
   founders: () => founders,
+  spaces: ["default"],
+  canLosePower: false,
   clients: [
     [["registers", "counter", "transfers", "lock", "elect", "schedule", "watch"]],
     [["registers", "counter", "transfers", "lock", "elect", "cache", "replica", "worker"]],
   ],
+  models: () => [],
+  faults: Object.keys(episodes),
+  expectedCounts: () => ["set", "increment", "transfer", "election", "schedule", "copies", "jobs"],
   async play(scene) {
-    const { cluster, endsAt, note } = scene;
-    const all = Object.entries(episodes);
+    const { cluster, endsAt, faults, note, audit } = scene;
+    const chosen = Object.entries(episodes).filter(([name]) => faults.includes(name));
     // The first round is always played to its end, so that a pass covers every episode.
-    for (let round = 0; ; round++) {
-      for (const [name, play] of sample(cluster.random, all, all.length)) {
-        if (round > 0 && cluster.now > endsAt) return;
+    for (let round = 0; round === 0 || cluster.now < endsAt; round++) {
+      await cluster.setWriting(true);
+      for (const [name, play] of sample(cluster.random, chosen, chosen.length)) {
+        if (round > 0 && cluster.now > endsAt) break;
         const beganAt = cluster.now;
         try {
           await play(scene);
@@ -155,6 +162,7 @@ export const operations: SoakStory = {
         );
         note(name, `healthy after ${tookMs} ms, at most ${gapMs} ms without an acknowledged write`);
       }
+      await audit();
     }
   },
 };

@@ -1,4 +1,4 @@
-import { createNode, isMosaikError, type Node, type SharedMap } from "mosaik";
+import type { Node, SharedMap } from "mosaik";
 import type { Step, Values } from "../../../store/src/simulation/events.ts";
 import { Book, Cache } from "../../../store/src/simulation/program.ts";
 import type { Cluster } from "./cluster.ts";
@@ -10,7 +10,7 @@ type Seen = Omit<Step, "state">;
  * writes is taken from the versions that it sees.
  */
 export class Witness {
-  /** Whether it has missed changes, as it may if the data node that it turns to has just started from a snapshot. */
+  /** Whether it has missed changes since the last audit, as it may if the data node that it turns to has just started from a snapshot. */
   hasGap = false;
   /** Set while nobody writes and it has seen all writes, so that a `resync` must bring nothing new. */
   isQuiet = false;
@@ -18,16 +18,17 @@ export class Witness {
   resyncs = 0;
   readonly #cluster: Cluster;
   readonly #node: Node;
-  readonly #seen: Seen[] = [];
+  /** The state at the last audit, and the steps since then. */
+  #first: Step = { version: 0, at: 0, cause: "epoch", changes: {}, state: {} };
+  #seen: Seen[] = [];
   readonly #copies = new Map<string, Map<string, string | number>>();
   #isClosed = false;
 
   static async start(cluster: Cluster): Promise<Witness> {
-    const { network, secret } = cluster.shared;
-    const node = await createNode({ network, secret, seeds: cluster.seeds, listen: [] });
+    const node = await cluster.connect();
     const witness = new Witness(cluster, node);
-    void witness.#watch(Book.name, await retrying(() => node.open(Book)));
-    void witness.#watch(Cache.name, await retrying(() => node.open(Cache)));
+    void witness.#watch(Book.name, await cluster.insist(() => node.open(Book)));
+    void witness.#watch(Cache.name, await cluster.insist(() => node.open(Cache)));
     return witness;
   }
 
@@ -41,9 +42,9 @@ export class Witness {
     return Object.fromEntries(this.#copies.get(Book.name) ?? []);
   }
 
-  /** All steps in order, beginning with an empty state. `at` is when it saw a step, which is after it was applied. */
+  /** The steps in order, beginning with the state at the last audit. `at` is when it saw a step, which is after it was applied. */
   steps(): Step[] {
-    const steps: Step[] = [{ version: 0, at: 0, cause: "epoch", changes: {}, state: {} }];
+    const steps: Step[] = [this.#first];
     for (const step of this.#seen.toSorted((a, b) => a.version - b.version)) {
       const merged = Object.entries({ ...steps.at(-1)?.state, ...step.changes });
       steps.push({
@@ -54,10 +55,19 @@ export class Witness {
     return steps;
   }
 
+  /** Forgets the steps, which an audit has checked. */
+  forget(): void {
+    const { version, state } = this.steps().at(-1) ?? this.#first;
+    this.#first = { version, at: 0, cause: "epoch", changes: state, state };
+    this.#seen = [];
+    this.hasGap = false;
+  }
+
   /** Reads the book from the data nodes. The read joins the history, so that a write that was lost in the end shows. */
   async readBook(): Promise<Values> {
     const calledAt = this.#cluster.now;
-    const entries = await retrying(async () => entriesOf(await this.#node.open(Book)));
+    const book = await this.#cluster.insist(() => this.#node.open(Book));
+    const entries = await this.#cluster.collect(() => book.entries());
     const returnedAt = this.#cluster.now;
     const values = entries.map(([key, value]) => [`${Book.name}/${key}`, value] as const);
     for (const [key, value] of values) {
@@ -75,7 +85,8 @@ export class Witness {
 
   /** Reads the keys of the cache from the data nodes, and says whether its copy has exactly these. */
   async hasCache(): Promise<boolean> {
-    const entries = await retrying(async () => entriesOf(await this.#node.open(Cache)));
+    const cache = await this.#cluster.insist(() => this.#node.open(Cache));
+    const entries = await this.#cluster.collect(() => cache.entries());
     const copy = this.#copies.get(Cache.name) ?? new Map();
     return (
       copy.size === entries.length &&
@@ -83,7 +94,7 @@ export class Witness {
     );
   }
 
-  close(): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;
     return this.#node.close();
   }
@@ -129,25 +140,6 @@ export class Witness {
       }
     } catch (error) {
       if (!this.#isClosed) violations.push(`the witness stopped watching ${name}: ${error}`);
-    }
-  }
-}
-
-async function entriesOf(
-  map: Pick<SharedMap<string, string | number>, "entries">,
-): Promise<(readonly [string, string | number])[]> {
-  const entries = [];
-  for await (const entry of map.entries()) entries.push(entry);
-  return entries;
-}
-
-/** Repeats a read for about two minutes, since a busy machine can make it take too long. */
-async function retrying<Result>(read: () => Promise<Result>): Promise<Result> {
-  for (let attempts = 1; ; attempts++) {
-    try {
-      return await read();
-    } catch (error) {
-      if (!isMosaikError(error) || !error.retryable || attempts === 12) throw error;
     }
   }
 }

@@ -19,6 +19,16 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: seedsWith(["registers"], ["isolate-leader-with-client", "pause-leader", "partition"]),
   },
   {
+    name: "unsynced-journal",
+    bug: "a data node confirms the records of its journal without syncing them",
+    needs: (plan, conditions) =>
+      conditions.isDurable &&
+      seedsWith(["registers", "counter"], ["crash-data-nodes", "crash-everything"])(
+        plan,
+        conditions,
+      ),
+  },
+  {
     name: "schedule-piles-up",
     bug: "a schedule adds a job although its previous job has not ended",
     needs: seedsWith(["queue-schedule"]),
