@@ -1,7 +1,7 @@
 // orders.mts — npm install mosaik zod
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
-import { createNode, defineQueue, defineSignal, type JobRun, PermanentError } from "mosaik";
+import { createNode, defineQueue, defineSignal, type JobRun, type Queue } from "mosaik";
 import { z } from "zod";
 
 const Orders = defineQueue("orders", { schema: z.string() });
@@ -9,7 +9,7 @@ const Approval = defineSignal("approval", { schema: z.boolean() });
 const threeDaysMs = 3 * 86_400_000;
 
 // This function starts from the top after each wait and each crash. Finished steps return their stored results.
-const fulfil = async (item: string, run: JobRun) => {
+const fulfil = async (item: string, run: JobRun, orders: Queue<string>) => {
   const receipt = await run.step(
     "charge",
     () => {
@@ -22,7 +22,10 @@ const fulfil = async (item: string, run: JobRun) => {
   await run.step("ask", () => console.log(`${item}: type "approve ${item}" or "reject ${item}"`));
 
   const approval = await run.waitForSignal(Approval, { timeoutMs: threeDaysMs });
-  if (approval.timedOut || !approval.value) throw new PermanentError("the order was not approved");
+  if (approval.timedOut || !approval.value) {
+    await run.step("cancel", () => orders.cancel(run.id)); // This runs the compensations.
+    return;
+  }
 
   await run.step("ship", async ({ signal }) => {
     console.log(`${item}: shipping, which takes five seconds`);
@@ -34,7 +37,7 @@ const fulfil = async (item: string, run: JobRun) => {
 // The orders and their steps are stored in the folder "data".
 const node = await createNode({ network: "shop", dir: "data", mdns: true });
 const orders = await node.open(Orders);
-orders.work(fulfil, { concurrency: 10, leaseMs: 2_000 });
+orders.work((item, run) => fulfil(item, run, orders), { concurrency: 10, leaseMs: 2_000 });
 
 console.log(`type "order lamp"; to crash the shop, run: kill -9 ${process.pid}`);
 for await (const line of createInterface({ input: process.stdin })) {

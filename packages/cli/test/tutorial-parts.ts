@@ -91,10 +91,10 @@ const texts: Readonly<Record<string, TestText>> = {
     "",
     `
   const [shop, worker] = [await one.open(Orders), await other.open(Orders)];
-  worker.work(fulfil);
+  worker.work((item, run) => fulfil(item, run, worker));
   await shop.add("lamp", { id: "lamp" });
   await cluster.advance(threeDaysMs + 60_000);
-  assert.equal((await shop.get("lamp"))?.state, "failed");
+  assert.equal((await shop.get("lamp"))?.state, "cancelled");
   const kinds = (await shop.steps("lamp")).map(({ kind }) => kind);
   assert.deepEqual(kinds, ["step", "step", "signal", "compensation"]);`,
   ],

@@ -64,7 +64,7 @@ export interface TransactionEventLog<Input> {
    * const Transfers = defineEventLog("transfers", { schema: z.object({ cents: z.number() }) });
    *
    * await node.transaction(async (tx) => {
-   *   await tx.open(Accounts).increment("ann", -30);
+   *   await tx.open(Accounts).incrementAtCommit("ann", -30);
    *   await tx.open(Transfers).append({ cents: 30 }, { key: "ann" });
    * });
    * ```

@@ -80,6 +80,13 @@ export interface ReadEventsOptions extends WaitOptions {
 export interface EventRun extends EventInfo {
   /** The number of this attempt, starting at 1. An attempt that was lost in a crash counts too. */
   readonly attempt: number;
+  /**
+   * A string that is the same whenever this consumer group handles this event, even after a restore,
+   * and different for every other event and group. Pass it to other systems, so that they can ignore
+   * a repeated request. The offset does not serve that purpose, because a restore gives it to another
+   * event. The key has 32 hexadecimal digits, so it fits into an HTTP header.
+   */
+  readonly idempotencyKey: string;
   /** A fencing token. Every later run has a higher token. */
   readonly token: number;
   /** Aborts when the handler should stop, for the same reasons as the signal of a job. */
@@ -99,7 +106,7 @@ export interface EventRun extends EventInfo {
    *
    * const payments = await node.open(Payments);
    * payments.work("revenue", ({ shop, cents }, run) =>
-   *   run.acknowledge((tx) => tx.open(Revenue).increment(shop, cents)),
+   *   run.acknowledge((tx) => tx.open(Revenue).incrementAtCommit(shop, cents)),
    * );
    * ```
    */

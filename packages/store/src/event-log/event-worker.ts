@@ -9,6 +9,7 @@ import {
 import type { KeyspaceClient } from "../client/client.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
 import { PermanentError } from "../jobs/failure.ts";
+import { idempotencyKeyOf } from "../jobs/idempotency-key.ts";
 import { encodeJobId } from "../jobs/queue/job-format.ts";
 import { defaultQueueRules } from "../jobs/queue/operations/limits.ts";
 import { readSettings } from "../jobs/queue/settings.ts";
@@ -103,7 +104,7 @@ function runFormat<Value>(
 
 async function handle<Value>(
   client: KeyspaceClient,
-  { queue }: GroupNames,
+  { log, group, queue }: GroupNames,
   handler: EventHandler<Value>,
   { facts, value }: EventJob<Value>,
   { id, attempt, token, signal }: JobRun,
@@ -114,6 +115,8 @@ async function handle<Value>(
     atMs: facts.atMs,
     id: decodeName(facts.id),
     key: decodeName(facts.key),
+    // An offset is used again after a restore, or after the log was dropped, but then at a later time.
+    idempotencyKey: idempotencyKeyOf([log, group, id, facts.atMs]),
     attempt,
     token,
     signal,

@@ -125,7 +125,7 @@ export interface Transact extends Service {
    * const balance = await node.transaction(async (tx) => {
    *   const accounts = tx.open(Accounts);
    *   if (((await accounts.get("ann")) ?? 0) < 30) throw new Error("insufficient funds");
-   *   await accounts.increment("bob", 30);
+   *   await accounts.incrementAtCommit("bob", 30);
    *   return accounts.increment("ann", -30);
    * });
    * console.log(balance); // 70

@@ -188,7 +188,13 @@ export async function sendSignal(
     const queue = await reachQueue(environment, options, session, name, "act");
     // They are read first, so that the command cannot fail once the signal is sent.
     const awaited = await awaitedSignals(queue, id, session.deadline);
-    if (!(await queue.signal(id, signal, value, { signal: session.deadline }))) {
+    const isSent = await queue
+      .signal(id, signal, value, { signal: session.deadline })
+      .catch((error: unknown) => {
+        if (isMosaikError(error, "NOT_FOUND")) return false;
+        throw error;
+      });
+    if (!isSent) {
       throw new CliError("NOT_FOUND", `'${name}' has no unfinished job '${id}'`, {
         hint: `mosaik queue jobs ${name} --state sleeping`,
       });

@@ -44,3 +44,36 @@ test("a restore brings back the events, ids, positions and dead letters, and tel
     await untilDone(log, cluster);
     expect(handled).toEqual([10, 12, 13, 23, 24]);
   }));
+
+test("an event keeps its idempotency key through retries and a restore, and shares it with no other event or group", () =>
+  inCluster(async (cluster) => {
+    const server = await cluster.start({
+      discovery: discovery(),
+      groups: groups(),
+      diagnostics: diagnostics(),
+      dataNode: dataNode({ founders: 1 }),
+    });
+    const log = await (await cluster.client()).open(numbers());
+    await log.append(10);
+    await using tool = await server.diagnostics.inspect(server.peer);
+    const backup = await all(downloadSnapshot(tool, server.dataNode.group.id));
+    const runs: { event: string; key: string }[] = [];
+    for (const group of ["g", "h"]) {
+      log.work(group, (value, { attempt, idempotencyKey }) => {
+        runs.push({ event: `${group} ${value}`, key: idempotencyKey });
+        if (attempt === 1) throw new Error("try again");
+      });
+    }
+    expect(await log.append(11)).toMatchObject({ offset: 1 });
+    await cluster.until(() => runs.length === 8);
+
+    await uploadSnapshot(tool, server.dataNode.group.id, backup);
+    await cluster.until(() => runs.length === 12);
+    expect(await log.append(21)).toMatchObject({ offset: 1 });
+    for (const group of ["g", "h"]) await untilDone(log, cluster, group);
+
+    expect(runs.filter(({ event }) => event === "g 10")).toHaveLength(4);
+    expect(new Set(runs.map(({ key }) => key)).size).toBe(6);
+    expect(new Set(runs.map(({ event, key }) => `${event} ${key}`)).size).toBe(6);
+    expect(runs[0]?.key).toMatch(/^[0-9a-f]{32}$/);
+  }));

@@ -4,6 +4,7 @@ import {
   checkType,
   inBatches,
   inSpan,
+  isMosaikError,
   type Schema,
   waitOptions,
 } from "@mosaik/primitives";
@@ -52,6 +53,7 @@ import {
   type JobFormat,
   jobOptions,
 } from "./job-format.ts";
+import { missingJob } from "./missing-job.ts";
 import { addJob, addJobs, type NewJob } from "./operations/adding.ts";
 import type { JobAttempt } from "./operations/attempts.ts";
 import type { FailureGroup } from "./operations/failure-groups.ts";
@@ -435,8 +437,10 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * @param signal - The definition from {@link defineSignal}, or only its name. If you pass a name,
    * the value is not validated until the job's worker reads it, and is dropped if it does not fit.
    * @param value - At most 256 KiB when encoded.
-   * @returns False if the job has ended, is `compensating`, or does not exist.
-   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` if the job already has
+   * @returns False if the job can no longer receive the signal, because it has ended or is
+   * `compensating`.
+   * @throws `NOT_FOUND` if the queue has no such job, for example because the job is still in an
+   * outbox. `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` if the job already has
    * 1,000 unread signals. After `UNKNOWN_OUTCOME` the signal may have been sent, and sending it
    * again may end a second wait.
    * @example
@@ -452,7 +456,11 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   ): Promise<boolean> {
     checkOptions("signal()", options, waitOptions);
     const encoded = this.#encodeSignal("signal()", id, signal, value);
-    return this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options);
+    try {
+      return await this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options);
+    } catch (error) {
+      throw isMosaikError(error, "NOT_FOUND") ? missingJob(this.name, id) : error;
+    }
   }
 
   /**
@@ -764,6 +772,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * ignored. This call does not wait for the handler to stop. The job's unfinished children are
    * cancelled too. If its steps have compensations, a worker runs them first, and the job becomes
    * `cancelled` only afterwards. A replacement that waits for the job is deleted.
+   *
+   * A workflow can undo itself without becoming a dead letter, by calling this in a step:
+   * `await run.step("cancel", () => orders.cancel(run.id))`. No later step runs.
    *
    * @returns False if there was nothing to cancel, because the job has already ended, is
    * `compensating`, or does not exist.

@@ -4,6 +4,7 @@ import { type CollectionRef, call } from "../../engine/operation.ts";
 import { firstLine } from "../failure.ts";
 import { type End, JobEnds } from "./job-ends.ts";
 import { encodeJobId } from "./job-format.ts";
+import { missingJob } from "./missing-job.ts";
 import { hasEnded } from "./operations/job-record.ts";
 import { getJob } from "./operations/reading.ts";
 import { isLatestAt } from "./operations/successors.ts";
@@ -57,12 +58,7 @@ export async function waitForOutput(
   };
 
   const job = await end();
-  if (job === "gone") {
-    const message =
-      `the queue "${queue.name}" has no job "${id}". It was never added, it was removed, or it has ended too ` +
-      "long ago for the queue's retention";
-    throw new MosaikError("NOT_FOUND", message, { data });
-  }
+  if (job === "gone") throw missingJob(queue.name, id);
   if (job.state === "completed") return job.output;
   if (job.state === "cancelled") {
     throw new MosaikError("JOB_CANCELLED", `the job "${id}" in "${queue.name}" was cancelled`, {

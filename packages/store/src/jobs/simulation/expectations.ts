@@ -21,6 +21,16 @@ export async function insist<Value>(
   }
 }
 
+/** Whether a job has accepted a signal. A job that has been removed has not. */
+export async function wasAccepted(sending: Promise<boolean>): Promise<boolean> {
+  try {
+    return await sending;
+  } catch (error) {
+    if (isMosaikError(error, "NOT_FOUND")) return false;
+    throw error;
+  }
+}
+
 /** False if a fault hits only a client of another workload. */
 export function affects({ victim }: FaultRecord, workers: readonly Machine[]): boolean {
   return victim === undefined || victim.isDataNode || workers.includes(victim);

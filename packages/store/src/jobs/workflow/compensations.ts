@@ -136,7 +136,8 @@ export class Compensations {
     const reasons = failed.map(([key, { error }]) => `"${stepOf(key)}" (${firstLine(error)})`);
     const error = new PermanentError(
       `the job ${ending.state === "failed" ? "has failed" : "was cancelled"}, and these steps could not be undone: ` +
-        `${reasons.join(", ")}; retrying the job runs their compensations again`,
+        `${reasons.join(", ")}; fix the cause and then retry the job, which repeats any step that has ` +
+        "no result, and then runs the compensations again",
       ending.state === "failed" ? { cause: ending.error } : undefined,
     );
     for (const [key] of failed) steps.noteFailure(error, key);

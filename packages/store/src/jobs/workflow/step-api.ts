@@ -32,8 +32,8 @@ export interface Step {
    * @example
    * ```ts
    * orders.work(async ({ item }, run) => {
-   *   const left = await run.step("reserve", (step) =>
-   *     step.transaction((tx) => tx.open(Stock).increment(item, -1)),
+   *   await run.step("reserve", (step) =>
+   *     step.transaction((tx) => tx.open(Stock).incrementAtCommit(item, -1)),
    *   );
    * });
    * ```

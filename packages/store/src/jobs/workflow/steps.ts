@@ -2,8 +2,6 @@ import {
   checkOptions,
   checkType,
   detached,
-  encodeHex,
-  encodeUtf8,
   equalBytes,
   ignoreRejectionsWith,
   inSpan,
@@ -12,7 +10,6 @@ import {
   MosaikError,
   type OptionNames,
   type Span,
-  sha256,
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { callAs, currentCaller, type RunScope } from "../../client/run-scope.ts";
@@ -32,6 +29,7 @@ import {
   postponementsMax,
   requestedPostponement,
 } from "../failure.ts";
+import { idempotencyKeyOf } from "../idempotency-key.ts";
 import type { JobSettings } from "../queue/operations/job-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import { mergeSettings, readSettings, retryDelayMs } from "../queue/settings.ts";
@@ -676,8 +674,7 @@ class StepContext implements Step {
     idempotencyKey: {
       enumerable: true,
       get(this: StepContext) {
-        // 128 bits are 32 characters, which even the strictest providers accept.
-        return encodeHex(sha256(encodeUtf8(JSON.stringify(this.#identity))).subarray(0, 16));
+        return idempotencyKeyOf(this.#identity);
       },
     },
     signal: {

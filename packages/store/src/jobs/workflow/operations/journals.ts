@@ -163,11 +163,12 @@ export class Journals {
    * undoing its steps.
    *
    * @param isValidated - whether the sender has checked the value against a schema.
-   * @throws `REJECTED` if the job cannot keep any more.
+   * @throws `NOT_FOUND` if there is no such job, and `REJECTED` if the job cannot keep any more.
    */
   signal(id: Key, signal: string, value: Uint8Array, isValidated: boolean): boolean {
     const job = this.#host.job(id);
-    if (job === undefined || hasEnded(job.state) || isCompensating(job)) return false;
+    if (job === undefined) throw new MosaikError("NOT_FOUND", "the queue has no such job");
+    if (hasEnded(job.state) || isCompensating(job)) return false;
     const { signals, bytes } = this.#flow(id);
     if (bytes + value.byteLength > queueLimits.journalBytes) {
       const message = `the steps and signals of the job would exceed ${queueLimits.journalBytes} bytes; send a reference in place of the value`;

@@ -11,7 +11,7 @@ import type {
 import type { KeyspaceMachine } from "../../../engine/machine.ts";
 import type { Queue } from "../../index.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
-import { affects, insist, mayResync } from "../../simulation/expectations.ts";
+import { affects, insist, mayResync, wasAccepted } from "../../simulation/expectations.ts";
 import { collect } from "../../test/setup.ts";
 import {
   defineWorkflows,
@@ -334,7 +334,8 @@ class Story implements WorkloadRun {
         const sent = { serial, signal, acknowledgedMs: undefined as number | undefined };
         const value = journal.signals.push(sent) - 1;
         this.#sim.trace(`signal ${signal} with ${value} to workflow ${serial}`);
-        if (await queue.signal(id, signalNamed(signal), value)) sent.acknowledgedMs = this.#sim.now;
+        if (await wasAccepted(queue.signal(id, signalNamed(signal), value)))
+          sent.acknowledgedMs = this.#sim.now;
       });
     };
     const sendInOrder = async ({ sends }: Loop): Promise<void> => {

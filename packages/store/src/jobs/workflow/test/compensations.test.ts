@@ -60,6 +60,24 @@ it.each<[string, NumberOptions, (run: JobRun) => unknown, RegExp]>([
   }),
 );
 
+it("a job that cancels itself in a step goes no further, is undone, and leaves no dead letter", () =>
+  withQueue({}, async (queue) => {
+    const log: string[] = [];
+    const handler = async (_: number, run: JobRun) => {
+      await book(run, log, "flight");
+      await book(run, log, "hotel");
+      await run.step("cancel", () => queue.cancel(run.id));
+      await book(run, log, "car");
+      await run.step("mail", () => log.push("mail"));
+    };
+    queue.work(handler, { concurrency: 4 });
+    await expect(queue.waitFor(await queue.add(1))).rejects.toMatchObject({
+      code: "JOB_CANCELLED",
+    });
+    expect(log).toEqual(undone);
+    expect(await queue.counts()).toMatchObject({ cancelled: 1, failed: 0 });
+  }));
+
 it("steps are undone when the job has lost too many workers", () =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
@@ -199,7 +217,7 @@ it("a step whose result is too large runs once, is reported as not undone, and i
     });
     const job = await queue.add(1);
     await expect(queue.waitFor(job)).rejects.toThrow(
-      /could not be undone: "hotel".*cannot be stored/,
+      /could not be undone: "hotel".*at most 256 KiB.*fix the cause.*repeats any step that has no result/,
     );
     expect(log.splice(0)).toEqual(["flight", "hotel", "undo flight 7"]);
 

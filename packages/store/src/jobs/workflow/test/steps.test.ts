@@ -1,6 +1,7 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import { defineMap } from "../../../index.ts";
 import { defineSignal, type JobRun, PermanentError, type Step } from "../../index.ts";
 import {
   collect,
@@ -18,6 +19,23 @@ const Stop = defineSignal("stop", { schema: z.number() });
 const Booked = numbers();
 
 describe("a step", () => {
+  it("whose increment is refused at the commit has failed its attempt, and has written nothing", () =>
+    withQueue({}, async (queue, cluster) => {
+      const Stock = defineMap("stock", { schema: z.number().min(0) });
+      const stock = await (await cluster.client()).open(Stock);
+      await stock.set("tea", 1);
+      const reserve = (step: Step) =>
+        step.transaction((tx) => tx.open(Stock).incrementAtCommit("tea", -1));
+      queue.work(async (_, run) => {
+        await run.step("first", reserve);
+        return run
+          .step("second", reserve, { retry: { attempts: 2 } })
+          .catch(({ data, cause }) => [data.attempts, cause.code]);
+      });
+      expect(await queue.waitFor(await queue.add(1))).toEqual([2, "REJECTED"]);
+      expect(await stock.get("tea")).toBe(0);
+    }));
+
   it("runs once, gives every run a copy of its result, and resumes use up no attempt", () =>
     withQueue({ retry: { attempts: 1 } }, async (queue) => {
       const original = { at: new Date(5) };
@@ -332,10 +350,10 @@ describe("a wait", () => {
       expect(lines.map(([message]) => message)).toEqual([
         "a signal does not fit its schema, and was dropped",
       ]);
-      expect([await queue.signal(job.id, Vote, 5), await queue.signal("none", Vote, 5)]).toEqual([
-        false,
-        false,
-      ]);
+      expect(await queue.signal(job.id, Vote, 5)).toBe(false);
+      const missing = { code: "NOT_FOUND", message: expect.stringContaining("outbox") };
+      await expect(queue.signal("none", Vote, 5)).rejects.toMatchObject(missing);
+      await expect(queue.waitFor("none")).rejects.toMatchObject(missing);
     }));
 
   it("misses no signal, whenever it arrives", () =>

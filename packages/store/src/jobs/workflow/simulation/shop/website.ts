@@ -1,7 +1,7 @@
 import type { Dice, Simulation } from "@mosaik/simulator";
 import type { Node } from "mosaik";
 import type { SignalDefinition } from "../../../index.ts";
-import { insist } from "../../../simulation/expectations.ts";
+import { insist, wasAccepted } from "../../../simulation/expectations.ts";
 import type { Books, SentSignal } from "./books.ts";
 import { Invoices, newInvoice } from "./invoices.ts";
 import { busyMs, type Order, type Plan } from "./plan.ts";
@@ -45,7 +45,8 @@ export class Website {
       await insist(sim, async () => {
         const sent: SentSignal = { name: signal.name, answer: "unknown" };
         const number = books.signals.push(sent) - 1;
-        sent.answer = (await orders.signal(id, signal, wrap(number))) ? "accepted" : "refused";
+        const isAccepted = await wasAccepted(orders.signal(id, signal, wrap(number)));
+        sent.answer = isAccepted ? "accepted" : "refused";
         sim.trace(`${id} has ${sent.answer} the signal ${number} (${sent.name})`);
       });
     };
