@@ -215,9 +215,6 @@ importers:
       '@mosaik/store':
         specifier: workspace:*
         version: link:../packages/store
-      '@mosaik/streams':
-        specifier: workspace:*
-        version: link:../packages/streams
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../packages/testing
