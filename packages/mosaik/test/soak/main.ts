@@ -68,7 +68,8 @@ for (const roles of story.clients) await cluster.addClients(roles);
 try {
   await play();
 } catch (error) {
-  violations.push(error instanceof Error ? `${error.stack}` : `${error}`);
+  // It comes first, because the calls that were pending when it ended the run have failed too.
+  violations.unshift(error instanceof Error ? `${error.stack}` : `${error}`);
 }
 await cluster.close();
 // What has ended the run may only be the consequence of a broken promise.
