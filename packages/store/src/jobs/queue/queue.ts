@@ -445,6 +445,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * again may end a second wait.
    * @example
    * ```ts
+   * await orders.add({ item: "tea", price: 12 }, { id: "order-7" });
    * const delivered = await orders.signal("order-7", Approval, true);
    * ```
    */

@@ -37,6 +37,7 @@ export interface SignalDefinition<Value, Input = Value> {
  * ```ts
  * const Approval = defineSignal("approval", { schema: z.boolean() });
  *
+ * await orders.add({ item: "tea", price: 12 }, { id: "order-7" });
  * await orders.signal("order-7", Approval, true);
  * ```
  */
