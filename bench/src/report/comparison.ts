@@ -134,7 +134,7 @@ function ratioCells(row: Row): string {
   if (ratios.length === 0) return "not measured | ";
   const digits = median(ratios).toPrecision(2);
   const range = `${Math.min(...ratios).toPrecision(2)}–${Math.max(...ratios).toPrecision(2)}`;
-  return `${digits}×${Number(digits) < 1 ? " (slower)" : ""} | ${range}`;
+  return `${digits}×${Number(digits) < 1 ? " (slower)" : ""} | ${ratios.length === 1 ? "one run" : range}`;
 }
 
 function runsOf(row: Row): Runs {

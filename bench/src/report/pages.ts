@@ -26,8 +26,8 @@ function reportOf(name: string, subject: Subject): string {
   const counts = new Set(Object.values(cases).map((runs) => runs.length));
   const facts = [
     `- Date: ${date}`,
-    `- Command: \`pnpm bench ${name}${quick ? " --quick" : ""}\``,
-    `- Runs: ${[...counts].join(" or ")}. A cell shows their median, and in brackets the lowest and the highest result.`,
+    `- Command: \`pnpm bench ${name}${quick ? " --quick" : ""}\`${quick ? ", which has fewer and shorter rounds than a full run" : ""}`,
+    `- Runs of each case: ${[...counts].sort().join(" or ")}`,
     `- Machine: ${machine}`,
     ...(peers === "" ? [] : [`- Compared with: ${peers}`]),
   ];
