@@ -64,7 +64,7 @@ const answers: Answers<Calls> = {
   },
   async openOurLog() {
     note = eventNote;
-    store = await (await import("./sides/ours.ts")).openOurLog(node);
+    store = await (await import("./sides/our-log.ts")).openOurLog(node);
   },
   async openJetStream({ ports }) {
     note = eventNote;
@@ -72,10 +72,10 @@ const answers: Answers<Calls> = {
   },
   fillLog: ({ events }) => inParts(events, (part) => store.addMany(part.map(newMail))),
   async passEvents({ events }) {
-    const log = await (await import("./sides/ours.ts")).openShortLog(node);
+    const log = await (await import("./sides/our-log.ts")).openShortLog(node);
     await inParts(events, (part) => log.appendMany(part.map(() => ({ value: newMail() }))));
   },
-  replayLog: async () => (await import("./sides/ours.ts")).replayLog(node),
+  replayLog: async () => (await import("./sides/our-log.ts")).replayLog(node),
   async openRedis({ port }) {
     store = await (await import("./sides/redis.ts")).openRedis(port);
   },

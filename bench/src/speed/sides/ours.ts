@@ -1,15 +1,15 @@
-import { createNode, defineEventLog, defineMap, defineQueue, type Node } from "mosaik";
+import { createNode, defineMap, defineQueue, type Node } from "mosaik";
 import { z } from "zod";
-import { concurrency, type NodePlace, onlyEvents, pick, type Store } from "../calls.ts";
+import { concurrency, type NodePlace, pick, type Store } from "../calls.ts";
 
-const schema = z.object({ to: z.string(), note: z.string(), sentAtMs: z.number() });
-const Users = defineMap("users", { schema });
+/** The shape of every value, job and event. */
+export const mailSchema = z.object({ to: z.string(), note: z.string(), sentAtMs: z.number() });
+const Users = defineMap("users", { schema: mailSchema });
 const Counters = defineMap("counters", { schema: z.number() });
-const Mails = defineQueue("mails", { schema });
-const Events = defineEventLog("events", { schema });
-const ShortLog = defineEventLog("short", { schema, retain: { bytes: 1024 ** 2 } });
+const Mails = defineQueue("mails", { schema: mailSchema });
 
-const jobOptions = {
+/** The options of a job for each feature that a case measures. */
+export const jobOptions = {
   keys: () => ({ key: `customer ${pick(10_000)}` }),
   priorities: () => ({ priority: pick(10) }),
   delays: () => ({ delayMs: 10 + pick(10) }),
@@ -97,26 +97,4 @@ export async function openOurs(node: Node): Promise<Store> {
       return waiting + delayed + running;
     },
   };
-}
-
-/** An event log with one consumer group, through the public API with default options. */
-export async function openOurLog(node: Node): Promise<Store> {
-  const log = await node.open(Events);
-  return {
-    ...onlyEvents,
-    add: (mail, feature) => log.append(mail, feature === "keys" ? jobOptions.keys() : undefined),
-    addMany: (mails) => log.appendMany(mails.map((value) => ({ value }))),
-    work: (onStart) => log.work("group", onStart),
-    unfinishedJobs: async () => (await log.group("group").status())?.lag ?? 1,
-  };
-}
-
-/** Opens a log that keeps only its last megabyte. */
-export const openShortLog = (node: Node) => node.open(ShortLog);
-
-/** Reads the whole log, and returns the number of its events. */
-export async function replayLog(node: Node): Promise<number> {
-  let count = 0;
-  for await (const _ of (await node.open(Events)).read({ follow: false })) count++;
-  return count;
 }
