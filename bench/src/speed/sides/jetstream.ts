@@ -25,8 +25,10 @@ export async function openJetStream(ports: readonly number[]): Promise<Store> {
       });
     },
     async unfinishedJobs() {
-      const { num_pending, num_ack_pending } = await manager.consumers.info(name, name);
-      return num_pending + num_ack_pending;
+      // The consumer's own counts of pending events can be 0 before it has seen the latest appends.
+      const { state } = await manager.streams.info(name);
+      const { ack_floor } = await manager.consumers.info(name, name);
+      return state.last_seq - ack_floor.stream_seq;
     },
   };
 }
