@@ -67,6 +67,7 @@ const rows: readonly Row[] = [
     isInReadme: true,
   },
   { task: "Replicated map reads, 16 at a time", ...data, case: "reads-16", peer: etcd },
+  { task: "Replicated map reads, one at a time", ...speed, case: "get-1-replicated", peer: redis },
   { task: "Taking and releasing a replicated lock", ...data, case: "usual-lock", peer: etcd },
   {
     task: "Workflows of five steps",
