@@ -27,7 +27,7 @@ beforeAll(() => {
 });
 
 test("every template passes the type checker", async () => {
-  const config = { extends: "../../tooling/config/tsconfig.base.json", include: ["*/*"] };
+  const config = { extends: "../../tsconfig.base.json", include: ["*/*"] };
   writeFileSync(join(generated, "tsconfig.json"), JSON.stringify(config));
   const tsc = join(root, "node_modules/.bin/tsc"); // one checker: each would read the same libraries
   const said = await run(tsc, ["-p", generated, "--checkers", "1"]).catch(

@@ -128,7 +128,7 @@ function declare(outDir: string, sources: readonly string[]): void {
     outDir,
   };
   const files = sources.map((source) => resolve(source));
-  const base = resolve("../../tooling/config/tsconfig.base.json");
+  const base = resolve("../../tsconfig.base.json");
   writeFileSync(project, JSON.stringify({ extends: base, compilerOptions, files }));
   const compiler = resolve("../../node_modules/typescript7/bin/tsc");
   execFileSync(process.execPath, [compiler, "-p", project], { stdio: "inherit" });

@@ -30,7 +30,7 @@ describe("the examples of the documentation", () => {
     writeFileSync(
       join(folder, "tsconfig.json"),
       JSON.stringify({
-        extends: join(root, "tooling/config/tsconfig.base.json"),
+        extends: join(root, "tsconfig.base.json"),
         compilerOptions: { noUnusedLocals: false, noUnusedParameters: false }, // an example may end with a result
         include: ["."],
       }),
