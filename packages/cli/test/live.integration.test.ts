@@ -338,7 +338,7 @@ describe("groups step-down", () => {
 });
 
 test("gateway", () => {
-  const shop = join(import.meta.dirname, "../../adapters/src/gateway/test/shop.ts");
+  const shop = join(import.meta.dirname, "../../adapters/test/gateway/shop.ts");
   writeFileSync(join(emptyFolder, "shop.mjs"), `export * from "${pathToFileURL(shop)}";`);
   writeFileSync(join(emptyFolder, "no-lists.mjs"), "export const Mails = {};");
   writeFileSync(join(emptyFolder, "tokens.txt"), "0123456789abcdef\nfedcba9876543210\n");

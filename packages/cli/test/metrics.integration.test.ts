@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { z } from "zod";
 import { verdictMetrics } from "../../mosaik/src/operations/prometheus.ts";
-import { samples } from "../../mosaik/src/operations/test/samples.ts";
+import { samples } from "../../mosaik/test/operations/samples.ts";
 import { grafanaDashboard } from "../src/commands/metrics/grafana.ts";
 import { type Invoked, invoke } from "./invoke.ts";
 

@@ -15,10 +15,10 @@ const ofBrowsers = [
   "packages/discovery/test/service.integration.test.ts",
   "packages/streams/test/basics.test.ts",
   "packages/functions/test/calls.test.ts",
-  "packages/mosaik/src/zones/test/zones.test.ts",
+  "packages/mosaik/test/zones/zones.test.ts",
   "packages/groups/test/basics.test.ts",
-  "packages/store/src/client/test/client.test.ts",
-  "packages/store/src/map/test/map.test.ts",
+  "packages/store/test/client/client.test.ts",
+  "packages/store/test/map/map.test.ts",
 ];
 
 /**
@@ -34,12 +34,12 @@ const unchanged = [
   "packages/transport/test/{conformance-memory,diagnostics,memory-simulation,move}.test.ts",
   "packages/discovery/test/simulation/{hostile,scenarios}.integration.test.ts",
   "packages/streams/test/*.test.ts",
-  "packages/streams/src/topics/test/{delivery,losses}.test.ts",
+  "packages/streams/test/topics/{delivery,losses}.test.ts",
   "packages/functions/test/streaming.test.ts",
   "packages/streams/test/simulation/partition.test.ts",
   "packages/groups/test/{diagnostics,faults,hostile,scenarios-*,snapshots}.test.ts",
   "packages/groups/test/raft/{checkpoint,election,log-fetch}.test.ts",
-  "packages/store/src/collection/test/watch.test.ts",
+  "packages/store/test/collection/watch.test.ts",
 ];
 
 /** The test files that run in a browser, relative to the root. */
@@ -52,7 +52,7 @@ export const pageTests: string[] = ["apps/*/test/browser/**/*.test.ts"];
 export const nodeTests: string[] = [
   "**/node_modules/**",
   "**/{node,libp2p}/**", // what only a process has
-  "packages/primitives/src/storage/test/**", // locks between processes
+  "packages/primitives/test/storage/**", // locks between processes
   "packages/primitives/src/system/*.test.ts", // both platforms side by side
   "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
   "packages/primitives/src/deadline.test.ts", // counts the listeners of a signal

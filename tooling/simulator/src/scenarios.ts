@@ -1,23 +1,26 @@
 import {
   movedOutbox,
   outbox,
-} from "../../../packages/adapters/src/postgres/simulation/workload.ts";
-import { webStores } from "../../../packages/adapters/src/simulation/stores-workload.ts";
-import { movedWebClients, webClients } from "../../../packages/adapters/src/simulation/workload.ts";
-import { firstNode } from "../../../packages/store/src/data-node/simulation/first-node.ts";
-import { greedy } from "../../../packages/store/src/data-node/simulation/greedy.ts";
-import { smallBudgets } from "../../../packages/store/src/engine/simulation/budgets.ts";
-import { quota } from "../../../packages/store/src/engine/simulation/workload.ts";
-import { events } from "../../../packages/store/src/event-log/simulation/workload.ts";
-import { queue } from "../../../packages/store/src/jobs/queue/simulation/workload.ts";
-import { shop } from "../../../packages/store/src/jobs/workflow/simulation/shop/workload.ts";
-import { workflows } from "../../../packages/store/src/jobs/workflow/simulation/workload.ts";
-import { data } from "../../../packages/store/src/simulation/workload.ts";
-import { isolation } from "../../../packages/store/src/spaces/simulation/isolation.ts";
-import { moves } from "../../../packages/store/src/spaces/simulation/workload.ts";
-import { contention } from "../../../packages/store/src/transaction/simulation/contention.ts";
-import { streams } from "../../../packages/streams/src/simulation/workload.ts";
-import { topics } from "../../../packages/streams/src/topics/simulation/workload.ts";
+} from "../../../packages/adapters/test/postgres/simulation/workload.ts";
+import { webStores } from "../../../packages/adapters/test/simulation/stores-workload.ts";
+import {
+  movedWebClients,
+  webClients,
+} from "../../../packages/adapters/test/simulation/workload.ts";
+import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
+import { greedy } from "../../../packages/store/test/data-node/simulation/greedy.ts";
+import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
+import { quota } from "../../../packages/store/test/engine/simulation/workload.ts";
+import { events } from "../../../packages/store/test/event-log/simulation/workload.ts";
+import { queue } from "../../../packages/store/test/jobs/queue/simulation/workload.ts";
+import { shop } from "../../../packages/store/test/jobs/workflow/simulation/shop/workload.ts";
+import { workflows } from "../../../packages/store/test/jobs/workflow/simulation/workload.ts";
+import { data } from "../../../packages/store/test/simulation/workload.ts";
+import { isolation } from "../../../packages/store/test/spaces/simulation/isolation.ts";
+import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
+import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
+import { streams } from "../../../packages/streams/test/simulation/workload.ts";
+import { topics } from "../../../packages/streams/test/topics/simulation/workload.ts";
 import { movers } from "./movers.ts";
 import type { Workload } from "./workload.ts";
 

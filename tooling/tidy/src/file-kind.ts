@@ -17,7 +17,7 @@ export function kindOf(path: string): FileKind {
   if (/\.(test|bench)\.tsx?$/.test(path)) return "test";
   const [, inner] = /^packages\/[^/]+\/(.*)$/.exec(path) ?? [];
   if (inner === undefined) return "outside";
-  if (/(^|\/)(test|simulation)\//.test(inner)) return "test";
+  if (inner.startsWith("test/")) return "test";
   if (!inner.startsWith("src/")) return "outside";
   if (isOperation(path)) return "pure";
   const place = placeOf(path, [...Object.keys(pure), ...adapters]);

@@ -3,7 +3,7 @@ import { brokenAt } from "./fixture.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 
 const source = "packages/streams/src/a.ts";
-const list = "packages/streams/src/simulation/planted-bugs.ts";
+const list = "packages/streams/test/simulation/planted-bugs.ts";
 const planted = 'PLANTED: if (globalThis.plantedBug === "lost" && a && b) c();';
 const listed = 'const bugs = [{ name: "lost" }];';
 

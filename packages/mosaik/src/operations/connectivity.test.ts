@@ -1,12 +1,12 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { consumedStream, producedStream } from "../../test/operations/sections.ts";
 import {
   type ConnectivityCauseKind,
   connectivityCauseKinds,
   explainDisconnect,
 } from "./connectivity.ts";
 import type { NodeReport } from "./report.ts";
-import { consumedStream, producedStream } from "./test/sections.ts";
 
 const address = (peer: string) => `/ip4/10.0.0.${peer === "one" ? 1 : 2}/tcp/4180`;
 

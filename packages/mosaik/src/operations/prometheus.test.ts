@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
+import { samples } from "../../test/operations/samples.ts";
 import type { Problem } from "./health/problem.ts";
 import { formatMetrics, formatProblems } from "./prometheus.ts";
-import { samples } from "./test/samples.ts";
 
 test("labels chosen by peers cannot end the quotes or the line", () => {
   const metrics = {

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { randomInteger, seededRandom } from "@mosaik/primitives";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { recordingLogger } from "../../../store/src/jobs/test/setup.ts";
+import { recordingLogger } from "../../../store/test/jobs/setup.ts";
 import { createNode, type Logger, type Node, silentLogger } from "../../src/index.ts";
 import { lonely, Slots } from "./steps.ts";
 

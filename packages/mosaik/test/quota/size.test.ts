@@ -5,8 +5,8 @@ import { diagnostics } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/advanced";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { recordingLogger } from "../../../store/src/jobs/test/setup.ts";
 import { inCluster } from "../../../store/test/cluster.ts";
+import { recordingLogger } from "../../../store/test/jobs/setup.ts";
 import { diskQuotaBytes, memoryQuotaBytes } from "../../src/default-quota.ts";
 
 const KiB = 1_024;

@@ -9,9 +9,9 @@ import {
   checkSchedule,
   isCopyOf,
   partOf,
-} from "../../../store/src/simulation/checks.ts";
-import type { Step, Values } from "../../../store/src/simulation/events.ts";
-import { Journal } from "../../../store/src/simulation/journal.ts";
+} from "../../../store/test/simulation/checks.ts";
+import type { Step, Values } from "../../../store/test/simulation/events.ts";
+import { Journal } from "../../../store/test/simulation/journal.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Witness } from "./witness.ts";
 

@@ -2,7 +2,7 @@ import { seededRandom } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { Dice } from "@mosaik/simulator";
 import { createNode } from "mosaik";
-import { Program, type Role, roles } from "../../../store/src/simulation/program.ts";
+import { Program, type Role, roles } from "../../../store/test/simulation/program.ts";
 import type { Launch, Line, Running, StandingRole } from "./messages.ts";
 import { append, consume, follow } from "./workloads/event-log.ts";
 import { call, serve, stream, topic } from "./workloads/messaging.ts";

@@ -9,7 +9,7 @@ import { type Random, randomInteger } from "@mosaik/primitives";
 import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
 import { createNode, isMosaikError, type Node } from "mosaik";
 import { processEnv } from "../../../../tooling/scripts/processes/env.ts";
-import { Journal } from "../../../store/src/simulation/journal.ts";
+import { Journal } from "../../../store/test/simulation/journal.ts";
 import { GrowingFile } from "./growing-file.ts";
 import {
   type ClientRole,

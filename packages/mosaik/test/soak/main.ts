@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { seededRandom } from "@mosaik/primitives";
 import { createProcessReaper } from "@mosaik/testing/processes";
-import { plantedBugs } from "../../../store/src/simulation/planted-bugs.ts";
+import { plantedBugs } from "../../../store/test/simulation/planted-bugs.ts";
 import { audit, checkAlways } from "./audit.ts";
 import { expectBallast, storeBallast } from "./ballast.ts";
 import { Cluster } from "./cluster.ts";

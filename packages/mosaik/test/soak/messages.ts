@@ -1,6 +1,6 @@
-import type { Effect } from "../../../store/src/jobs/workflow/simulation/shop/books.ts";
-import type { Event } from "../../../store/src/simulation/events.ts";
-import type { Role } from "../../../store/src/simulation/program.ts";
+import type { Effect } from "../../../store/test/jobs/workflow/simulation/shop/books.ts";
+import type { Event } from "../../../store/test/simulation/events.ts";
+import type { Role } from "../../../store/test/simulation/program.ts";
 
 /** The argument of a process, as JSON. */
 export type Launch = {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { sample } from "@mosaik/primitives";
 import type { MovableSet } from "@mosaik/simulator";
-import { Book, Cache, Receipts } from "../../../store/src/simulation/program.ts";
+import { Book, Cache, Receipts } from "../../../store/test/simulation/program.ts";
 import type { Cluster, Host } from "./cluster.ts";
 import { type FloodName, floodNames } from "./messages.ts";
 import { Mover } from "./mover.ts";

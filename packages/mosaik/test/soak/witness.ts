@@ -1,6 +1,6 @@
 import type { Node, SharedMap } from "mosaik";
-import type { Step, Values } from "../../../store/src/simulation/events.ts";
-import { Book, Cache } from "../../../store/src/simulation/program.ts";
+import type { Step, Values } from "../../../store/test/simulation/events.ts";
+import { Book, Cache } from "../../../store/test/simulation/program.ts";
 import type { Cluster } from "./cluster.ts";
 
 type Seen = Omit<Step, "state">;

@@ -2,9 +2,9 @@ import type { GroupMembership } from "@mosaik/groups";
 import { toolTag } from "@mosaik/primitives";
 import { keyspaceMachineName } from "@mosaik/store";
 import { expect, test } from "vitest";
+import { consumedStream, membership, producedStream } from "../../../test/operations/sections.ts";
 import type { ObservedEvent } from "../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../snapshot/observed-node.ts";
-import { consumedStream, membership, producedStream } from "../test/sections.ts";
 import { assessNetwork, type NetworkHealth } from "./verdict.ts";
 
 const now = 1_000_000;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { membership } from "../test/sections.ts";
+import { membership } from "../../../test/operations/sections.ts";
 import { groupsOf } from "./groups.ts";
 
 const trio = ["a", "b", "c"];

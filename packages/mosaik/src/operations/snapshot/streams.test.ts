@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { consumedStream, producedStream } from "../test/sections.ts";
+import { consumedStream, producedStream } from "../../../test/operations/sections.ts";
 import { compareReports } from "./rates.ts";
 import { streamsOf } from "./streams.ts";
 

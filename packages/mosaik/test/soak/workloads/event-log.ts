@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { MovableSet } from "@mosaik/simulator";
 import { defineEventLog, defineMap, isMosaikError, type Node } from "mosaik";
 import { z } from "zod";
-import { expectedCodes, insist } from "../../../../store/src/jobs/simulation/expectations.ts";
+import { expectedCodes, insist } from "../../../../store/test/jobs/simulation/expectations.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Append, Line } from "../messages.ts";
 import { type Model, type Player, repeat } from "./workload.ts";

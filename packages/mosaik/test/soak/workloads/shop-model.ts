@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Dice, type MovableSet } from "@mosaik/simulator";
 import { isMosaikError, type Node } from "mosaik";
-import { Books } from "../../../../store/src/jobs/workflow/simulation/shop/books.ts";
-import { Invoices } from "../../../../store/src/jobs/workflow/simulation/shop/invoices.ts";
-import { checkOrder } from "../../../../store/src/jobs/workflow/simulation/shop/model.ts";
-import type { Order } from "../../../../store/src/jobs/workflow/simulation/shop/plan.ts";
+import { Books } from "../../../../store/test/jobs/workflow/simulation/shop/books.ts";
+import { Invoices } from "../../../../store/test/jobs/workflow/simulation/shop/invoices.ts";
+import { checkOrder } from "../../../../store/test/jobs/workflow/simulation/shop/model.ts";
+import type { Order } from "../../../../store/test/jobs/workflow/simulation/shop/plan.ts";
 import {
   definitionsOf,
   Reserved,
-} from "../../../../store/src/jobs/workflow/simulation/shop/shop.ts";
-import { idOf, Website } from "../../../../store/src/jobs/workflow/simulation/shop/website.ts";
+} from "../../../../store/test/jobs/workflow/simulation/shop/shop.ts";
+import { idOf, Website } from "../../../../store/test/jobs/workflow/simulation/shop/website.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Line } from "../messages.ts";
 import { orderOf, plan } from "./shop-worker.ts";

@@ -1,20 +1,20 @@
 import { seededRandom } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { Dice } from "@mosaik/simulator";
-import { Books, type Effect } from "../../../../store/src/jobs/workflow/simulation/shop/books.ts";
+import { Books, type Effect } from "../../../../store/test/jobs/workflow/simulation/shop/books.ts";
 import {
   drawOrder,
   type Order,
   type Plan,
   type Release,
-} from "../../../../store/src/jobs/workflow/simulation/shop/plan.ts";
+} from "../../../../store/test/jobs/workflow/simulation/shop/plan.ts";
 import {
   definitionsOf,
   Fulfilment,
   type Host,
   Limiter,
   numberOf,
-} from "../../../../store/src/jobs/workflow/simulation/shop/shop.ts";
+} from "../../../../store/test/jobs/workflow/simulation/shop/shop.ts";
 import type { Player } from "./workload.ts";
 
 /** The soak has no bad release, so the flaw has no effect. */

@@ -1,0 +1,325 @@
+import { PGlite } from "@electric-sql/pglite";
+import { silentLogger } from "@mosaik/primitives";
+import { defineEventLog, defineMap, defineQueue, jsonCodec } from "mosaik";
+import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
+import { afterAll, beforeEach, describe, expect, it } from "vitest";
+import { z } from "zod";
+import { createOutbox, outboxSql, type PGliteDatabase } from "../../src/postgres/index.ts";
+import { loseQuorum } from "../stores/cluster.ts";
+import { countReceipts } from "./receipts.ts";
+
+const Mails = defineQueue("mails", { schema: z.string() });
+const Bills = defineQueue("bills", { schema: z.string() });
+const Orders = defineEventLog("orders", { schema: z.string(), retain: { bytes: 50_000_000 } });
+
+const db = new PGlite();
+beforeEach(() => db.exec(`DROP SCHEMA IF EXISTS mosaik CASCADE; ${outboxSql()}`));
+afterAll(() => db.close());
+
+const quiet = { log: silentLogger };
+
+async function rowsLeft(table = "mosaik.outbox") {
+  const sql = `SELECT target, key, attempts, error FROM ${table} ORDER BY position`;
+  type Left = { target: string; key: string | null; attempts: number; error: string | null };
+  return (await db.query<Left>(sql)).rows;
+}
+
+async function eventsOf(node: TestNode): Promise<string[]> {
+  const log = await node.open(Orders);
+  const { nextOffset } = await log.status();
+  const events: string[] = [];
+  if (nextOffset === 0) return events;
+  for await (const { value } of log.read({ start: "first" })) {
+    if (events.push(value) === nextOffset) break;
+  }
+  return events;
+}
+
+/** PostgreSQL has the real time, so tests end the backoff of held rows themselves, as an operator would. */
+const retryNow = () => db.exec("UPDATE mosaik.outbox SET retry_at = now() WHERE error IS NOT NULL");
+const problemsOf = (node: TestNode) => node.status.value.problems.map(({ name }) => name);
+const numbered = (length: number) => Array.from({ length }, (_, at) => `${at}`);
+
+/** The database, with a function that runs in place of each of the relay's statements. */
+function intercepted(run: (sql: string) => Promise<unknown>): PGliteDatabase {
+  const listen: PGliteDatabase["listen"] = (channel, wake) => db.listen(channel, wake);
+  return Object.assign({ closed: false, exec: run, listen }, { waitReady: db.waitReady });
+}
+
+describe("adding in a transaction", () => {
+  it("adds a job and an event if the transaction commits, and neither if it rolls back", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    outbox.relay(db, { pollMs: 60_000 });
+    await node.advance(1_000);
+    await db.transaction(async (tx) => {
+      await outbox.add(tx, Mails, "undone");
+      await outbox.append(tx, Orders, "undone");
+      await tx.rollback();
+    });
+    const id = await db.transaction(async (tx) => {
+      await outbox.append(tx, Orders, "paid");
+      return outbox.add(tx, Mails, "ann");
+    });
+    await node.advance(100); // far less than `pollMs`
+
+    const mails = await node.open(Mails);
+    expect(await mails.get(id)).toMatchObject({ value: "ann", state: "waiting" });
+    expect((await mails.counts()).waiting).toBe(1);
+    expect(await eventsOf(node)).toEqual(["paid"]);
+    expect(await rowsLeft()).toEqual([]);
+  });
+
+  it("gives a job its options, and counts its delay from the call", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    const key = "a'\0\\$1 😀";
+    await db.transaction(async (tx) => {
+      expect(await outbox.add(tx, Mails, "first", { id: "a", key, priority: 3 })).toBe("a");
+      await outbox.add(tx, Mails, "duplicate", { id: "a" });
+      await outbox.add(tx, Mails, "late", { id: "b", delayMs: 7_200_000 });
+      await outbox.add(tx, Mails, "old", { id: "c", replace: true });
+      await outbox.add(tx, Mails, "new", { id: "c", replace: true });
+    });
+    await db.exec("UPDATE mosaik.outbox SET created_at = now() - interval '90 minutes'");
+    outbox.relay(db, { pollMs: 60_000 });
+    await node.advance(1_000);
+
+    const mails = await node.open(Mails);
+    expect(await mails.get("a")).toMatchObject({ value: "first", key, priority: 3 });
+    expect(await mails.get("c")).toMatchObject({ value: "new" });
+    expect((await mails.get("b"))?.state).toBe("delayed");
+    await node.advance(30 * 60_000);
+    expect((await mails.get("b"))?.state).toBe("waiting");
+  });
+
+  it("refuses mistakes before it runs a query", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    const tx = () => expect.unreachable();
+    const handle = await node.open(Mails);
+    await expect(outbox.add(tx, Mails, 7 as never)).rejects.toMatchObject({
+      code: "INVALID_VALUE",
+    });
+    await expect(outbox.append(tx, Orders, "x".repeat(600_000))).rejects.toMatchObject({
+      code: "TOO_LARGE",
+    });
+    await expect(outbox.add(tx, Mails, "a", { delay: 1 } as never)).rejects.toThrow(/"delayMs"/);
+    await expect(outbox.add(tx, handle as never, "a")).rejects.toThrow(/made by defineQueue/);
+    await expect(outbox.append(tx, Mails as never, "a")).rejects.toThrow(/made by defineEventLog/);
+    await expect(outbox.add(db, Mails, "a")).rejects.toThrow(/not an open transaction/);
+    await expect(outbox.add({} as never, Mails, "a")).rejects.toThrow(/must be an object of pg/);
+    expect(() => createOutbox(node, { table: 'a"; --' })).toThrow(RangeError);
+    await db.transaction(async (open) => {
+      expect(() => outbox.relay(open as never)).toThrow(/must be a Pool of pg/);
+    });
+  });
+});
+
+describe("the relay", () => {
+  it("keeps the order across pages, and splits the largest values into writes that fit", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    const large = numbered(5).map((text) => text.padEnd(511_900, "x"));
+    const events = [...numbered(300), ...large, ...numbered(300)];
+    const key = "€".repeat(256);
+    await db.transaction((tx) =>
+      Promise.all(events.map((event) => outbox.append(tx, Orders, event, { key }))),
+    );
+    outbox.relay(db);
+    await node.advance(3_000);
+    expect(await rowsLeft()).toEqual([]);
+    expect(await eventsOf(node)).toEqual(events);
+    expect(await countReceipts(node, Orders)).toBe(0);
+  });
+
+  it("adds nothing twice if the database fails before the deletion, for longer than the duplicate window", async () => {
+    await using node = await createTestNode(quiet);
+    const Brief = defineEventLog("orders", { schema: z.string(), duplicateWindowMs: 1_000 });
+    const outbox = createOutbox(node);
+    await db.transaction((tx) => outbox.append(tx, Brief, "paid", { id: "7" }));
+    let isDown = true;
+    const hangs = (sql: string) => isDown && sql.includes("DELETE");
+    outbox.relay(intercepted((sql) => (hangs(sql) ? new Promise(() => {}) : db.exec(sql))));
+    await node.advance(60_000);
+    expect(await rowsLeft()).toHaveLength(1);
+    expect(problemsOf(node)).toEqual(["outbox.stalled"]);
+
+    isDown = false;
+    await node.advance(20_000);
+    expect(await eventsOf(node)).toEqual(["paid"]);
+    expect(await rowsLeft()).toEqual([]);
+    expect(problemsOf(node)).toEqual([]);
+    expect(await countReceipts(node, Orders)).toBe(0);
+  });
+
+  it("takes no row for an earlier row that had its position", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    await db.transaction((tx) => outbox.append(tx, Orders, "before"));
+    const first = outbox.relay(
+      intercepted((sql) => (sql.includes("DELETE") ? new Promise(() => {}) : db.exec(sql))),
+    );
+    await node.advance(1_000);
+    await first.close();
+    await db.exec("TRUNCATE mosaik.outbox RESTART IDENTITY");
+    await db.transaction((tx) => outbox.append(tx, Orders, "after"));
+    outbox.relay(db);
+    await node.advance(2_000);
+    expect(await eventsOf(node)).toEqual(["before", "after"]);
+    expect(await countReceipts(node, Orders)).toBe(0);
+  });
+
+  it("keeps the rows while the data nodes have no quorum", async () => {
+    await using cluster = await createTestCluster(quiet);
+    const node = await cluster.addNode();
+    const outbox = createOutbox(node);
+    outbox.relay(db);
+    await cluster.advance(1_000);
+    const regain = await loseQuorum(cluster);
+    await db.transaction((tx) => outbox.append(tx, Orders, "paid"));
+    await cluster.advance(30_000);
+    expect(await rowsLeft()).toMatchObject([{ attempts: 0 }]);
+    await regain();
+    await cluster.advance(20_000);
+    expect(await eventsOf(node)).toEqual(["paid"]);
+  });
+
+  it("polls if no notification comes, and reports a missing table until it is there", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node, { table: "mosaik.other", notify: false });
+    outbox.relay(db);
+    await node.advance(1_000);
+    expect(node.status.value.problems[0]?.message).toMatch(/call outbox.createTable\(\)/);
+    await outbox.createTable(db);
+    await node.advance(3_000);
+    expect(problemsOf(node)).toEqual([]);
+    await db.transaction((tx) => outbox.append(tx, Orders, "paid"));
+    await node.advance(1_100);
+    expect(await eventsOf(node)).toEqual(["paid"]);
+  });
+
+  it("is missed by a node that adds rows, until any node runs one for that table", async () => {
+    const warnings: string[] = [];
+    const log = { ...silentLogger, warn: (text: string) => warnings.push(text), child: () => log };
+    await using cluster = await createTestCluster({ log });
+    const [writer, other] = [await cluster.addNode(), await cluster.addNode()];
+    async function problemsAfterAdding(): Promise<string[]> {
+      await db.transaction((tx) => createOutbox(writer).add(tx, Mails, "ann"));
+      await cluster.advance(11_000);
+      return problemsOf(writer);
+    }
+    createOutbox(other, { table: "mosaik.other" }).relay(db);
+    expect(await problemsAfterAdding()).toEqual(["outbox.unattended"]);
+    expect(await problemsAfterAdding()).toEqual(["outbox.unattended"]);
+    expect(warnings.filter((text) => text.includes("call outbox.relay(pool)"))).toHaveLength(1);
+
+    const relay = createOutbox(other).relay(db);
+    await cluster.advance(11_000);
+    expect(problemsOf(writer)).toEqual([]);
+    await relay.close();
+    expect(await problemsAfterAdding()).toEqual(["outbox.unattended"]);
+    createOutbox(writer).relay(db);
+    expect(await problemsAfterAdding()).toEqual([]);
+  });
+
+  it("warns that data nodes in memory can lose what it has moved", async () => {
+    const warnings: string[] = [];
+    const log = { ...silentLogger, warn: (text: string) => warnings.push(text), child: () => log };
+    await using node = await createTestNode({ log });
+    createOutbox(node).relay(db);
+    await node.advance(1_000);
+    expect(warnings.filter((text) => text.includes("only in memory"))).toHaveLength(1);
+  });
+});
+
+describe("a row that cannot be delivered", () => {
+  it("holds back only its key, which then continues in order", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    await db.transaction(async (tx) => {
+      await outbox.append(tx, Orders, "first", { key: "ann" });
+      await tx.exec(
+        "INSERT INTO mosaik.outbox (target, key, payload) VALUES ('orders', 'ann', 'x')",
+      );
+      for (const text of numbered(300)) await outbox.append(tx, Orders, text, { key: "ann" });
+      await outbox.append(tx, Orders, "bob", { key: "bob" });
+      await outbox.add(tx, Mails, "other target", { key: "ann" });
+    });
+    outbox.relay(db);
+    await node.advance(1_000);
+    await db.transaction((tx) => outbox.append(tx, Orders, "last", { key: "ann" }));
+    await node.advance(1_000);
+
+    expect(await eventsOf(node)).toEqual(["first", "bob"]);
+    const [garbage, next, ...others] = await rowsLeft();
+    expect(garbage?.error).toMatch(/not written by mosaik/);
+    expect(next?.error).toBe("it waits for an earlier row with its key");
+    expect(others).toHaveLength(300);
+    expect(problemsOf(node)).toEqual(["outbox.held"]);
+
+    // Only the first waiting row is due, and the others follow without waiting for their own backoff.
+    await db.exec(`DELETE FROM mosaik.outbox WHERE payload = 'x';
+      UPDATE mosaik.outbox SET retry_at = now() + CASE position WHEN 3 THEN 0 ELSE 1 END * interval '1 day'`);
+    await node.advance(7_000);
+    expect(await eventsOf(node)).toEqual(["first", "bob", ...numbered(300), "last"]);
+    expect(problemsOf(node)).toEqual([]);
+  });
+
+  it("has the reason in its column, and is delivered when that reason has gone", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    const Small = defineQueue("small", { schema: z.string(), capacity: 1 });
+    const Json = defineQueue("mails", { schema: z.string(), codec: jsonCodec });
+    await node.open(defineMap("orders", { schema: z.string() }));
+    const [mails, bills] = [await node.open(Mails), await node.open(Bills)];
+    await bills.drain();
+    await db.transaction(async (tx) => {
+      await outbox.add(tx, Small, "fits");
+      await outbox.add(tx, Small, "full");
+      await outbox.add(tx, Bills, "draining");
+      await outbox.add(tx, Json, "codec");
+      await outbox.append(tx, Orders, "kind");
+      await tx.exec(`INSERT INTO mosaik.outbox (target, payload)
+        VALUES ('cut', '\\x0100'), ('huge', convert_to(repeat('x', 3000000), 'UTF8'));
+        INSERT INTO mosaik.outbox (target, payload) SELECT 'other', payload FROM mosaik.outbox WHERE target = 'bills'`);
+      await outbox.add(tx, Mails, "fine");
+    });
+    outbox.relay(db);
+    await node.advance(1_000);
+    expect((await mails.counts()).waiting).toBe(1);
+    expect((await rowsLeft()).map(({ error }) => error)).toEqual(
+      [
+        /full/,
+        /draining/,
+        /^INCOMPATIBLE/,
+        /^INCOMPATIBLE/,
+        /not a job/,
+        /more than/,
+        /another target/,
+      ].map((text) => expect.stringMatching(text)),
+    );
+
+    await bills.resume();
+    await retryNow();
+    await node.advance(1_100);
+    expect((await bills.counts()).waiting).toBe(1);
+    expect((await rowsLeft()).filter(({ attempts }) => attempts > 1)).toHaveLength(6);
+  });
+
+  it("does not starve a new row, even if thousands of them are always due", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    await (await node.open(Bills)).drain();
+    await db.transaction((tx) => outbox.add(tx, Bills, "refused"));
+    await db.exec(`INSERT INTO mosaik.outbox (target, payload, error, retry_at)
+      SELECT target, payload, 'refused', '2000-01-01' FROM mosaik.outbox, generate_series(1, 5000)`);
+    await db.transaction((tx) => outbox.append(tx, Orders, "paid"));
+    let reads = 0;
+    // The relay gets only one page besides that with which it claims the targets.
+    const isThirdRead = (sql: string) => sql.includes("outbox read") && ++reads > 2;
+    outbox.relay(intercepted((sql) => (isThirdRead(sql) ? new Promise(() => {}) : db.exec(sql))));
+    await node.advance(1_000);
+    expect(await eventsOf(node)).toEqual(["paid"]);
+  });
+});

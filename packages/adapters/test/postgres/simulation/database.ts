@@ -1,0 +1,197 @@
+import { decodeHex, decodeUtf8 } from "@mosaik/primitives";
+import type { Dice, Process, Simulation } from "@mosaik/simulator";
+import { pageLimits } from "../../../src/postgres/config.ts";
+import type { PgConnection, PgPool, RunQuery } from "../../../src/postgres/index.ts";
+import { textToHex } from "../../../src/postgres/table.ts";
+
+interface StoredRow {
+  readonly id: string;
+  readonly position: number;
+  readonly target: string;
+  /** The target and the key, if the row has a key. */
+  readonly line: string | undefined;
+  readonly payload: string;
+  attempts: number;
+  retryAt: number | undefined;
+  /** Until this time, another transaction has locked the row. */
+  lockedUntil?: number;
+}
+
+/** An open transaction of the application. */
+export interface ModelTransaction {
+  readonly run: RunQuery;
+  /** Returns false if the database is down, which rolls the transaction back. */
+  commit(): boolean;
+}
+
+const idPattern = /[0-9a-f-]{36}/g;
+
+/**
+ * What the outbox may assume of PostgreSQL: positions rise in the order of the insertions, rows appear when they are
+ * committed, a statement is atomic, and locked rows are skipped. Statements and answers can be late or lost, and so can notifications.
+ *
+ * The model recognises each statement by its comment. The tests with PGlite check the SQL itself.
+ */
+export class ModelDatabase {
+  isDown = false;
+  /** Called when a process has been sent some rows. */
+  onRead: (process: Process) => void = () => {};
+  readonly #sim: Simulation;
+  readonly #dice: Dice;
+  readonly #number: number;
+  readonly #rows = new Map<string, StoredRow>();
+  readonly #listeners = new Set<() => void>();
+  #lastPosition = 0;
+  #lastRead = 0;
+
+  constructor(sim: Simulation, dice: Dice, number: number) {
+    this.#sim = sim;
+    this.#dice = dice;
+    this.#number = number;
+  }
+
+  get size(): number {
+    return this.#rows.size;
+  }
+
+  begin(): ModelTransaction {
+    const inserted: StoredRow[] = [];
+    return {
+      run: async (_sql, [target = "", key = "", payload = ""]) => {
+        const position = ++this.#lastPosition;
+        const id = `${this.#number}-${position}`.padStart(36, "0");
+        const line = key === "" ? undefined : decodeUtf8(decodeHex(`${target}00${key}`));
+        inserted.push({
+          id,
+          position,
+          target: decodeUtf8(decodeHex(target)),
+          line,
+          payload,
+          attempts: 0,
+          retryAt: undefined,
+        });
+      },
+      commit: () => {
+        if (this.isDown) return false;
+        for (const row of inserted) this.#rows.set(row.id, row);
+        if (inserted.some(({ position }) => position < this.#lastRead))
+          this.#sim.count("lateCommits");
+        if (this.#dice.chance(0.9)) for (const listener of this.#listeners) listener();
+        return true;
+      },
+    };
+  }
+
+  poolOf(process: Process): PgPool {
+    return { idleCount: 0, connect: async () => this.#connect(process) };
+  }
+
+  #connect(process: Process): PgConnection {
+    let onNotification = (): void => {};
+    const notify = (): void => void process.clock.after(1, onNotification);
+    return {
+      on(event: string, listener: (error: Error) => void) {
+        if (event === "notification") onNotification = () => listener(new Error());
+      },
+      removeAllListeners: () => {},
+      release: () => void this.#listeners.delete(notify),
+      query: async (sql) => {
+        if (sql.startsWith("LISTEN")) this.#listeners.add(notify);
+        const isUnlucky = (chance: number) => this.#sim.isStormy && this.#dice.chance(chance);
+        // A statement that is very late still runs, long after its relay has given up.
+        await this.#sim.sleep(isUnlucky(0.002) ? 14_000 : this.#dice.between(0, 10));
+        const rows = this.isDown ? undefined : this.#execute(sql);
+        if (sql.includes("outbox read") && rows?.length) this.onRead(process);
+        await new Promise<void>((resolve) => process.clock.after(1, resolve));
+        if (rows === undefined || isUnlucky(0.01)) throw new Error("the connection was lost");
+        return { rows };
+      },
+    };
+  }
+
+  #execute(sql: string): object[] {
+    if (sql.includes("outbox identify")) return [{ place: `database ${this.#number}` }];
+    if (sql.includes("outbox read")) return this.#read(sql);
+    if (sql.includes("outbox settle")) {
+      const statements = sql.split(";").map((part) => part.trim());
+      const left = this.#named(statements.pop() ?? "");
+      for (const statement of statements) this.#change(statement);
+      if (left.some((row) => this.#isLocked(row))) this.#sim.count("lockedDeletions");
+      return left.filter(({ id }) => this.#rows.has(id));
+    }
+    const held = this.#sorted().filter(({ retryAt }) => retryAt !== undefined);
+    return [{ rows: `${held.length}`, error: null }];
+  }
+
+  #read(sql: string): object[] {
+    const all = this.#sorted();
+    const except = this.#named(sql);
+    const isLeftOut = (row: StoredRow) =>
+      except.includes(row) || sql.includes(`'${textToHex(row.target)}'`);
+    const free = all.filter((row) => !this.#isLocked(row) && !isLeftOut(row));
+    const from = sql.includes("position > last_read") ? this.#lastRead : 0;
+    // The pages are often small, so that keys reach across them.
+    const newRows = free
+      .filter(({ retryAt, position }) => retryAt === undefined && position > from)
+      .slice(0, this.#dice.pick([2, 5, pageLimits.newRows]));
+    const dueRows = free
+      .filter(({ retryAt }) => retryAt !== undefined && retryAt <= this.#sim.now)
+      .sort((one, other) => (one.retryAt ?? 0) - (other.retryAt ?? 0))
+      .slice(0, this.#dice.pick([2, pageLimits.heldRows]));
+    this.#lastRead = Math.max(this.#lastRead, newRows.at(-1)?.position ?? 0);
+    // The worst moment for an operator to lock a row is when the relay has just read it.
+    for (const row of [...newRows, ...dueRows]) {
+      if (this.#sim.isStormy && this.#dice.chance(0.02))
+        row.lockedUntil = this.#sim.now + this.#dice.pick([50, 5_000]);
+    }
+    return all
+      .filter((row) => newRows.includes(row) || dueRows.includes(row))
+      .map(({ id, target, line, position, payload, attempts, retryAt }) => ({
+        id,
+        target,
+        payload,
+        ageMs: "0",
+        attempts: `${attempts}`,
+        state: retryAt === undefined ? "new" : "held",
+        previous:
+          all.findLast((row) => line !== undefined && row.line === line && row.position < position)
+            ?.id ?? null,
+      }));
+  }
+
+  #change(statement: string): void {
+    const rows = this.#named(statement);
+    if (statement.startsWith("DELETE")) {
+      for (const row of rows) if (!this.#isLocked(row)) this.#rows.delete(row.id);
+    } else if (statement.includes("attempts = 0")) {
+      for (const { line, position } of rows) {
+        const later = this.#sorted().filter((row) => row.line === line && row.position > position);
+        for (const row of line === undefined ? [] : later.slice(0, pageLimits.heldRows)) {
+          if (row.retryAt !== undefined && !this.#isLocked(row))
+            Object.assign(row, { attempts: 0, retryAt: this.#sim.now });
+        }
+      }
+    } else {
+      for (const [, id = "", ms] of statement.matchAll(/'(.{36})'::uuid, (\d+)/g)) {
+        const row = this.#rows.get(id);
+        if (row === undefined || this.#isLocked(row)) continue;
+        row.attempts++;
+        row.retryAt = this.#sim.now + Number(ms);
+        this.#sim.count("heldRows");
+      }
+    }
+  }
+
+  /** The rows whose ids stand in a statement. */
+  #named(statement: string): StoredRow[] {
+    return (statement.match(idPattern) ?? []).flatMap((id) => this.#rows.get(id) ?? []);
+  }
+
+  #isLocked({ lockedUntil = 0 }: StoredRow): boolean {
+    return lockedUntil > this.#sim.now;
+  }
+
+  #sorted(): StoredRow[] {
+    return [...this.#rows.values()].sort((one, other) => one.position - other.position);
+  }
+}

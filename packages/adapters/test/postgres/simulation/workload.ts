@@ -1,0 +1,186 @@
+import { invariant } from "@mosaik/primitives";
+import type { FaultName, Process, Program, Workload } from "@mosaik/simulator";
+import { defineEventLog, defineQueue } from "mosaik";
+import { z } from "zod";
+import { createOutbox, type Outbox } from "../../../src/postgres/index.ts";
+import { faults as webFaults } from "../../simulation/workload.ts";
+import { countReceipts } from "../receipts.ts";
+import { ModelDatabase } from "./database.ts";
+import { moveBugs, plantedBugs } from "./planted-bugs.ts";
+
+// The events have no ids, so nothing but the receipts can keep them from being appended twice.
+const Events = defineEventLog("outbox.events", { schema: z.number() });
+// The queue is often full, so that rows are held.
+const Jobs = defineQueue("outbox.jobs", { schema: z.number(), capacity: 8 });
+
+const faults: readonly FaultName[] = [...webFaults, "power-loss", "crash-data-nodes", "stall"];
+
+/** One call of `add` or `append`. Its value is its index among all calls. */
+interface Item {
+  readonly target: "job" | "event";
+  /** The key, which is used in only one database. */
+  readonly key: string | undefined;
+  /** The earlier items that must not be overtaken, if they have the same target and key. */
+  readonly after: readonly number[];
+  isCommitted: boolean;
+}
+
+/**
+ * Transactions in two databases with the same table name commit out of order or roll back, while relays, data nodes and
+ * the databases fail. Exactly the committed items must arrive, each once, and in the order of their keys.
+ */
+export const outbox: Workload<{ readonly faults: readonly FaultName[] }> = {
+  name: "outbox",
+  plan: (dice) => ({ faults: dice.some(faults, 0.3) }),
+  conditions: ({ faults }) => ({ faults, faultEveryMs: 3_000, stormMs: 15_000 }),
+  plantedBugs,
+  create(sim, _plan, dice) {
+    const databases = [1, 2].map((number) => new ModelDatabase(sim, dice, number));
+    const items: Item[] = [];
+    const arrived = { job: [] as number[], event: [] as number[] };
+    const application = sim.addMachine({ name: "application", isSpared: true });
+    const running = (): Process => {
+      invariant(application.process !== undefined, "the application is never stopped");
+      return application.process;
+    };
+
+    sim.sets.push({ collections: [Events.name] }, { collections: [Jobs.name] });
+    // The worst moment for a move is when some rows have been added and cannot be deleted.
+    sim.moveListeners.push(({ step }) => {
+      if (step !== "beginning" || !dice.chance(0.3)) return;
+      const database = dice.pick(databases);
+      database.onRead = () => {
+        database.onRead = () => {};
+        database.isDown = true;
+        void sim.sleep(dice.pick([300, 1_500])).then(() => (database.isDown = false));
+      };
+    });
+
+    function relay(process: Process): Program {
+      for (const database of databases) createOutbox(process.node).relay(database.poolOf(process));
+      return {};
+    }
+
+    async function transact(calls: Outbox, database: ModelDatabase): Promise<void> {
+      const tx = database.begin();
+      const own: number[] = [];
+      for (let left = dice.between(1, 4); left > 0; left--) {
+        const target = dice.pick(["job", "event", "event"]);
+        const name = dice.pick(["a", "b", undefined]);
+        const key = name && `${databases.indexOf(database)}${name}`;
+        const after = [...items.keys()].filter((at) => items[at]?.isCommitted || own.includes(at));
+        const value = items.push({ target, key, after, isCommitted: false }) - 1;
+        own.push(value);
+        if (target === "job") await calls.add(tx.run, Jobs, value, { key });
+        else await calls.append(tx.run, Events, value, { key });
+        await sim.sleep(dice.pick([0, 5, 50, 400]));
+      }
+      if (dice.chance(0.2) || !tx.commit()) return sim.count("rollbacks");
+      for (const [at, item] of items.entries()) item.isCommitted ||= own.includes(at);
+    }
+
+    /** A database fails, or a relay is paused for longer than its lease just after it has read some rows. */
+    async function disturb(database: ModelDatabase): Promise<void> {
+      await sim.sleep(dice.between(500, 6_000));
+      if (dice.chance(0.4)) {
+        database.onRead = ({ machine }) => {
+          database.onRead = () => {};
+          if (sim.isStormy) void sim.inflict("pause-client", { victim: machine, ms: 6_000 });
+        };
+        return;
+      }
+      database.isDown = true;
+      await sim.sleep(dice.pick([30, 300, 3_000]));
+      database.isDown = false;
+    }
+
+    function* checkArrivals(target: Item["target"]): Iterable<string> {
+      const seen = new Set<number>();
+      for (const value of arrived[target]) {
+        const { isCommitted = false, key, after = [] } = items[value] ?? {};
+        if (!isCommitted) yield `the ${target} ${value} has arrived without a commit`;
+        // A job may run again, although it was added once.
+        if (seen.has(value) && target === "event") yield `the event ${value} was appended twice`;
+        const isMissing = (at: number) =>
+          items[at]?.target === target && items[at].key === key && !seen.has(at);
+        const overtaken = key === undefined ? undefined : after.find(isMissing);
+        if (overtaken !== undefined) yield `the ${target} ${value} has overtaken ${overtaken}`;
+        seen.add(value);
+      }
+    }
+
+    return {
+      async start() {
+        await sim.untilSettled();
+        await application.start();
+        const { node, clock } = running();
+        await node.open(Events);
+        (await node.open(Jobs)).work(
+          async (value) => {
+            arrived.job.push(value);
+            await new Promise<void>((resolve) => clock.after(dice.between(0, 200), resolve));
+          },
+          { concurrency: 4 },
+        );
+        for (const name of ["a", "b", "c"])
+          await sim.addMachine({ name: `relay ${name}`, program: relay }).start();
+      },
+      async act() {
+        const calls = createOutbox(running().node);
+        const repeat = async (step: () => Promise<void>): Promise<void> => {
+          while (sim.isStormy) {
+            await step();
+            await sim.sleep(dice.between(1, 300));
+          }
+        };
+        await Promise.all(
+          databases.flatMap((database) => [
+            repeat(() => disturb(database)),
+            ...[1, 2, 3].map(() => repeat(() => transact(calls, database))),
+          ]),
+        );
+      },
+      async settle() {
+        const { node } = running();
+        await sim.expect(
+          "the tables are empty",
+          () => databases.every(({ size }) => !size),
+          600_000,
+        );
+        const hasArrived = ({ target, isCommitted }: Item, value: number) =>
+          !isCommitted || arrived[target].includes(value);
+        const log = await node.open(Events);
+        void (async () => {
+          for await (const { value } of log.read({ start: "first" })) arrived.event.push(value);
+        })().catch(() => {});
+        await sim.expect("every committed item has arrived", () => items.every(hasArrived));
+        // A late statement or a failed term may keep a relay from its work for this long.
+        await sim.sleep(20_000);
+        // The receipts of an earlier term stay until their target's next row.
+        for (const database of databases) {
+          const tx = database.begin();
+          const next = (target: Item["target"]) =>
+            items.push({ target, key: undefined, after: [], isCommitted: true }) - 1;
+          await createOutbox(node).add(tx.run, Jobs, next("job"));
+          await createOutbox(node).append(tx.run, Events, next("event"));
+          tx.commit();
+        }
+        await sim.expect("the last items have arrived", () => items.every(hasArrived));
+        await sim.sleep(5_000);
+        for (const target of [Jobs, Events]) {
+          const receipts = await countReceipts(node, target);
+          if (receipts > 0) sim.violation(`${receipts} receipts have been left behind`);
+        }
+        sim.count("arrivals", arrived.job.length + arrived.event.length);
+      },
+      check: () => [...checkArrivals("job"), ...checkArrivals("event")],
+    };
+  },
+};
+
+/** The same, for a run in which the movers move the queue and the log. */
+export const movedOutbox: typeof outbox = {
+  ...outbox,
+  name: "outbox-moved",
+  plantedBugs: moveBugs,
+};

@@ -1,0 +1,19 @@
+import keyvTestSuite, { keyvIteratorTests } from "@keyv/test-suite";
+import Keyv from "keyv5";
+import { createNode, type Node } from "mosaik";
+import * as vitest from "vitest";
+import { KeyvStore } from "../../src/keyv/index.ts";
+
+// The suite waits in real time, so it gets a real node.
+let node: Node;
+vitest.beforeAll(async () => {
+  node = await createNode({ network: "keyv-suite", data: "memory" });
+});
+vitest.afterAll(() => node.close());
+
+// The suite is made for Keyv 5, but its types resolve "keyv" to the version 6 that is installed beside it.
+const Keyv5 = Keyv as unknown as Parameters<typeof keyvTestSuite>[1];
+const store = () => new KeyvStore(node);
+
+vitest.describe("@keyv/test-suite", () => keyvTestSuite(vitest, Keyv5, store));
+vitest.describe("its iterator tests", () => keyvIteratorTests(vitest, Keyv5, store));

@@ -1,0 +1,58 @@
+import { createLogger, createNode, defineMap, defineQueue } from "mosaik";
+import * as v from "valibot";
+import { afterAll, expect, test } from "vitest";
+import { inspectorLimits } from "../src/inspector/config.ts";
+import { procedures } from "../src/inspector/procedures/index.ts";
+
+Object.assign(inspectorLimits, { scannedMax: 1_000 }); // One page, so that the test needs few collections.
+
+const log = createLogger(() => {}); // Each dead letter is a warning.
+const node = await createNode({
+  network: "procedures",
+  log,
+  data: "memory",
+  founders: 1,
+  mdns: false,
+});
+afterAll(() => node.close());
+const context = { node, key: undefined, signal: new AbortController().signal };
+
+test("failed jobs are removed in several calls, and those that have failed since are kept", async () => {
+  const queue = await node.open(
+    defineQueue("rows", { schema: v.number(), retry: { attempts: 1 } }),
+  );
+  await using _worker = queue.work(() => Promise.reject(new Error("no price")), {
+    concurrency: 256,
+  });
+  await Promise.all(Array.from({ length: 1_100 }, (_, row) => queue.add(row)));
+  await expect.poll(() => queue.counts(), { timeout: 50_000 }).toMatchObject({ failed: 1_100 });
+  const untilMs = Math.max(...(await queue.failures()).map(({ lastAtMs }) => lastAtMs));
+  await queue.add(0, { id: "later", delayMs: 10 });
+  await expect.poll(() => queue.counts(), { timeout: 50_000 }).toMatchObject({ failed: 1_101 });
+
+  const input = { queue: "rows", change: "remove", untilMs } as const;
+  const first = await procedures["queue.changeFailed"].run(input, context);
+  expect(first.cursor).toBeDefined();
+  const second = await procedures["queue.changeFailed"].run(
+    { ...input, cursor: first.cursor },
+    context,
+  );
+  expect(second).toEqual({ changed: 1_100 - first.changed, leftOut: 0, cursor: undefined });
+  expect((await queue.page({ state: "failed" })).jobs).toMatchObject([{ id: "later" }]);
+}, 120_000);
+
+test("a list reads only the beginning of a large catalog, says so, and still finds the queues", async () => {
+  const names = Array.from({ length: 1_100 }, (_, at) => `cart-${1_000 + at}`);
+  await Promise.all(names.map((name) => node.open(defineMap(name, { schema: v.number() }))));
+  await (await node.open(defineQueue("tasks", { schema: v.number() }))).add(1);
+  const search = (search: string) => procedures["collection.list"].run({ search }, context);
+  expect(await search("cart-1999")).toMatchObject({ collections: [{ name: "cart-1999" }] });
+  expect(await search("cart-2000")).toEqual({ collections: [], hasMore: true, silentSpaces: [] });
+  const { largest, isCut } = await procedures["data.largest"].run({}, context);
+  expect([isCut, largest.some(({ name }) => name === "tasks")]).toEqual([true, true]);
+  expect(await procedures["data.features"].run({}, context)).toMatchObject({
+    collections: true,
+    queues: true,
+    logs: false,
+  });
+}, 120_000);

@@ -1,0 +1,57 @@
+import { ClientSection } from "@mosaik/store";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { defineEventLog, defineQueue } from "../../src/index.ts";
+import { createTestCluster, createTestNode, type TestNode } from "../../src/testing.ts";
+
+const schema = z.string();
+const Orders = defineQueue("orders", { schema });
+const Labels = defineQueue("labels", { schema });
+const Payments = defineEventLog("payments", { schema });
+
+async function reportOf(node: TestNode) {
+  await using own = await node.diagnostics.inspect(node.peer);
+  return await own.read(ClientSection);
+}
+
+test("each node reports what it adds, what it takes, and which data node it uses", async () => {
+  await using cluster = await createTestCluster();
+  const [web, worker] = [await cluster.addNode(), await cluster.addNode()];
+  const working = (await worker.open(Orders)).work(async (item, run) => {
+    await run.startChild("label", Labels, item);
+  });
+  (await worker.open(Payments)).work("billing", () => {});
+  await cluster.advance(1_000);
+  const orders = await web.open(Orders);
+  await orders.add("lamp");
+  await orders.addMany([{ value: "desk" }, { value: "chair" }]);
+  const payments = await web.open(Payments);
+  await payments.append("paid");
+  for await (const _ of payments.read({ start: "first" })) break;
+  await cluster.advance(1_000);
+
+  const { dataNode, flows } = await reportOf(web);
+  expect(cluster.dataNodes.map(({ peer }) => peer)).toContain(dataNode);
+  expect(flows).toEqual([
+    { name: "orders", kind: "queue", added: 3, taken: 0, workers: 0 },
+    { name: "payments", kind: "event-log", added: 1, taken: 1, workers: 0 },
+  ]);
+  expect((await reportOf(worker)).flows).toEqual([
+    { name: "orders", kind: "queue", added: 0, taken: 3, workers: 1 },
+    { name: "payments#billing", kind: "queue", added: 0, taken: 1, workers: 1 },
+    { name: "labels", kind: "queue", added: 3, taken: 0, workers: 0 },
+  ]);
+  await working.close();
+  await cluster.advance(1_000);
+  expect((await reportOf(worker)).flows[0]).toMatchObject({ name: "orders", workers: 0 });
+});
+
+test("a node reports at most 256 queues, and never forgets a queue that it works on", async () => {
+  await using node = await createTestNode();
+  (await node.open(Orders)).work(() => {});
+  await node.advance(1_000);
+  for (let tenant = 0; tenant < 300; tenant++)
+    await (await node.open(defineQueue(`tenant-${tenant}`, { schema }))).add("job");
+  const names = (await reportOf(node)).flows.map(({ name }) => name);
+  expect([names.length, names[0], names.at(-1)]).toEqual([256, "orders", "tenant-299"]);
+});

@@ -1,0 +1,169 @@
+import { DataNodeSection } from "@mosaik/store";
+import { listCollections } from "@mosaik/store/tools";
+import { type DiagnosticsClient, MetricsSection } from "@mosaik/transport/advanced";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { defineEventLog, type EventLog, PermanentError } from "../../src/index.ts";
+import { assessNetwork } from "../../src/operations/health/verdict.ts";
+import { createTestNode, type TestNode } from "../../src/testing.ts";
+
+const minute = 60_000;
+const title = (what: string) => `The consumer group billing of orders ${what}`;
+
+/** Opens a log with the group `billing`, whose worker has left. */
+async function openLog(node: TestNode, retain: { forMs?: number; bytes?: number } = {}) {
+  const orders = await node.open(defineEventLog("orders", { schema: z.string(), retain }));
+  const worker = orders.work("billing", () => {});
+  await node.advance(1_000);
+  await worker.close();
+  return orders;
+}
+
+function appendMany(orders: EventLog<string>, count: number, value = "lamp") {
+  return orders.appendMany(Array.from({ length: count }, () => ({ value })));
+}
+
+async function problemsOf(tool: DiagnosticsClient) {
+  const dataNode = await tool.read(DataNodeSection);
+  const observed = {
+    peer: "db",
+    tags: [],
+    offers: {},
+    access: "open",
+    groups: {},
+    dataNode,
+  } as const;
+  return assessNetwork({ at: dataNode[0]?.now ?? 0, nodes: [observed] }).problems;
+}
+
+/** Gauges are updated every five seconds. A longer step would be skipped as idle time. */
+async function untilMeasured(node: TestNode): Promise<void> {
+  for (let second = 0; second < 6; second++) await node.advance(1_000);
+}
+
+/** The gauges of logs and queues, without the prefix `mosaik_`. */
+async function gaugesOf(tool: DiagnosticsClient) {
+  const gauges = Object.entries(await tool.read(MetricsSection)).filter(
+    ([name, { kind }]) => kind === "gauge" && /^mosaik_(log|queue)_/.test(name),
+  );
+  return Object.fromEntries(gauges.map(([name, { numbers }]) => [name.slice(7), numbers]));
+}
+
+test("a group without a worker is reported, then warned of the retention by age, and then reported as overtaken", async () => {
+  await using node = await createTestNode();
+  await using tool = await node.diagnostics.inspect(node.peer);
+  const orders = await openLog(node, { forMs: 20 * minute });
+  await node.advance(60 * minute);
+  await appendMany(orders, 3);
+  await node.advance(4 * minute);
+  expect(await problemsOf(tool)).toEqual([]);
+  await node.advance(2 * minute);
+  expect(await problemsOf(tool)).toMatchObject([
+    {
+      title: title("has events but no worker"),
+      evidence: "it is 3 events behind, and the oldest was appended 6 min 0 s ago",
+      command: "mosaik log delete-group orders billing",
+    },
+  ]);
+  await node.advance(5 * minute);
+  expect(await problemsOf(tool)).toMatchObject([
+    {
+      severity: "warning",
+      title: title("will soon miss events"),
+      evidence: expect.stringContaining("55 %"),
+    },
+  ]);
+  await node.advance(10 * minute);
+  const loss = expect.stringContaining("the retention has removed 3 events");
+  expect(await problemsOf(tool)).toMatchObject([
+    { severity: "error", title: title("has missed events"), evidence: loss },
+  ]);
+
+  orders.work("billing", () => {});
+  await node.advance(1_000);
+  expect(await problemsOf(tool)).toMatchObject([
+    { title: title("has dead letters"), evidence: loss },
+  ]);
+  await orders.group("billing").discard([0]);
+  await node.advance(1_000);
+  expect(await problemsOf(tool)).toEqual([]);
+});
+
+test("a slow group is warned of the retention by bytes before it misses an event", async () => {
+  await using node = await createTestNode();
+  await using tool = await node.diagnostics.inspect(node.peer);
+  const orders = await openLog(node, { bytes: 100_000 });
+  const value = "x".repeat(1_000);
+  orders.work("billing", (_, { offset }) => offset >= 200 && node.sleep(minute));
+  for (let at = 0; at < 6; at++) {
+    await appendMany(orders, 40, value);
+    await node.advance(1_000);
+  }
+  expect(await problemsOf(tool)).toEqual([]);
+  await appendMany(orders, 50, value);
+  await node.advance(1_000);
+  expect(await problemsOf(tool)).toMatchObject([
+    { title: title("will soon miss events"), remedy: expect.stringContaining("add workers") },
+  ]);
+  expect(await orders.group("billing").status()).toMatchObject({ missed: 0 });
+});
+
+test("a group that a failing event has stopped in a full key space is reported", async () => {
+  await using node = await createTestNode({ quotaBytes: 200_000 });
+  await using tool = await node.diagnostics.inspect(node.peer);
+  const orders = await openLog(node);
+  while (await orders.append("x".repeat(2_000)).catch(() => false));
+  let isDown = true;
+  const handle = (_: string, { offset }: { offset: number }) => {
+    if (offset === 5 && isDown) throw new Error("not yet");
+  };
+  orders.work("billing", handle, { retry: { attempts: 2, backoffMs: 10 * minute } });
+  await untilMeasured(node);
+  const stopped = expect.objectContaining({ severity: "error", title: title("waits for room") });
+  expect(await problemsOf(tool)).toContainEqual(stopped);
+
+  isDown = false;
+  await node.advance(20 * minute);
+  expect(await orders.group("billing").status()).toMatchObject({ lag: 0 });
+  expect(await problemsOf(tool)).not.toContainEqual(stopped);
+});
+
+test("the gauges count events, and a group is not counted as a queue too", async () => {
+  await using node = await createTestNode();
+  await using tool = await node.diagnostics.inspect(node.peer);
+  const orders = await openLog(node);
+  const handle = (event: string) => {
+    if (event === "lost") throw new PermanentError("no card");
+    if (event === "slow") throw new Error("not yet");
+  };
+  orders.work("billing", handle, { retry: { attempts: 2, backoffMs: 100 * minute } });
+  await orders.appendMany([{ value: "lost" }, { value: "slow" }]);
+  await appendMany(orders, 98);
+  await untilMeasured(node);
+  const ofGroup = (value: unknown) => ({ "orders#billing": value });
+  expect(await gaugesOf(tool)).toEqual({
+    log_events: { orders: 100 },
+    log_bytes: { orders: expect.toSatisfy((bytes) => bytes > 400) },
+    log_next_offset: { orders: 100 },
+    log_group_lag: ofGroup(1),
+    log_group_oldest_seconds: ofGroup(expect.toSatisfy((age) => age >= 1 && age <= 7)),
+    log_group_missed: ofGroup(0),
+    log_group_dead_letters: ofGroup(1),
+    log_group_workers: ofGroup(1),
+  });
+  expect((await listCollections(node.data).next()).value).toMatchObject([
+    { name: "orders", kind: "event-log", size: 100 },
+    { name: "orders#billing", kind: "consumer-group", size: 2 },
+  ]);
+});
+
+test("the gauges of a log fall to zero when it is dropped", async () => {
+  await using node = await createTestNode();
+  await using tool = await node.diagnostics.inspect(node.peer);
+  await appendMany(await openLog(node), 3);
+  await untilMeasured(node);
+  expect(await gaugesOf(tool)).toMatchObject({ log_group_lag: { "orders#billing": 3 } });
+  await node.data.drop("orders");
+  await untilMeasured(node);
+  expect(new Set(Object.values(await gaugesOf(tool)).flatMap(Object.values))).toEqual(new Set([0]));
+});

@@ -1,0 +1,48 @@
+import { discovery } from "@mosaik/discovery";
+import { defineStream, streams } from "@mosaik/streams";
+import { diagnostics } from "@mosaik/transport";
+import { watchNetwork } from "mosaik/operations";
+import { expect, test } from "vitest";
+import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
+
+test("a watch knows when a problem began, even if its owner did not ask at that time", async () => {
+  const network = new SimulatedNetwork();
+  await network.run(async () => {
+    const node = await network.start({
+      discovery: discovery(),
+      diagnostics: diagnostics(),
+      streams: streams(),
+    });
+    using watch = watchNetwork(node, { clock: node.clock });
+    await watch.settle();
+    await network.sleep(10_000);
+    const startedAt = node.clock.now();
+    node.streams.consume(defineStream("alarms"));
+    await network.sleep(60_000);
+    const [problem] = watch.assess().problems;
+    expect(problem?.title).toBe("alarms has no producer");
+    expect(problem?.since).toBeLessThanOrEqual(startedAt + 2_000);
+  });
+});
+
+test("a watch ends with its node, and does not call the network healthy afterwards", async () => {
+  const network = new SimulatedNetwork();
+  await network.run(async () => {
+    const node = await network.start({ discovery: discovery(), diagnostics: diagnostics() });
+    const watch = watchNetwork(node, { clock: node.clock });
+    const settling = expect(watch.settle()).rejects.toThrow("the watch or its node was closed");
+    await node.close();
+    await settling;
+    expect(() => watch.assess()).toThrow("the watch or its node was closed");
+  });
+});
+
+test("unknown options are refused", async () => {
+  const network = new SimulatedNetwork();
+  await network.run(async () => {
+    const node = await network.start({ discovery: discovery(), diagnostics: diagnostics() });
+    expect(() => watchNetwork(node, { every: 5 } as never)).toThrow('did you mean "everyMs"?');
+    using watch = watchNetwork(node, { clock: node.clock });
+    await expect(watch.settle({ abort: 1 } as never)).rejects.toThrow('did you mean "signal"?');
+  });
+});

@@ -1,0 +1,259 @@
+import { describe, expect, test, vi } from "vitest";
+import { z } from "zod";
+import {
+  defineCell,
+  defineList,
+  defineMap,
+  definePriorityQueue,
+  type SharedMap,
+} from "../../src/index.ts";
+import { all, withClients } from "../clients.ts";
+import type { Client, Cluster } from "../cluster.ts";
+
+const Old = z.object({ state: z.string(), lines: z.array(z.object({ sku: z.string() })) });
+type Old = z.infer<typeof Old>;
+const New = z.object({
+  state: z.string(),
+  lines: z.array(z.object({ sku: z.string(), isGift: z.boolean().optional() })),
+  currency: z.string().default("EUR"),
+});
+const OldOrders = defineMap("orders", { schema: Old });
+const NewOrders = defineMap("orders", { schema: New });
+
+const stored = { state: "new", lines: [{ sku: "nail", isGift: true }], currency: "USD" };
+const read: Old = { state: "new", lines: [{ sku: "nail" }] };
+const paid: Old = { ...read, state: "paid" };
+const kept = { ...stored, state: "paid" };
+const refusal = {
+  code: "REJECTED",
+  data: { reason: "unknown-fields", fields: ["lines[0].isGift", "currency"] },
+};
+
+interface Releases {
+  /** The node of the old release. */
+  readonly node: Client;
+  readonly old: SharedMap<string, Old>;
+  readonly current: ReturnType<typeof NewOrders.createHandle>;
+  readonly cluster: Cluster;
+}
+
+/** Runs a test in which the new release has written the order "7". */
+function withReleases(run: (releases: Releases) => Promise<void>): Promise<void> {
+  return withClients(async (node, other, cluster) => {
+    const current = await other.open(NewOrders);
+    await current.set("7", stored);
+    await run({ node, old: await node.open(OldOrders), current, cluster });
+  });
+}
+
+describe("an old release keeps the fields that it does not know", () => {
+  const ways: Record<string, (releases: Releases) => Promise<unknown>> = {
+    update: ({ old }) => old.update("7", (order) => ({ ...order, state: "paid" })),
+    compareAndSet: ({ old }) => old.compareAndSet("7", read, paid),
+    "update in a transaction": ({ node }) =>
+      node.transaction((tx) => tx.open(OldOrders).update("7", () => paid)),
+    "two sets after a get in a transaction": ({ node }) =>
+      node.transaction(async (tx) => {
+        await tx.open(OldOrders).get("7");
+        await tx.open(OldOrders).set("7", { ...read, state: "paying" });
+        await tx.open(OldOrders).set("7", paid);
+      }),
+    "setMany after an iteration in a transaction": ({ node }) =>
+      node.transaction(async (tx) => {
+        const orders = tx.open(OldOrders);
+        await orders.setMany((await all(orders)).map(([key]) => [key, paid]));
+      }),
+  };
+  test.each(Object.entries(ways))("in %s", (_, pay) =>
+    withReleases(async (releases) => {
+      await pay(releases);
+      expect(await releases.current.get("7")).toEqual(kept);
+    }),
+  );
+
+  test("or refuses a change that leaves their place in doubt", () =>
+    withReleases(async ({ old, current }) => {
+      const changed = { ...read, lines: [{ sku: "pin" }, ...read.lines] };
+      const error = { code: "REJECTED", data: { key: "7", fields: ["lines[0].isGift"] } };
+      await expect(old.update("7", () => changed)).rejects.toMatchObject(error);
+      await expect(old.compareAndSet("7", read, changed)).rejects.toMatchObject(error);
+      expect(await current.get("7")).toEqual(stored);
+    }));
+
+  test("unless it deletes the entry first", () =>
+    withReleases(async ({ node, current }) => {
+      await node.transaction(async (tx) => {
+        const orders = tx.open(OldOrders);
+        await Promise.all([orders.get("7"), orders.delete("7"), orders.set("7", paid)]);
+      });
+      expect(await current.get("7")).toEqual({ ...paid, currency: "EUR" });
+    }));
+
+  test('unless its definition says "drop"', () =>
+    withReleases(async ({ node, current }) => {
+      const cache = await node.open(defineMap("orders", { schema: Old, unknownFields: "drop" }));
+      for (const write of [() => cache.update("7", () => paid), () => cache.set("7", paid)]) {
+        await current.set("7", stored);
+        await write();
+        expect(await current.get("7")).toEqual({ ...paid, currency: "EUR" });
+      }
+      const unknownFields = "strip" as never;
+      expect(() => defineMap("orders", { schema: Old, unknownFields })).toThrow('"keep" or "drop"');
+    }));
+});
+
+describe("a plain set", () => {
+  test("reads nothing as long as its node has read no unknown field", () =>
+    withReleases(async ({ node, old, current }) => {
+      await old.set("8", read);
+      await old.get("8");
+      const reads = vi.spyOn(node.data.client, "read");
+      await old.set("7", paid);
+      await node.transaction((tx) => tx.open(OldOrders).set("8", paid));
+      expect(reads).not.toHaveBeenCalled();
+      expect(await current.get("7")).toEqual({ ...paid, currency: "EUR" });
+    }));
+
+  const sources: Record<string, (releases: Releases) => Promise<unknown>> = {
+    get: ({ old }) => old.get("7"),
+    getMany: ({ old }) => old.getMany(["7"]),
+    "an iteration": ({ old }) => all(old.values()),
+    "a transaction": ({ node }) => node.transaction((tx) => tx.open(OldOrders).get("7")),
+    "another handle": async ({ node }) => (await node.open(OldOrders)).get("7"),
+    "a replica": async ({ old }) => (await old.replica()).get("7"),
+    "a watch": async ({ old, current, cluster }) => {
+      const next = old.watch({ key: "7" }).next();
+      await cluster.sleep(100);
+      await Promise.all([current.set("7", stored), next]);
+    },
+  };
+  test.each(Object.entries(sources))("refuses to erase what %s has stripped", (_, source) =>
+    withReleases(async (releases) => {
+      const { node, old, current } = releases;
+      await source(releases);
+      await expect(old.set("7", paid, { keepTtl: true })).rejects.toMatchObject(refusal);
+      await expect(old.set("7", paid)).rejects.toThrow(/"7".*isGift, currency.*update\(\)/);
+      await expect(old.setMany(Object.entries({ 6: paid, 7: paid }))).rejects.toMatchObject(
+        refusal,
+      );
+      const blind = node.transaction((tx) => tx.open(OldOrders).set("7", paid));
+      await expect(blind).rejects.toMatchObject(refusal);
+      expect(await all(current)).toEqual([["7", stored]]);
+    }),
+  );
+
+  test("that has to look first still writes other values, and keeps its place among the writes", () =>
+    withReleases(async ({ node, old }) => {
+      await (await node.open(defineMap("orders", { schema: z.string() }))).set("9", "unreadable");
+      await old.get("7");
+      using events = old.watch();
+      const abort = new AbortController();
+      const writes = Promise.allSettled([
+        old.set("8", read),
+        old.set("7", paid),
+        old.set("6", paid, { signal: abort.signal }),
+        old.delete("8"),
+        old.set("9", paid),
+      ]);
+      abort.abort();
+      expect((await writes).map(({ status }) => status[0]).join("")).toBe("frrff");
+      const next = async () => (await events.next()).value.changes[0];
+      expect([await next(), await next(), await next()]).toMatchObject([
+        { kind: "set", key: "8" },
+        { kind: "deleted", key: "8" },
+        { kind: "set", key: "9" },
+      ]);
+    }));
+
+  test("is not refused for a field that the schema hides in an instance", () =>
+    withClients(async (node) => {
+      class Sealed {
+        readonly #content: unknown;
+        constructor(content: unknown) {
+          this.#content = content;
+        }
+        open(): unknown {
+          return this.#content;
+        }
+      }
+      const schema = z.object({ content: z.unknown() }).transform((it) => new Sealed(it.content));
+      const letters = await node.open(defineMap("letters", { schema }));
+      for (const content of ["hello", "bye"]) {
+        await letters.set("ann", { content });
+        expect((await letters.get("ann"))?.open()).toBe(content);
+      }
+    }));
+
+  const renamed = (field: z.ZodType) => z.object({ a: field }).transform(({ a }) => ({ b: a }));
+  test.each<[string, z.ZodType, ...unknown[]]>([
+    ["coerces", renamed(z.coerce.boolean()), { a: true }, { a: false }],
+    ["catches", renamed(z.string().optional().catch("none")), { a: "none" }, {}],
+    ["only lists", z.record(z.string(), z.unknown()).transform(Object.keys), { a: 1, b: 1 }, {}],
+  ])("is not refused for a field that the schema %s", (_, schema, first, second) =>
+    withClients(async (node) => {
+      const map = await node.open(defineMap("values", { schema }));
+      for (const write of [() => map.set("a", second), () => map.update("a", () => second)]) {
+        await map.set("a", first);
+        await map.get("a");
+        await write();
+        expect(await map.get("a")).toEqual(schema.parse(second));
+      }
+    }),
+  );
+
+  test("that was refused does not delay the closing of its node", () =>
+    withReleases(async ({ node, old, cluster }) => {
+      await old.get("7");
+      const refused = expect(old.set("7", paid)).rejects.toMatchObject(refusal);
+      await cluster.within(200, node.data.client.close());
+      await refused;
+    }));
+});
+
+describe("the same holds for", () => {
+  test("a cell", () =>
+    withClients(async (node) => {
+      const current = await node.open(defineCell("order", { schema: New }));
+      const old = await node.open(defineCell("order", { schema: Old }));
+      await current.set(stored);
+      expect(await old.update(() => paid)).toEqual(paid);
+      await expect(old.set(read)).rejects.toMatchObject(refusal);
+      expect(await current.get()).toEqual(kept);
+    }));
+
+  test("a list", () =>
+    withClients(async (node) => {
+      const OldList = defineList("orders", { schema: Old });
+      const current = await node.open(defineList("orders", { schema: New }));
+      const old = await node.open(OldList);
+      await current.pushMany([stored, stored]);
+      expect(await old.compareAndSet(0, read, paid)).toBe(true);
+      await expect(old.set(1, paid)).rejects.toMatchObject(refusal);
+      await node.transaction(async (tx) => {
+        await tx.open(OldList).at(1);
+        await tx.open(OldList).set(1, paid);
+      });
+      await Promise.all([old.push(read), old.set(2, paid)]);
+      expect(await all(current)).toEqual([kept, kept, { ...paid, currency: "EUR" }]);
+    }));
+
+  test("a priority queue", () =>
+    withClients(async (node) => {
+      const OldQueue = definePriorityQueue("orders", { schema: Old });
+      const current = await node.open(definePriorityQueue("orders", { schema: New }));
+      const old = await node.open(OldQueue);
+      await current.set(1, "a", stored);
+      await current.set(2, "b", stored);
+      expect(await old.compareAndSet("a", read, paid)).toBe(true);
+      await expect(old.set(3, "b", paid)).rejects.toMatchObject(refusal);
+      await expect(old.setValue("b", paid)).rejects.toMatchObject({ data: { key: "b" } });
+      await node.transaction(async (tx) => {
+        await tx.open(OldQueue).max();
+        await tx.open(OldQueue).set(0, "b", paid);
+      });
+      expect(await all(current)).toEqual([
+        { priority: 0, key: "b", value: kept },
+        { priority: 1, key: "a", value: kept },
+      ]);
+    }));
+});

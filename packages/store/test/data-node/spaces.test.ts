@@ -1,0 +1,113 @@
+import { memoryStorage } from "@mosaik/groups/memory";
+import { describe, expect, test } from "vitest";
+import type { KeyspaceMember } from "../../src/data-node/member.ts";
+import { dataNode } from "../../src/data-node/service.ts";
+import { everySpaceOffer, nodesOffering } from "../../src/spaces/offers.ts";
+import { inCluster, type Server } from "../cluster.ts";
+
+const statusOf = ({ dataNode }: Server, space: string) =>
+  dataNode.spaces.get(space)?.group.status.value;
+const problemsOf = ({ status }: Server) => status.value.problems.map(({ name }) => name);
+const standsIn = ({ discovery }: Server) =>
+  nodesOffering(discovery.catalog.value, everySpaceOffer).length > 0;
+
+test("founders of two spaces that start at once do not count each other", () =>
+  inCluster(async (cluster) => {
+    const nodes = [];
+    for (const space of ["default", "events", "default", "events"])
+      nodes.push(await cluster.dataNode({ space }));
+    await cluster.sleep(20_000);
+    expect(nodes.map((node) => node.dataNode.group.status.value.instance)).toEqual([
+      "",
+      "",
+      "",
+      "",
+    ]);
+    const both = await cluster.dataNode({ space: ["default", "events"] });
+    await cluster.until(() => both.dataNode.settled, 20_000);
+    const members = (space: string) => statusOf(both, space)?.members.map(({ peer }) => peer);
+    const [a, b, c, d] = nodes.map(({ peer }) => peer);
+    expect(members("default")?.sort()).toEqual([a, c, both.peer].sort());
+    expect(members("events")?.sort()).toEqual([b, d, both.peer].sort());
+  }));
+
+test("one space may be in memory while another is on disk", () =>
+  inCluster(async (cluster) => {
+    const onDisk = await cluster.dataNode({ founders: 1 });
+    const inMemory = await cluster.dataNode({
+      founders: 1,
+      space: "cache",
+      storage: memoryStorage(),
+    });
+    await cluster.sleep(30_000);
+    expect([onDisk, inMemory].map((node) => node.dataNode.settled)).toEqual([true, true]);
+    expect([onDisk, inMemory].flatMap(problemsOf)).toEqual([]);
+  }));
+
+test("a lone founder does not wait for the data nodes of another space", () =>
+  inCluster(async (cluster) => {
+    await cluster.dataNode({ founders: "this-node" });
+    const node = await cluster.dataNode({ founders: "this-node", space: ["a", "b"] });
+    await cluster.within(
+      200,
+      cluster.until(() => node.dataNode.settled),
+    );
+    expect([...node.discovery.catalog.value.me.tags]).toEqual([]);
+  }));
+
+test("a space that cannot start leaves the others of its node working, and its problems name it", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.dataNode({
+      space: ["default", "events"],
+      founders: "this-node",
+      foundingBySpace: new Map([["events", { founders: 3 }]]),
+    });
+    await cluster.sleep(60_000);
+    const { spaces, settled } = node.dataNode;
+    expect([...spaces.values()].map((space) => space.settled)).toEqual([true, false]);
+    expect(settled).toBe(false);
+    expect(node.status.value.problems).toMatchObject([
+      { name: "group.offline", facts: { space: "events" } },
+    ]);
+  }));
+
+test("the spaces of a node share its capacity", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.dataNode({ founders: 1, space: ["a", "b"], quotaBytes: 2_000_000 });
+    await cluster.sleep(10_000);
+    const members = [...node.dataNode.spaces.values()] as unknown as KeyspaceMember[];
+    expect(members.map(({ machine }) => machine.quota.limitBytes)).toEqual([1_000_000, 1_000_000]);
+  }));
+
+test("a data node stands in for every space until it has seen a data node of another", () =>
+  inCluster(async (cluster) => {
+    let ends = 0;
+    const onStandInEnded = () => void ends++;
+    const laptop = await cluster.dataNode({
+      founders: "this-node",
+      standsIn: true,
+      onStandInEnded,
+    });
+    await cluster.dataNode({ founders: "another-node" });
+    await cluster.sleep(10_000);
+    expect([standsIn(laptop), ends]).toEqual([true, 0]);
+    const other = await cluster.dataNode({ founders: 1, space: "events" });
+    await cluster.until(() => !standsIn(laptop));
+    await other.close();
+    await cluster.sleep(60_000);
+    expect([standsIn(laptop), ends]).toEqual([false, 1]);
+  }));
+
+describe("options", () => {
+  test.each([
+    [{ space: "Events" }, 'lower-case letters, digits or hyphens, got "Events"'],
+    [{ space: [] }, "space must list 1 to 16 different names"],
+    [{ space: ["a", "a"] }, "space must list 1 to 16 different names"],
+    [{ space: Array.from({ length: 17 }, (_, at) => `s${at}`) }, "space must list 1 to 16"],
+    [{ space: [undefined] }, "space must be a name or a list of names"],
+    [{ space: ["a", "b"], quotaBytes: 65_536 }, "quotaBytes must be an integer of at least 131"],
+    [{ space: "a", standsIn: true }, "takes no `space`"],
+  ])("%j is refused", (options, message) => {
+    expect(() => dataNode({ founders: 1, ...options } as never)).toThrow(message);
+  });
+});

@@ -1,0 +1,125 @@
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { encodeKey } from "../../src/encoding/key-format.ts";
+import { Values } from "../../src/encoding/values.ts";
+import { call } from "../../src/engine/operation.ts";
+import { groupRef } from "../../src/event-log/group-names.ts";
+import { defineEventLog, type EventLog } from "../../src/event-log/index.ts";
+import { appendEvents } from "../../src/event-log/operations/log-operations.ts";
+import { defineQueue, PermanentError } from "../../src/jobs/index.ts";
+import { defaultQueueRules } from "../../src/jobs/queue/operations/limits.ts";
+import { registerWorker } from "../../src/jobs/queue/operations/registering.ts";
+import { type Client, type Cluster, inCluster } from "../cluster.ts";
+import { hang } from "../jobs/setup.ts";
+import { append, numbers, range, untilDone, withLog } from "./setup.ts";
+
+const Texts = defineEventLog("texts", { schema: z.string() });
+const texts = (count: number, bytes: number, key?: string) =>
+  range(0, count).map(() => ({ value: "x".repeat(bytes), key }));
+
+/** Runs a test with a log of texts in a key space of 1 MB. */
+function inSmallSpace(
+  test: (log: EventLog<string>, cluster: Cluster, node: Client) => Promise<void>,
+) {
+  return inCluster(async (cluster) => {
+    await cluster.dataNode({ founders: 1, quotaBytes: 1_000_000 });
+    const node = await cluster.client();
+    await test(await node.open(Texts), cluster, node);
+  });
+}
+
+/** Adds a job to another queue that is due in ten seconds, and returns a function that waits for it. */
+async function addLaterJob(node: Client): Promise<() => Promise<unknown>> {
+  const queue = await node.open(defineQueue("jobs", { schema: z.number() }));
+  queue.work(() => {});
+  const job = await queue.add(1, { delayMs: 10_000 });
+  return () => queue.waitFor(job);
+}
+
+describe("a group in a small key space", () => {
+  it("works off a log that has filled it", () =>
+    inSmallSpace(async (log, cluster) => {
+      const fill = async () => {
+        for (;;) await log.append("x".repeat(20_000), { key: "k" });
+      };
+      await expect(fill()).rejects.toMatchObject({ code: "QUOTA_EXCEEDED" });
+      log.work("g", () => {}, { concurrency: 8 });
+      await cluster.within(10_000, untilDone(log, cluster));
+    }));
+
+  it("outlasts an outage of its handler, and holds up no queue meanwhile", () =>
+    inSmallSpace(async (log, cluster, node) => {
+      const untilJobRan = await addLaterJob(node);
+      await log.appendMany(texts(300, 3_000));
+      let isDown = true;
+      const handler = () => isDown && Promise.reject(new Error("down"));
+      log.work("g", handler, { concurrency: 16, retry: { backoffMs: 500, backoffMaxMs: 500 } });
+      await cluster.within(11_000, untilJobRan());
+      isDown = false;
+      await cluster.within(10_000, untilDone(log, cluster));
+    }));
+
+  it("does not spend the reserve of the queues on dead letters", () =>
+    inSmallSpace(async (log, cluster, node) => {
+      const untilJobRan = await addLaterJob(node);
+      await log.appendMany(texts(40, 20_000));
+      log.work("g", () => Promise.reject(new PermanentError("no")));
+      await cluster.within(11_000, untilJobRan());
+    }));
+
+  it("does not make an append pay for its copies", () =>
+    inSmallSpace(async (log, cluster) => {
+      const groups = ["a", "b", "c", "d", "e"];
+      for (const group of groups) log.work(group, () => {});
+      await cluster.sleep(500);
+      await log.append("x".repeat(100_000));
+      for (const group of groups) await cluster.within(5_000, untilDone(log, cluster, group));
+    }));
+});
+
+describe("the limits of a group", () => {
+  it("leave the rest of a blocked backlog in the log", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const log = await (await cluster.client()).open(Texts);
+      await log.appendMany(texts(150, 500_000, "k"));
+      log.work("g", hang, { concurrency: 2 });
+      await cluster.sleep(5_000);
+      expect(await log.group("g").status()).toMatchObject({ lag: 150, nextOffset: 134 });
+    }));
+
+  it("let it deliver events with the longest ids and keys that a data node accepts", () =>
+    withLog({}, async (log, cluster, node) => {
+      const value = new Values("events", z.number()).encode(1);
+      for (const from of [0, 128]) {
+        const names = range(from, from + 128).map((at) => encodeKey(`${at}`.padEnd(1_020, "x")));
+        const events = names.map((name) => ({ id: name, key: name, value }));
+        await node.data.client.run(call(numbers(), appendEvents, events));
+      }
+      log.work("g", () => {}, { concurrency: 1_000 });
+      await cluster.within(5_000, untilDone(log, cluster));
+    }));
+
+  it("cannot be changed by a worker", () =>
+    withLog({}, async (log, cluster, node) => {
+      log.work("g", () => Promise.reject(new PermanentError("no")));
+      await append(log, range(0, 3));
+      await untilDone(log, cluster);
+      const collection = groupRef(numbers(), "g");
+      const state = {
+        slots: 0,
+        stuck: 0,
+        longStuck: 0,
+        startWithinMs: 0,
+        turnJobs: 1,
+        receivedToken: 0,
+      };
+      const rules = { ...defaultQueueRules, retainFailedJobs: 0 };
+      await node.data.client
+        .inSpace()
+        .leases.grant({ leaseMs: 5_000, collection, key: "", isExclusive: false }, (lease) =>
+          call(collection, registerWorker, { lease, state, rules, isNew: true }),
+        );
+      expect((await log.group("g").status())?.deadLetters).toBe(3);
+    }));
+});

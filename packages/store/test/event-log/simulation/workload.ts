@@ -1,0 +1,244 @@
+import { isMosaikError } from "@mosaik/primitives";
+import type { Dice, Machine, Process, Workload, WorkloadRun } from "@mosaik/simulator";
+import type { EventLog } from "../../../src/event-log/index.ts";
+import { collect } from "../../jobs/setup.ts";
+import { affects, insist } from "../../jobs/simulation/expectations.ts";
+import { checkGroup, checkRestoredGroup } from "./group-model.ts";
+import {
+  Commits,
+  defineLog,
+  Effects,
+  inProcess,
+  Journal,
+  type Stage,
+  type Value,
+} from "./journal.ts";
+import { checkLog, checkRestoredLog } from "./log-model.ts";
+import { type GroupName, groupNames, type Plan, planOf, type Release, settings } from "./plan.ts";
+import { plantedBugs } from "./planted-bugs.ts";
+import { Producer } from "./producer.ts";
+import { Bookmark, Reader } from "./reader.ts";
+import { checkRecording, produceAndRecord, Recorded } from "./recording.ts";
+import { Viewer } from "./viewer.ts";
+import { WorkerProcess } from "./worker-process.ts";
+
+/** How long the groups and the readers may take to reach the end after the last fault, in milliseconds. */
+const endingMsMax = 300_000;
+
+/**
+ * Runs an event log through its public API, with producers, readers, views and consumer groups whose handlers misbehave. In the
+ * end, all of them must have reached the end of the log, and the journal must fit the models.
+ */
+export const events: Workload<Plan> = {
+  name: "events",
+  plan: planOf,
+  conditions: (plan) => plan.conditions,
+  plantedBugs,
+  create: (sim, plan, dice) => new Story({ sim, plan, journal: new Journal(sim) }, dice),
+};
+
+class Story implements WorkloadRun {
+  readonly #stage: Stage;
+  readonly #dice: Dice;
+  /** The machine that retries dead letters, moves a group, and looks at everything in the end. */
+  readonly #operator: Machine;
+  /** The machines that append and read, each with the place of its follower. */
+  readonly #applications = new Map<Machine, Bookmark>();
+  /** The machines of the workers, each with the release that its next process will run. */
+  readonly #installed = new Map<Machine, Release>();
+  readonly #producing: Promise<void>[] = [];
+  readonly #acting = Promise.withResolvers<void>();
+  /** What the models have found. Other workloads may cause more faults after that. */
+  readonly #verdict: string[] = [];
+
+  constructor(stage: Stage, dice: Dice) {
+    const { sim, plan } = stage;
+    this.#stage = stage;
+    this.#dice = dice;
+    sim.sets.push(
+      // The last is where the view keeps its checkpoints.
+      { collections: [defineLog(plan).name, Commits.name, Effects.name, "view.folded.v1"] },
+      { collections: [Recorded.name] },
+    );
+    this.#operator = sim.addMachine({ name: "events operator", isSpared: true });
+    for (let slot = 0; slot < 2; slot++) {
+      const bookmark = new Bookmark();
+      const machine = sim.addMachine({
+        name: `events application ${slot}`,
+        program: (process) => void inProcess(process, () => this.#use(process, bookmark)),
+      });
+      this.#applications.set(machine, bookmark);
+    }
+    for (let slot = 0; slot < plan.workers; slot++) {
+      const machine: Machine = sim.addMachine({
+        name: `events worker ${slot}`,
+        program: (process) =>
+          new WorkerProcess(stage, process, this.#installed.get(machine) ?? "new"),
+      });
+      this.#installed.set(machine, plan.releases[0]);
+    }
+  }
+
+  async start(): Promise<void> {
+    await this.#stage.sim.untilSettled();
+    const machines = [this.#operator, ...this.#applications.keys(), ...this.#installed.keys()];
+    await Promise.all(machines.map((machine) => machine.start()));
+    const log = await this.#open(this.#process);
+    while ((await log.status()).groups.length < groupNames.length) await this.#stage.sim.sleep(50);
+  }
+
+  async act(): Promise<void> {
+    this.#acting.resolve();
+    const log = await this.#open(this.#process);
+    await Promise.all([this.#deploy(), this.#move(log), this.#operate(log)]);
+  }
+
+  async settle(): Promise<void> {
+    const { sim, journal } = this.#stage;
+    const { node } = this.#process;
+    const log = await this.#open(this.#process);
+    while (this.#producing.length > 0) await Promise.all(this.#producing.splice(0));
+    await this.#untilDone(log);
+    // A gap adds to the lag only once a worker has a slot for it, and all slots may be taken by handlers that hang.
+    await sim.sleep(settings.hangMs);
+    await this.#untilDone(log);
+    const kept = await insist(sim, () => new Reader(this.#stage, this.#process, log).replay());
+    await new Viewer(this.#stage, this.#process).lookOnce(kept);
+    await checkRecording(this.#stage, this.#process);
+    const end = await insist(sim, () => log.status());
+    journal.seeRemoval(end.firstOffset);
+    const read = async (definition: typeof Commits) =>
+      new Map(await insist(sim, async () => collect((await node.open(definition)).entries())));
+    this.#verdict.push(
+      ...(journal.isRestored
+        ? checkRestoredLog(kept, this.#applications.values())
+        : checkLog(this.#stage, end, await read(Commits))),
+    );
+
+    const isCalm = !sim.faults.some((fault) => affects(fault, [...this.#installed.keys()]));
+    const ending = { nextOffset: end.nextOffset, effects: await read(Effects), isCalm };
+    for (const name of groupNames) {
+      const group = journal.groups[name];
+      const status = end.groups.find((one) => one.name === name);
+      group.end = status && { status, deadLetters: new Set(await this.#deadLetters(log, name)) };
+      const problems = journal.isRestored
+        ? checkRestoredGroup(group, kept.events)
+        : checkGroup(this.#stage, name, ending);
+      for (const problem of problems) this.#verdict.push(`in the group ${name}, ${problem}`);
+      sim.count("eventRuns", group.runs.length);
+      sim.count("deadEvents", group.errors.size);
+      sim.count("retriedEvents", group.retried.size);
+      sim.count("gapsOfGroups", group.gaps.length);
+    }
+    sim.count("events", end.nextOffset);
+    sim.count("acknowledgedTransactions", ending.effects.size);
+  }
+
+  check(): string[] {
+    return this.#verdict;
+  }
+
+  get #process(): Process {
+    const { process } = this.#operator;
+    if (process === undefined) throw new Error("the operator of the event log does not run");
+    return process;
+  }
+
+  #open({ node }: Process): Promise<EventLog<Value>> {
+    return insist(this.#stage.sim, () => node.open(defineLog(this.#stage.plan)));
+  }
+
+  async #use(process: Process, bookmark: Bookmark): Promise<void> {
+    const log = await this.#open(process);
+    await this.#acting.promise;
+    const reader = new Reader(this.#stage, process, log);
+    const producer = new Producer(this.#stage, process, log);
+    this.#producing.push(inProcess(process, () => producer.run()));
+    await Promise.all([
+      reader.follow(bookmark),
+      reader.browse(),
+      new Viewer(this.#stage, process).run(),
+      produceAndRecord(this.#stage, process),
+    ]);
+  }
+
+  /** Rolls each release out to one worker after the other, so that releases run side by side. */
+  async #deploy(): Promise<void> {
+    const { sim, plan } = this.#stage;
+    for (const release of plan.releases.slice(1)) {
+      for (const machine of this.#installed.keys()) {
+        await sim.sleep(this.#dice.between(0, settings.busyMs / 3));
+        this.#installed.set(machine, release);
+        // A machine that is down gets the release when it starts.
+        await machine.restart("close", this.#dice.between(0, 300));
+      }
+    }
+  }
+
+  /** Moves a group back or ahead, under its running workers. */
+  async #move(log: EventLog<Value>): Promise<void> {
+    const { sim, journal } = this.#stage;
+    await sim.sleep(this.#dice.between(0, settings.busyMs));
+    const [offset = 0] = this.#dice.sample([...journal.log.keys()], 1);
+    const move = { offset, calls: 0, from: sim.now, to: Number.POSITIVE_INFINITY };
+    journal.groups.replay.move = move;
+    await insist(sim, () => {
+      sim.trace(`move replay to ${offset}`);
+      move.calls++;
+      return log.group("replay").move({ offset }, { discardDeadLetters: true });
+    }).catch((error: unknown) => {
+      if (!journal.isRestored || !isMosaikError(error, "NOT_FOUND")) throw error;
+    });
+    // A worker that has not heard of the move starts no assignment that is older than its lease.
+    move.to = sim.now + settings.leaseMs;
+  }
+
+  /** Watches what the retention removes, and retries some dead letters. */
+  async #operate(log: EventLog<Value>): Promise<void> {
+    const { sim, journal } = this.#stage;
+    for (; sim.isStormy; await sim.sleep(300)) {
+      journal.seeRemoval((await insist(sim, () => log.status())).firstOffset);
+      const name = this.#dice.pick(groupNames);
+      // Each retry of a killer would cost five more processes.
+      const offsets = this.#dice
+        .some(await this.#deadLetters(log, name), 0.5)
+        .filter((offset) => journal.log.get(offset)?.behaviour !== "kills");
+      if (offsets.length === 0) continue;
+      sim.trace(`retry ${offsets} in ${name}`);
+      for (const offset of offsets) journal.groups[name].retried.add(offset);
+      await insist(sim, () => log.group(name).retry(offsets));
+    }
+  }
+
+  /** Notes the dead letters of a group in the journal, and returns their offsets. */
+  async #deadLetters(log: EventLog<Value>, name: GroupName): Promise<number[]> {
+    const { sim, journal } = this.#stage;
+    const letters = await insist(sim, () => collect(log.group(name).deadLetters()));
+    for (const letter of letters) {
+      const { offset, value, gap, error } = letter;
+      if (gap !== undefined) journal.seeGap(name, gap);
+      else if (value === undefined) sim.violation(`the dead letter ${offset} has no value`);
+      else journal.groups[name].errors.set(offset, error);
+      if (value !== undefined) journal.see(value, letter);
+    }
+    return letters.map(({ offset }) => offset);
+  }
+
+  /** Waits until no group has a lag, and the followers have reached the end. */
+  async #untilDone(log: EventLog<Value>): Promise<void> {
+    const { sim } = this.#stage;
+    const bookmarks = [...this.#applications.values()];
+    for (const endMs = sim.now + endingMsMax; ; await sim.sleep(500)) {
+      const status = await insist(sim, () => log.status());
+      const { nextOffset, groups } = status;
+      const isDone =
+        groups.every(({ lag }) => lag === 0) &&
+        bookmarks.every((bookmark) => bookmark.nextOffset === nextOffset);
+      if (isDone) return;
+      if (sim.now > endMs)
+        return sim.violation(
+          `not all have reached the end: ${JSON.stringify({ status, bookmarks })}`,
+        );
+    }
+  }
+}

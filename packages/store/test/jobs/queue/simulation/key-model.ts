@@ -1,0 +1,174 @@
+// What a queue promises about keys, stated over the journal of a seed. Nothing here looks inside the queue.
+import type { JobStatus } from "../../../../src/jobs/index.ts";
+import type { Journal, Step } from "./journal.ts";
+import type { KeyPlan } from "./plan.ts";
+
+/** An unfinished job. */
+interface Entry {
+  readonly serial: number;
+  /** The version of the write that has added it. */
+  readonly addedIn: number;
+  readonly job: JobStatus;
+  /** Whether it has started since it was added or retried. */
+  readonly hasStarted: boolean;
+  /** Whether it has kept the turn that it had used for a worker which has declined it. */
+  readonly keepsTurn?: boolean;
+}
+
+/** The unfinished jobs between two writes, by their serial numbers. */
+type Jobs = ReadonlyMap<number, Entry>;
+
+/** A job that has lost this many runs goes first as soon as a worker suits it, and takes no part in the turns. */
+const suspectLosses = 2;
+
+/** All promises about keys that were broken. */
+export function* checkKeys(
+  journal: Journal,
+  plan: KeyPlan,
+  mayBeDeclined: (serial: number) => boolean,
+): Generator<string> {
+  yield* checkRates(journal, plan);
+  const addedIn = versionsOfSuccessors(journal);
+  /** For each job that could start, the keys that have had their turn since. */
+  const passedBy = new Map<number, Set<string | undefined>>();
+  let before: Jobs = new Map();
+  for (const steps of Map.groupBy(journal.steps, ({ version }) => version).values()) {
+    const after = new Map(before);
+    const starts: Entry[] = [];
+    for (const step of steps) {
+      const { serial, version, after: job } = step;
+      addedIn.set(serial, addedIn.get(serial) ?? version);
+      const hasStarted = after.get(serial)?.hasStarted ?? false;
+      after.delete(serial);
+      if (job === undefined || ["completed", "failed", "cancelled"].includes(job.state)) continue;
+      const entry = { serial, addedIn: addedIn.get(serial) ?? version, job, hasStarted };
+      // One write can decline a job and offer it to the next worker.
+      const isSameAttempt = step.before?.state === "running" && step.before.attempt === job.attempt;
+      const keepsTurn =
+        step.before?.state === "declined" || (isSameAttempt && mayBeDeclined(serial));
+      if (isStart(step)) starts.push({ ...entry, keepsTurn });
+      after.set(serial, { ...entry, hasStarted: hasStarted || isStart(step) });
+    }
+    yield* checkStarts(starts, before, after, plan);
+    // The model cannot tell to the millisecond whether a rate limit holds a key back.
+    if (plan.rate === undefined) yield* checkTurns(starts, before, after, plan, passedBy);
+    before = after;
+  }
+}
+
+/** A successor has its place in the line from when it was added, although a watch shows it only when it takes over. */
+function versionsOfSuccessors(journal: Journal): Map<number, number> {
+  const versions = new Map<number, number>();
+  let latest = 0;
+  for (const { serial, version } of journal.additions) {
+    const isSuccessor = journal.steps.some(
+      ({ before, replacedBy }) => replacedBy === serial && before?.hasSuccessor,
+    );
+    // If the answer was lost, it is only known that the add has followed the one before it.
+    latest = version ?? (isSuccessor ? latest : (journal.stepsOf(serial)[0]?.version ?? latest));
+    if (isSuccessor) versions.set(serial, latest);
+  }
+  return versions;
+}
+
+/** One write can end a run and begin the next run of the same job. */
+export function isStart({ before, after }: Step): boolean {
+  if (after?.state !== "running") return false;
+  return (
+    before?.state !== "running" || before.attempt !== after.attempt || before.atMs !== after.atMs
+  );
+}
+
+/** Sorts the jobs of a key: those that hold it come first, and then the order of adding counts. */
+function compareInLine(a: Entry, b: Entry): number {
+  return (
+    Number(b.hasStarted) - Number(a.hasStarted) || a.addedIn - b.addedIn || a.serial - b.serial
+  );
+}
+
+const withKey = (jobs: Jobs, key: string | undefined): Entry[] =>
+  [...jobs.values()].filter(({ job }) => job.key === key);
+
+/** The jobs of a key start in order, and no more of them hold it than its concurrency allows. */
+function* checkStarts(
+  starts: readonly Entry[],
+  before: Jobs,
+  after: Jobs,
+  { concurrency }: KeyPlan,
+): Generator<string> {
+  for (const start of starts) {
+    const { key } = start.job;
+    if (key === undefined) continue;
+    const line = withKey(after, key);
+    const holders = line.filter(({ hasStarted }) => hasStarted).length;
+    if (holders > concurrency) yield `${holders} jobs held the key "${key}"`;
+    const overtaken = line.find(
+      (other) =>
+        other.job.state === "waiting" &&
+        (before.get(other.serial) ?? other).job.state === "waiting" &&
+        compareInLine(other, start) < 0,
+    );
+    if (overtaken !== undefined)
+      yield `job ${start.serial} has overtaken job ${overtaken.serial} of the key "${key}"`;
+  }
+}
+
+/** The job of each key that could start if a worker had a free slot, and the first job without a key. */
+function readyJobs(jobs: Jobs, { concurrency }: KeyPlan): Entry[] {
+  return [...Map.groupBy(jobs.values(), ({ job }) => job.key)].flatMap(([key, line]) => {
+    const waiting = line.filter(({ job }) => job.state === "waiting");
+    if (waiting.some(({ job }) => job.losses >= suspectLosses)) return [];
+    if (key === undefined)
+      return waiting.sort((a, b) => b.job.priority - a.job.priority).slice(0, 1);
+    const hasRoom = line.filter(({ hasStarted }) => hasStarted).length < concurrency;
+    return waiting
+      .sort(compareInLine)
+      .slice(0, 1)
+      .filter(({ hasStarted }) => hasStarted || hasRoom);
+  });
+}
+
+/** While a job could start, no job of a lower priority does, and no other key starts two of the same priority. */
+function* checkTurns(
+  starts: readonly Entry[],
+  before: Jobs,
+  after: Jobs,
+  plan: KeyPlan,
+  passedBy: Map<number, Set<string | undefined>>,
+): Generator<string> {
+  const wasReady = new Set(readyJobs(before, plan).map(({ serial }) => serial));
+  const passed = readyJobs(after, plan).filter(
+    ({ serial, job }) => wasReady.has(serial) && starts.every((start) => start.job.key !== job.key),
+  );
+  for (const serial of passedBy.keys())
+    if (!passed.some((entry) => entry.serial === serial)) passedBy.delete(serial);
+  for (const { serial, job } of passed) {
+    const keys = passedBy.get(serial) ?? new Set();
+    passedBy.set(serial, keys);
+    for (const start of starts) {
+      const { key, priority, losses } = start.job;
+      if (losses >= suspectLosses || priority > job.priority) continue;
+      if (priority < job.priority)
+        yield `job ${start.serial} has started before job ${serial}, which has a higher priority`;
+      else if (start.keepsTurn) continue;
+      else if (keys.has(key))
+        yield `${key ?? "the jobs without a key"} had two turns while job ${serial} could have started`;
+      keys.add(key);
+    }
+  }
+}
+
+/** The rate limit of a key holds for the real starts of its handlers. */
+function* checkRates(journal: Journal, { rate }: KeyPlan): Generator<string> {
+  if (rate === undefined) return;
+  for (const [key, runs] of Map.groupBy(
+    journal.runs,
+    (run) => journal.additions[run.serial]?.key,
+  )) {
+    for (const [at, { startedMs }] of key === undefined ? [] : runs.entries()) {
+      const ms = startedMs - (runs[at - rate.jobs]?.startedMs ?? Number.NEGATIVE_INFINITY);
+      if (ms < rate.perMs)
+        yield `${rate.jobs + 1} runs of the key "${key}" started within ${ms} ms`;
+    }
+  }
+}

@@ -1,0 +1,409 @@
+import { isDeepStrictEqual } from "node:util";
+import { isMosaikError } from "@mosaik/primitives";
+import type { FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
+import { type JobOptions, jobStates, type Queue } from "../../../../src/jobs/index.ts";
+import { collect } from "../../setup.ts";
+import {
+  affects,
+  expectedCodes,
+  hasDataNodeRestarted,
+  mayResync,
+} from "../../simulation/expectations.ts";
+import {
+  type Addition,
+  isDeadlineFailure,
+  isFailureOrLoss,
+  isPostponement,
+  Journal,
+  type Outcome,
+  priorityOf,
+  sharedPriority,
+  type Task,
+} from "./journal.ts";
+import { checkLog } from "./log-model.ts";
+import { checkJournal, isEnded } from "./model.ts";
+import { type JobChange, type Plan, planOf, settings } from "./plan.ts";
+import { plantedBugs } from "./planted-bugs.ts";
+import { defineJobs, Ledger, type Stage, WorkerProcess } from "./worker-process.ts";
+
+/** How long the jobs of a seed may take to end after its last fault, in milliseconds. */
+const endingMsMax = 300_000;
+/** The faults that leave the network and the data nodes alone. */
+const calmFaults: readonly FaultRecord["name"][] = [
+  "kill-client",
+  "restart-client",
+  "pause-client",
+];
+/** The faults that cut their victim off. */
+const cuts: readonly FaultRecord["name"][] = ["isolate", "isolate-client", "mute", "deafen"];
+
+/**
+ * Runs a queue through its public API. An application adds and changes jobs while their handlers
+ * misbehave and processes and links fail. Then all jobs must end, and the journal must fit the model.
+ */
+export const queue: Workload<Plan> = {
+  name: "queue",
+  plan: planOf,
+  conditions: ({ dataNodes, faults }) => ({
+    dataNodes,
+    faults,
+    faultEveryMs: 1_200,
+    stormMs: settings.activeMs,
+  }),
+  // These take acknowledged jobs back.
+  excludedFaults: ["restore", "recover"],
+  plantedBugs,
+  create: (sim, plan, dice) => new Story({ sim, plan, dice, journal: new Journal() }),
+};
+
+class Story implements WorkloadRun {
+  readonly #stage: Stage;
+  /** The machine that adds and watches the jobs. */
+  readonly #application: Machine;
+  readonly #machines: Machine[] = [];
+  /** The machine that starts after the faults, if no other worker can read all jobs. */
+  readonly #rollback: Machine | undefined;
+  /** The latest process of each worker's machine. */
+  readonly #workers = new Map<Machine, WorkerProcess>();
+  /** The calls that are under way. */
+  readonly #pending: Promise<unknown>[] = [];
+  #killers = 0;
+  /** What the model has found, once all jobs have ended. Other workloads may cause more faults after that. */
+  #verdict: string[] | undefined;
+
+  constructor(stage: Stage) {
+    const { sim, plan, dice } = stage;
+    this.#stage = stage;
+    sim.sets.push({ collections: [defineJobs(plan).name, Ledger.name] });
+    stage.journal.epochMs = sim.world.clock().now();
+    this.#application = sim.addMachine({ name: "queue application", isSpared: true });
+    const addWorker = (slot: number, readsAll: boolean): Machine =>
+      sim.addMachine({
+        name: `queue worker ${slot}`,
+        keepsIdentity: false,
+        isListening: dice.chance(0.8),
+        clockErrorMs: dice.between(-5_000, 5_000),
+        program: (process) => {
+          const worker = new WorkerProcess(stage, process, readsAll);
+          this.#workers.set(process.machine, worker);
+          return worker;
+        },
+      });
+    for (let slot = 0; slot < plan.workers; slot++) {
+      const readsAll = plan.deploy === "none" || (plan.deploy === "mixed" && slot === 0);
+      this.#machines.push(addWorker(slot, readsAll));
+    }
+    this.#rollback = plan.deploy === "rollback" ? addWorker(plan.workers, true) : undefined;
+  }
+
+  async start(): Promise<void> {
+    const { sim, plan } = this.#stage;
+    await sim.untilSettled();
+    await this.#application.start();
+    const queue = await this.#node.open(defineJobs(plan));
+    const strict = await this.#node.open(defineJobs(plan, true));
+    void this.#observe(queue);
+    await queue.counts();
+    sim.onFault((fault) => this.#react(strict, fault));
+    await Promise.all(this.#machines.map((machine) => machine.start()));
+    if (plan.hasRush) {
+      const rush = Array.from({ length: settings.rushJobs }, (_, at) =>
+        // The slow job keeps a slot, so that its worker has fewer free slots than a turn has jobs.
+        this.#add(strict, {}, [at === 0 ? "slow" : "quick"]),
+      );
+      await Promise.all([...rush, sim.sleep(1_000)]);
+    }
+  }
+
+  async act(): Promise<void> {
+    const { sim, plan, dice } = this.#stage;
+    const strict = await this.#node.open(defineJobs(plan, true));
+    const crowd = dice.sample(plan.keys?.names ?? [], plan.keys?.names.length ?? 0);
+    for (const [at, key] of crowd.entries()) {
+      for (let left = at === 0 ? settings.crowdJobs : 3; left > 0; left--)
+        this.#pending.push(this.#add(strict, {}, ["quick"], [key]));
+    }
+
+    for (const endMs = sim.now + settings.activeMs; sim.now < endMs; ) {
+      await sim.sleep(dice.between(0, 600));
+      const [change] = dice.sample(plan.changes, 1);
+      if (change !== undefined && dice.chance(0.6))
+        this.#pending.push(this.#change(strict, change));
+      const burst = dice.chance(0.1) ? 6 : dice.between(0, 1);
+      for (let left = burst; left > 0; left--) this.#pending.push(this.#add(strict));
+      if (burst > 1) this.#pending.push(this.#addInvalid(strict));
+    }
+  }
+
+  async settle(): Promise<void> {
+    const { sim, plan, journal } = this.#stage;
+    const queue = await this.#node.open(defineJobs(plan));
+    while (this.#pending.length > 0) await Promise.all(this.#pending.splice(0));
+    if (this.#rollback !== undefined) {
+      this.#machines.push(this.#rollback);
+      await this.#rollback.start();
+    }
+
+    const isSettled = (): boolean =>
+      [...journal.jobs.values()].every(({ state }) => isEnded(state)) &&
+      journal.additions.every(
+        ({ isAcknowledged, waited }) => !isAcknowledged || waited !== undefined,
+      );
+    for (const endMs = sim.now + endingMsMax; sim.now < endMs; await sim.sleep(250)) {
+      if (!isSettled()) continue;
+      // The watch may be behind, or a write with an unknown outcome may still be on its way.
+      const counts = await queue.counts().catch(() => undefined);
+      if (
+        counts &&
+        counts.waiting + counts.delayed + counts.running + counts.declined === 0 &&
+        isSettled()
+      )
+        break;
+    }
+    await this.#audit(queue);
+    for (const { value, version } of await collect(
+      (await this.#node.open(Ledger)).jobs("waiting"),
+    )) {
+      if (value !== undefined) journal.writes.push({ ...value, version });
+    }
+    this.#verdict = this.#judge();
+  }
+
+  check(): string[] {
+    return this.#verdict ?? this.#judge();
+  }
+
+  get #node() {
+    const { process } = this.#application;
+    if (process === undefined) throw new Error("the application of the queue does not run");
+    return process.node;
+  }
+
+  #judge(): string[] {
+    const { sim, plan, journal } = this.#stage;
+    const { additions, runs, steps, writes } = journal;
+    const ended = (state: string): number =>
+      steps.filter(({ after }) => after?.state === state).length;
+    sim.count("jobs", additions.length);
+    sim.count("keyedJobs", additions.filter(({ key }) => key !== undefined).length);
+    sim.count("runs", runs.length);
+    sim.count("completedJobs", ended("completed"));
+    sim.count("deadLetters", ended("failed"));
+    sim.count("cancelledJobs", ended("cancelled"));
+    sim.count(
+      "lostRuns",
+      steps.filter(({ before, after }) => before && after && after.losses > before.losses).length,
+    );
+    sim.count("postponements", steps.filter(isPostponement).length);
+    sim.count("missedDeadlines", steps.filter(isDeadlineFailure).length);
+    sim.count("declines", journal.workers.flatMap(({ declined }) => declined).length);
+    sim.count("fencedWrites", writes.length);
+    journal.isCalm = sim.faults.every(
+      (fault) => calmFaults.includes(fault.name) || !affects(fault, this.#machines),
+    );
+    journal.disturbances = sim.faults.filter(({ name }) => calmFaults.includes(name)).length;
+    journal.moves = sim.faults.filter(({ name }) => name === "move");
+    journal.hasDataNodeRestarted = hasDataNodeRestarted(sim);
+    return checkJournal(journal, plan);
+  }
+
+  async #observe(queue: Queue<Task, Outcome>): Promise<void> {
+    const { sim, journal } = this.#stage;
+    let seenVersion = 0;
+    for await (const event of queue.watch()) {
+      if (event.kind === "resync" && !mayResync(sim, seenVersion))
+        journal.violations.push("the watch has missed changes");
+      seenVersion = event.version;
+      for (const change of event.kind === "changed" ? event.changes : []) {
+        if (change.kind === "set") journal.see(change.job.id, change.job, event.version, sim.now);
+        if (change.kind === "removed") journal.see(change.id, undefined, event.version, sim.now);
+        const { serial, after } = journal.steps.at(-1) ?? {};
+        sim.trace(
+          `job ${serial} is ${after ? `${after.state}: attempt ${after.attempt}, ${after.losses} lost` : "gone"}`,
+        );
+      }
+    }
+  }
+
+  async #add(
+    queue: Queue<Task, Outcome>,
+    given: Pick<JobOptions, "id" | "replace" | "unique" | "delayMs" | "maxDelayMs"> = {},
+    behaviours = this.#stage.plan.behaviours,
+    keys = this.#stage.plan.keys?.names,
+  ): Promise<void> {
+    const { sim, plan, journal, dice } = this.#stage;
+    const serial = journal.additions.length;
+    let [behaviour = "quick"] = dice.sample(behaviours, 1);
+    // Each of these costs five processes, which is most of the time of a seed.
+    if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
+    // Jobs without an id share a write with those that are added in the same turn.
+    const id = given.id ?? (dice.chance(0.4) ? undefined : `job ${serial}`);
+    const [key] = keys === undefined ? [] : dice.sample(keys, 1);
+    const { replace = false, unique, maxDelayMs, delayMs = dice.chance(0.2) ? 1_500 : 0 } = given;
+    const ownAttempts = dice.chance(0.3) ? dice.between(1, 2) : undefined;
+    const deadlineMs = plan.hasDeadlines && dice.chance(0.6) ? dice.between(20, 2_500) : undefined;
+    const addition: Addition = {
+      serial,
+      behaviour,
+      id,
+      hasChosenId: id !== undefined,
+      key,
+      unique,
+      attempts: ownAttempts ?? settings.attempts,
+      deadlineMs,
+      replaces: replace,
+      hasMaxDelay: maxDelayMs !== undefined,
+      sentMs: sim.now,
+      // The limit of a debounce may cut the delay of a call short.
+      notBeforeMs: maxDelayMs === undefined ? sim.now + delayMs : sim.now,
+      isAcknowledged: false,
+      waited: undefined,
+    };
+    journal.additions.push(addition);
+    sim.trace(`add ${JSON.stringify(addition)}`);
+    const takesTurns = keys !== undefined && id === `job ${serial}` && dice.chance(0.9);
+    const priority = takesTurns ? sharedPriority : priorityOf(serial, dice.between(0, 2));
+    const options = {
+      ...given,
+      id,
+      key,
+      priority,
+      delayMs,
+      deadlineMs,
+      retry: { attempts: ownAttempts },
+    };
+    const job = await queue
+      .add({ serial, behaviour }, options)
+      .catch((error) => this.#failed("add", error));
+    addition.answeredMs = sim.now;
+    if (job?.isNew === false && job.id !== id && isEnded(job.state))
+      journal.violations.push(`a job that has ended has kept its unique name from add ${serial}`);
+    if (!job?.isNew) return;
+    if (job.priority !== priority) journal.violations.push(`add ${serial} returned another job`);
+    addition.id = job.id;
+    addition.version = job.version;
+    addition.isAcknowledged = true;
+    void queue
+      .waitFor(job)
+      .then(
+        (result) => result.serial,
+        (error) => String(error.code),
+      )
+      .then((waited) => {
+        addition.waited = waited;
+      });
+  }
+
+  /** Adds a job with a bad id, in the same turn as good ones. */
+  async #addInvalid(queue: Queue<Task, Outcome>): Promise<void> {
+    const adding = queue.add({ serial: -1, behaviour: "quick" }, { id: 42 as never });
+    const error = await adding.catch((error: unknown) => error);
+    if (!(error instanceof TypeError))
+      this.#stage.journal.violations.push("a bad id was not refused");
+  }
+
+  async #change(queue: Queue<Task, Outcome>, kind: JobChange, wanted?: Addition): Promise<void> {
+    const { sim, journal, dice } = this.#stage;
+    const target = wanted ?? dice.sample(journal.additions.slice(-5), 1)[0];
+    const id = target?.id;
+    if (id === undefined) return;
+    if (kind === "replace" || kind === "duplicate")
+      return this.#add(queue, { id, replace: kind === "replace" });
+    if (kind === "unique") return this.#add(queue, { unique: "the one" });
+    if (kind === "debounce") return this.#debounce(queue, id);
+    sim.trace(`${kind} ${id}`);
+    journal.changes.push({ kind, id, atMs: sim.now });
+    const changing = queue[kind](id).catch((error) => this.#failed(kind, error));
+    const isReused = kind === "remove" && dice.chance(0.7);
+    await Promise.all([changing, isReused && this.#add(queue, { id })]);
+  }
+
+  async #debounce(queue: Queue<Task, Outcome>, id: string): Promise<void> {
+    const { sim, plan } = this.#stage;
+    const { calls, everyMs, delayMs } = settings.debounce;
+    // An overdue job keeps the place of the job that it replaces, and the model of keys cannot see when a job is overdue.
+    const maxDelayMs = plan.keys === undefined ? settings.debounce.maxDelayMs : undefined;
+    for (let left = calls; left > 0; left--) {
+      this.#pending.push(this.#add(queue, { id, replace: true, delayMs, maxDelayMs }));
+      await sim.sleep(everyMs);
+    }
+  }
+
+  #failed(what: string, error: unknown): undefined {
+    const { journal, plan } = this.#stage;
+    const isFull = plan.capacity !== undefined && isMosaikError(error, "REJECTED");
+    if (isFull || (isMosaikError(error) && expectedCodes.includes(error.code))) return;
+    journal.violations.push(`${what} has failed with ${error}`);
+  }
+
+  /** Meddles with the jobs of a worker whose messages a fault is about to hold back. */
+  #react(queue: Queue<Task, Outcome>, { name, victim }: FaultRecord): void {
+    const { sim, dice } = this.#stage;
+    const isHeldBack = name === "delay-clients" || cuts.includes(name);
+    if (!isHeldBack || !sim.isStormy) return;
+    const worker = this.#workers.get(victim ?? dice.pick(this.#machines));
+    if (worker !== undefined)
+      this.#pending.push(sim.sleep(0).then(() => this.#meddle(queue, worker)));
+  }
+
+  /** Changes the jobs of a worker that is cut off, of which it hears only later. It may also be told to close. */
+  async #meddle(queue: Queue<Task, Outcome>, process: WorkerProcess): Promise<void> {
+    const { sim, plan, journal, dice } = this.#stage;
+    if (sim.conditions.faults.includes("restart-client") && dice.chance(0.5))
+      process.end("restart-client");
+    const running = journal.runs.findLast(
+      ({ worker, returnedMs }) => worker === process.facts && returnedMs === undefined,
+    );
+    for (const [at, change] of dice.sample(plan.changes, 3).entries()) {
+      const serial = at === 0 && running ? running.serial : journal.additions.length;
+      if (serial === journal.additions.length) await this.#add(queue);
+      await this.#change(queue, change, journal.additions[serial]);
+    }
+  }
+
+  /** Compares what the queue lists with what the watch has shown. */
+  async #audit(queue: Queue<Task, Outcome>): Promise<void> {
+    const { journal } = this.#stage;
+    const { violations } = journal;
+    const { counts, oldestWaitingMs } = await queue.status();
+    if (counts.waiting === 0 && oldestWaitingMs > 0)
+      violations.push("the status has the age of a job that is no longer waiting");
+    const lists = await Promise.all(jobStates.map((state) => collect(queue.jobs(state))));
+    for (const [at, state] of jobStates.entries()) {
+      if (lists[at]?.length !== counts[state])
+        violations.push(`the count of ${state} jobs is wrong`);
+    }
+    const jobs = lists.flat();
+    const grouped = await Promise.all(
+      (await queue.failures()).map(async ({ id, jobs: count }) => {
+        const page = await queue.page({ failure: id }, { limit: 256 });
+        if (page.jobs.length !== Math.min(count, 256))
+          violations.push("the count of a group of failures is wrong");
+        return count;
+      }),
+    );
+    if (grouped.reduce((sum, count) => sum + count, 0) !== counts.failed)
+      violations.push("the groups of failures do not add up to the dead letters");
+    if (jobs.length !== journal.jobs.size)
+      violations.push("the queue has other jobs than its watch has shown");
+    const audits = jobs.map(async (job) => {
+      const { state, value } = JSON.parse(JSON.stringify(job));
+      if (state !== job.state || !isDeepStrictEqual(value, job.value))
+        violations.push(`${job.id} is not plain data`);
+      const failed = journal
+        .stepsOf(job.value?.serial ?? -1)
+        .filter((step) => isDeadlineFailure(step) || isFailureOrLoss(step))
+        .map(({ before }) => before?.attempt);
+      // An attempt that was taken for lost counts as completed if its result has arrived after all.
+      const isLate = job.state === "completed" && failed.at(-1) === job.attempt;
+      const attempts = await queue.attempts(job.id);
+      violations.push(...checkLog(journal, job, attempts, await queue.logs(job.id)));
+      const kept = attempts
+        .filter(({ error }) => error !== undefined)
+        .map(({ attempt }) => attempt);
+      if (!isDeepStrictEqual(kept, failed.slice(-20, isLate ? -1 : undefined)))
+        violations.push(`${job.id} keeps the errors [${kept}], not [${failed}]`);
+    });
+    await Promise.all(audits);
+  }
+}

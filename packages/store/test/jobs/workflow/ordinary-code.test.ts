@@ -1,0 +1,663 @@
+import { isMosaikError, type MosaikError } from "@mosaik/primitives";
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import {
+  defineSignal,
+  type JobRun,
+  queueLimits,
+  RetryLaterError,
+  type Step,
+} from "../../../src/jobs/index.ts";
+import type { Cluster } from "../../cluster.ts";
+import { hang, nextDecline, numbers, recordingLogger, withQueue } from "../setup.ts";
+import { Approval, createLimiter, failOnce, refuse, timeline, untilState } from "./handlers.ts";
+
+const Cancel = defineSignal("cancel", { schema: z.number() });
+
+describe("code around a step", () => {
+  it("keeps a lock while the step is retried, and then releases it", () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      const log: string[] = [];
+      (await node.open(numbers())).work(async (n, run) => {
+        await using _lock = await node.lock("account");
+        log.push(`enter ${n}`);
+        await run.step("charge", failOnce);
+        log.push(`leave ${n}`);
+      });
+      for (const job of [await queue.add(1), await queue.add(2, { id: "2" })])
+        await queue.waitFor(job);
+      expect(log).toEqual(["enter 1", "leave 1", "enter 2", "leave 2"]);
+      expect(await queue.get("2")).toMatchObject({ failures: 0 });
+      await node.lock("account", { waitMs: 0 });
+    }));
+
+  it("shares a limiter among jobs whose steps are retried, fail or are cancelled", () =>
+    withQueue({}, async (queue, cluster) => {
+      const limit = createLimiter();
+      const perform = (n: number) => (n === 2 ? refuse : failOnce);
+      queue.work(
+        (n, run) => Promise.all(["a", "b"].map((name) => limit(() => run.step(name, perform(n))))),
+        { concurrency: 4 },
+      );
+      await untilState(queue, cluster, (await queue.add(1, { id: "1" })).id, "sleeping");
+      await queue.cancel("1");
+      await expect(queue.waitFor(await queue.add(2))).rejects.toThrow("refused");
+      expect(await queue.waitFor(await queue.add(3))).toEqual([2, 2]);
+    }));
+
+  it("has released its lock and its permit before the compensations need them", () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      const limit = createLimiter();
+      const log: string[] = [];
+      const guarded = <Value>(task: () => Promise<Value>) =>
+        limit(async () => {
+          await using _lock = await node.lock("account");
+          return await task();
+        });
+      (await node.open(numbers())).work(async (_, run) => {
+        const compensate = () => guarded(async () => log.push("refund"));
+        await guarded(() => run.step("charge", () => log.push("charge"), { compensate }));
+        refuse();
+      });
+      await expect(cluster.within(5_000, queue.waitFor(await queue.add(1)))).rejects.toThrow(
+        "refused",
+      );
+      expect(log).toEqual(["charge", "refund"]);
+    }));
+
+  it.each([5_000, 600_000])(
+    "is undone in reverse order although its replay has to wait for a lock (waitMs %i)",
+    (waitMs) =>
+      withQueue({}, async (queue, cluster) => {
+        const node = await cluster.client();
+        const log: string[] = [];
+        const book = (run: JobRun, name: string) =>
+          run.step(name, () => {}, { compensate: () => log.push(name) });
+        (await node.open(numbers())).work(async (_, run) => {
+          await book(run, "charge");
+          {
+            await using _lock = await node.lock("dock", { waitMs });
+            await book(run, "ship");
+          }
+          await run.waitForSignal(Approval);
+        });
+        const job = await queue.add(1);
+        await untilState(queue, cluster, job.id, "sleeping");
+        const lock = await node.lock("dock");
+        await queue.cancel(job.id);
+        await cluster.sleep(60_000);
+        await lock.release();
+        await cluster.within(60_000, untilState(queue, cluster, job.id, "cancelled"));
+        expect(log).toEqual(["ship", "charge"]);
+      }),
+  );
+
+  it.each<[string, (run: JobRun) => Promise<unknown>]>([
+    ["a sleep", (run) => run.sleep("nap", 1)],
+    ["a signal that has arrived", (run) => run.waitForSignal(Approval)],
+    ["a child", async (run) => run.waitForChild(await run.startChild("c", numbers(), 0))],
+  ])("may not wait for %s under a lock, which is then free", (_, wait) =>
+    withQueue({}, async (queue, cluster) => {
+      const job = await queue.add(1);
+      await queue.signal(job.id, Approval, "ann");
+      const node = await cluster.client();
+      (await node.open(numbers())).work(async (_, run) => {
+        await using _lock = await node.lock("account");
+        await wait(run);
+      });
+      await expect(queue.waitFor(job)).rejects.toThrow(/holds the lock "account".*key/);
+      await node.lock("account", { waitMs: 1_000 });
+    }),
+  );
+
+  it("may wait after it has released its lock, and beside a step that holds one", () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      (await node.open(numbers())).work(async (_, run) => {
+        await (await node.lock("account")).release();
+        const locked = run.step("locked", async () => {
+          await using _lock = await node.lock("account");
+          await cluster.sleep(500);
+        });
+        await Promise.all([locked, run.sleep("nap", 100)]);
+        return "done";
+      });
+      expect(await queue.waitFor(await queue.add(1))).toBe("done");
+    }));
+});
+
+describe("a step that waits for its next attempt", () => {
+  it("lends its slot to other jobs, and never runs beyond the concurrency", () =>
+    withQueue({}, async (queue, cluster) => {
+      const log: string[] = [];
+      let handlers = 0;
+      queue.work(async (n, run) => {
+        handlers++;
+        await run.step("call", async (step) => {
+          log.push(`start ${n}`);
+          await cluster.sleep(n === 1 ? 1 : 3_000);
+          log.push(`end ${n}`);
+          if (n === 1) failOnce(step);
+        });
+      });
+      const jobs = await Promise.all([1, 2, 3].map((n) => queue.add(n)));
+      for (const job of jobs) await queue.waitFor(job);
+      expect(log).toEqual([1, 2, 1, 3].flatMap((n) => [`start ${n}`, `end ${n}`]));
+      expect(handlers).toBe(3);
+    }));
+
+  it("is not held up by an earlier job with its key, while the slot waits for its lock", () =>
+    withQueue({ perKey: { concurrency: 2 } }, async (queue, cluster) => {
+      const node = await cluster.client();
+      (await node.open(numbers({ perKey: { concurrency: 2 } }))).work(async (n, run) => {
+        if (n === 1) return run.sleep("nap", 500);
+        await using _lock = await node.lock("account");
+        await run.step("call", failOnce);
+      });
+      const earlier = await queue.add(1, { key: "ann" });
+      const parked = await queue.add(2, { key: "ann" });
+      await untilState(queue, cluster, parked.id, "sleeping");
+      const jobs = [earlier, parked, await queue.add(3)];
+      await cluster.within(20_000, Promise.all(jobs.map((job) => queue.waitFor(job))));
+    }));
+
+  it("obeys a pause of the queue, which does not count towards the job's timeoutMs", () =>
+    withQueue({ timeoutMs: 2_000, retry: { attempts: 2 } }, async (queue, cluster) => {
+      queue.work((_, run) => run.step("call", failOnce));
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      await queue.pause();
+      await cluster.sleep(60_000);
+      expect(await queue.steps(job.id)).toMatchObject([{ attempts: 1 }]);
+      await queue.resume();
+      expect(await queue.waitFor(job)).toBe(2);
+      expect(await queue.get(job.id)).toMatchObject({ failures: 0 });
+    }));
+
+  it("continues on another worker, with its attempts, if its worker crashes", () =>
+    withQueue({ retry: { backoffMs: 30_000 } }, async (queue, cluster) => {
+      const node = await cluster.client();
+      (await node.open(numbers())).work((_, run) => run.step("call", failOnce));
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      cluster.kill(node);
+      queue.work((_, run) => run.step("call", failOnce));
+      expect(await queue.waitFor(job)).toBe(2);
+      expect(await queue.get(job.id)).toMatchObject({ losses: 0 });
+    }));
+
+  it("keeps its worker from taking new jobs once it has too many such handlers", () =>
+    withQueue({}, async (queue, cluster) => {
+      const count = queueLimits.parkedHandlers + 200;
+      const { log, lines } = recordingLogger();
+      const own = await (await cluster.client({ log })).open(
+        numbers({ retry: { backoffMs: 60_000 } }),
+      );
+      own.work((_, run) => run.step("call", failOnce), { concurrency: 50 });
+      await queue.addMany(Array.from({ length: count }, (_, value) => ({ value })));
+      await cluster.sleep(30_000);
+      const { sleeping, waiting } = await queue.counts();
+      expect(sleeping).toBeGreaterThanOrEqual(queueLimits.parkedHandlers);
+      expect(sleeping).toBeLessThanOrEqual(queueLimits.parkedHandlers + 50);
+      expect(waiting).toBe(count - sleeping);
+      expect(lines.filter(([message]) => message.includes("takes no new jobs"))).toHaveLength(1);
+      await cluster.sleep(120_000);
+      expect(await queue.counts()).toMatchObject({ sleeping: 0, waiting: 0, failed: 0 });
+    }));
+
+  it("pays no attempt for being told to wait, and can pause its queue", () =>
+    withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
+      let calls = 0;
+      queue.work((_, run) =>
+        run.step("call", ({ attempt }) => {
+          if (++calls > 3) return attempt;
+          throw new RetryLaterError("429", { delayMs: 10_000, pauseQueue: true });
+        }),
+      );
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      expect((await queue.status()).pausedUntilMs).toBeDefined();
+      expect(await queue.waitFor(job)).toBe(1);
+    }));
+});
+
+describe("a step", () => {
+  it("that hangs uses up its attempts by its timeoutMs, so the handler can fall back", () =>
+    withQueue({}, async (queue) => {
+      const signals: AbortSignal[] = [];
+      queue.work(async (_, run) => {
+        const options = { timeoutMs: 500, retry: { attempts: 2 } };
+        const first = run.step("first", (step) => signals.push(step.signal) && hang(), options);
+        return first.catch((error) => run.step("second", () => error.cause.code));
+      });
+      expect(await queue.waitFor(await queue.add(1))).toBe("TIMEOUT");
+      expect(signals.map(({ reason }) => reason.code)).toEqual(["TIMEOUT", "TIMEOUT"]);
+    }));
+
+  it("with a compensation has no fallback while it may have had an effect", () =>
+    withQueue({}, async (queue, cluster) => {
+      const log: string[] = [];
+      let charge: () => unknown = hang;
+      queue.work(async (_, run) => {
+        const options = {
+          timeoutMs: 500,
+          retry: { attempts: 2 },
+          compensate: () => log.push("refund"),
+        };
+        await run
+          .step("charge", () => charge(), options)
+          .catch(() => run.step("other", () => log.push("other")));
+      });
+      const job = await queue.add(1);
+      await expect(queue.waitFor(job)).rejects.toThrow(/"charge".*may have had an effect/);
+      charge = () => "paid";
+      await queue.retry(job.id);
+      await untilState(queue, cluster, job.id, "failed");
+      expect(log).toEqual(["refund"]);
+    }));
+
+  it("gives every run the same copy of its error, with its fields and its cause", () =>
+    withQueue({}, async (queue) => {
+      const seen: unknown[] = [];
+      const socket = new (class Socket {})();
+      const fields = { code: "card_declined", status: 402, raw: { why: ["funds"] }, socket };
+      const cause = new RangeError("too poor");
+      const thrown = Object.assign(new TypeError("declined", { cause }), fields, {
+        body: "x".repeat(9_000),
+      });
+      queue.work(async (_, run) => {
+        const charging = run.step("charge", () => Promise.reject(thrown), {
+          retry: { attempts: 1 },
+        });
+        await charging.catch((error: MosaikError) => seen.push(error.cause));
+        await run.sleep("pause", 1_000);
+      });
+      await queue.waitFor(await queue.add(1));
+      expect(seen).toHaveLength(2);
+      for (const error of seen as Error[]) {
+        expect({ ...error }).toEqual({
+          code: "card_declined",
+          status: 402,
+          raw: { why: ["funds"] },
+        });
+        expect([error.name, error.message, error.stack]).toEqual([
+          "TypeError",
+          "declined",
+          thrown.stack,
+        ]);
+        expect(String(error.cause)).toBe("RangeError: too poor");
+      }
+    }));
+
+  it("has an idempotency key that fits into a header, whatever its name and its job's id are", () =>
+    withQueue({}, async (queue) => {
+      queue.work((_, run) => run.step("Łukasz".repeat(30), (step) => step.idempotencyKey));
+      const job = await queue.add(1, { id: "y".repeat(256) });
+      expect(await queue.waitFor(job)).toMatch(/^[0-9a-f]{32}$/);
+    }));
+
+  it("that nobody awaits gets all its attempts, and fails its job if it fails", () =>
+    withQueue({}, async (queue) => {
+      queue.work(async (n, run) => {
+        void run.step("charge", n === 1 ? failOnce : refuse);
+        return run.step("ship", () => "shipped");
+      });
+      const job = await queue.add(1);
+      expect(await queue.waitFor(job)).toBe("shipped");
+      expect(await timeline(queue, job.id)).toEqual(["charge completed", "ship completed"]);
+      await expect(queue.waitFor(await queue.add(2))).rejects.toThrow('"charge" has failed');
+    }));
+
+  it("that has lost a race is undone if the job then fails", () =>
+    withQueue({}, async (queue, cluster) => {
+      const log: string[] = [];
+      queue.work(async (_, run) => {
+        const charge = () => cluster.sleep(60_000).then(() => log.push("charge"));
+        await Promise.race([
+          run.step("charge", charge, { compensate: () => log.push("refund") }),
+          run.sleep("limit", 200),
+        ]);
+        refuse();
+      });
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("refused");
+      expect(log).toEqual(["charge", "refund"]);
+    }));
+});
+
+describe("a signal", () => {
+  it("wins run.race if it was sent first, and leaves the others to later waits", () =>
+    withQueue({}, async (queue) => {
+      const job = await queue.add(1);
+      await queue.signal(job.id, Cancel, 7);
+      await queue.signal(job.id, Approval, "ann");
+      queue.work(async (_, run) => {
+        const signals = { approval: Approval, cancel: Cancel };
+        const outcomes = [];
+        for (const name of ["a", "b", "c"])
+          outcomes.push(await run.race(name, signals, { timeoutMs: 1_000 }));
+        return outcomes;
+      });
+      expect(await queue.waitFor(job)).toEqual([
+        { winner: "cancel", value: 7 },
+        { winner: "approval", value: "ann" },
+        { winner: "timeout", value: undefined },
+      ]);
+    }));
+
+  it.each<
+    [string, (run: JobRun, send: () => Promise<unknown>, cluster: Cluster) => Promise<unknown>]
+  >([
+    ["a step", (run, send) => run.step("remind", send)],
+    [
+      "the first of two steps",
+      (run, send) => run.step("a", send).then(() => run.step("b", () => {})),
+    ],
+    ["a sleep", (run, send) => run.step("a", () => void send()).then(() => run.sleep("b", 60_000))],
+    [
+      "other work",
+      (run, send, cluster) => run.step("a", () => void send()).then(() => cluster.sleep(2_000)),
+    ],
+  ])(
+    "is not swallowed by a helper function that has lost a race, if it arrives during %s",
+    (_, remind) =>
+      withQueue({}, async (queue, cluster) => {
+        queue.work(async (_, run) => {
+          const ask = async (name: string) => (await run.waitForSignal(Approval, { name })).value;
+          const approver = await Promise.race([ask("first"), run.sleep("patience", 200)]);
+          if (approver !== undefined) return "too early";
+          await remind(
+            run,
+            () => cluster.sleep(500).then(() => queue.signal(run.id, Approval, "bob")),
+            cluster,
+          );
+          return ask("second");
+        });
+        expect(await queue.waitFor(await queue.add(1))).toBe("bob");
+      }),
+  );
+
+  it("is received only once by a callback that sets a flag", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        let isPaused = false;
+        void run.waitForSignal(Approval).then(() => {
+          isPaused = true;
+        });
+        let steps = 0;
+        for (; !isPaused; steps++) await run.step(`work:${steps}`, () => cluster.sleep(1_000));
+        const again = await run.waitForSignal(Approval, { name: "again", timeoutMs: 1_000 });
+        return [steps, again.timedOut];
+      });
+      const job = await queue.add(1);
+      await cluster.sleep(2_500);
+      await queue.signal(job.id, Approval, "pause");
+      expect(await queue.waitFor(job)).toEqual([3, true]);
+    }));
+
+  it("that its job never receives is logged, counted and listed", () =>
+    withQueue({}, async (queue, cluster) => {
+      const { log, lines } = recordingLogger();
+      (await (await cluster.client({ log })).open(numbers())).work((_, run) =>
+        run.step("mail", () =>
+          queue.signal(run.id, Approval, "late").then(() => cluster.sleep(100)),
+        ),
+      );
+      const job = await queue.add(1);
+      await queue.waitFor(job);
+      expect(lines).toMatchObject([
+        [expect.stringContaining("not received"), { names: ["approval"] }],
+      ]);
+      expect(await queue.get(job.id)).toMatchObject({ unreceivedSignals: 1 });
+      expect((await queue.steps(job.id))[0]).toMatchObject({
+        name: "approval",
+        state: "unreceived",
+        result: "late",
+      });
+    }));
+
+  it("that a release cannot read waits for one that can", () =>
+    withQueue({}, async (queue) => {
+      const Stricter = defineSignal("approval", { schema: z.email() });
+      const bad = queue.work((_, run) => run.waitForSignal(Stricter, { timeoutMs: 5_000 }));
+      const declined = nextDecline(bad);
+      const job = await queue.add(1);
+      await queue.signal(job.id, Approval, "ann");
+      expect(await declined).toContain('cannot read the signal "approval"');
+      await bad.close();
+      queue.work(async (_, run) => (await run.waitForSignal(Approval, { timeoutMs: 5_000 })).value);
+      expect(await queue.waitFor(job)).toBe("ann");
+    }));
+});
+
+describe("a closing worker", () => {
+  it("hands a workflow over between two steps, and lets its finally block run", () =>
+    withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
+      const log: string[] = [];
+      const handler = (who: string) => async (_: number, run: JobRun) => {
+        try {
+          for (const name of ["a", "b", "c"])
+            await run.step(name, () => cluster.sleep(1_000).then(() => log.push(`${who} ${name}`)));
+        } finally {
+          log.push(`${who} is done`);
+        }
+      };
+      const node = await cluster.client();
+      const old = (await node.open(numbers())).work(handler("old"));
+      const job = await queue.add(1);
+      await cluster.until(() => old.running === 1);
+      queue.work(handler("new"));
+      await cluster.within(2_000, node.close());
+      await queue.waitFor(job);
+      expect(log).toEqual(["old a", "old is done", "new b", "new c", "new is done"]);
+      expect(await queue.get(job.id)).toMatchObject({ attempt: 1 });
+    }));
+
+  it("hands over during a backoff, and takes no fallback for that", () =>
+    withQueue({ retry: { backoffMs: 60_000 } }, async (queue, cluster) => {
+      const handler = (_: number, run: JobRun) =>
+        run.step("call", failOnce).catch(() => run.step("fallback", () => "fallback"));
+      const old = queue.work(handler);
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      await cluster.within(1_000, old.close());
+      queue.work(handler);
+      expect(await queue.waitFor(job)).toBe(2);
+    }));
+
+  it.each<[string, (run: JobRun) => Promise<unknown>]>([
+    ["looks for a step to undo", (run) => run.waitForSignal(Approval)],
+    [
+      "waits for the next attempt of an interrupted step",
+      (run) => run.step("charge", failOnce, { compensate: () => {} }),
+    ],
+  ])("hands over at once while it %s", (_, handler) =>
+    withQueue({ retry: { backoffMs: 30_000 } }, async (queue, cluster) => {
+      const old = queue.work((_, run) => run.step("charge", hang, { compensate: () => {} }));
+      const job = await queue.add(1);
+      await cluster.sleep(500);
+      await old.close({ timeoutMs: 0 });
+      await queue.cancel(job.id);
+      const worker = queue.work((_, run) => handler(run));
+      await cluster.sleep(500);
+      expect(worker.running).toBe(1);
+      await cluster.within(1_000, worker.close());
+      expect(await queue.get(job.id)).toMatchObject({ state: "waiting", failures: 0 });
+    }),
+  );
+
+  it("hands over a handler that is busy between two steps, after it has won a race", () =>
+    withQueue({}, async (queue, cluster) => {
+      const handler = async (_: number, run: JobRun) => {
+        await Promise.race([
+          run.waitForSignal(Approval),
+          run.step("a", () => cluster.sleep(1_000)),
+        ]);
+        await cluster.sleep(500);
+        return run.step("b", () => "done");
+      };
+      const old = queue.work(handler);
+      const job = await queue.add(1);
+      await cluster.until(() => old.running === 1);
+      await old.close();
+      queue.work(handler);
+      expect(await cluster.within(2_000, queue.waitFor(job))).toBe("done");
+    }));
+
+  it("finishes the steps under a lock before it hands over", () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      const worker = (await node.open(numbers())).work(async (_, run) => {
+        {
+          await using _lock = await node.lock("account");
+          for (const name of ["read", "write"]) await run.step(name, () => cluster.sleep(1_000));
+        }
+        await run.step("mail", () => {});
+      });
+      const job = await queue.add(1);
+      await cluster.sleep(500);
+      await worker.close();
+      expect(await timeline(queue, job.id)).toEqual(["read completed", "write completed"]);
+    }));
+
+  it.each(["node", "worker"])(
+    "completes the job whose handler awaits the close() of its %s",
+    (what) =>
+      withQueue({}, async (queue, cluster) => {
+        const node = await cluster.client();
+        const worker = (await node.open(numbers())).work(async (): Promise<string> => {
+          await (what === "node" ? node : worker).close();
+          return "done";
+        });
+        expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe("done");
+      }),
+  );
+});
+
+it("a worker with replayEveryStep replays its handler before each further step", () =>
+  withQueue({}, async (queue) => {
+    const log: string[] = [];
+    const handler = async (_: number, run: JobRun) => {
+      log.push("start");
+      for (const name of ["a", "b", "c"]) await run.step(name, () => log.push(name));
+    };
+    queue.work(handler, { replayEveryStep: true });
+    await queue.waitFor(await queue.add(1));
+    expect(log).toEqual(["start", "a", "start", "b", "start", "c"]);
+  }));
+
+describe("a dead letter", () => {
+  it.each<[string, (steps: Promise<unknown>[], run: JobRun) => Promise<unknown>]>([
+    ["Promise.all", (steps) => Promise.all(steps)],
+    [
+      "a finally block with a step",
+      (steps, run) => Promise.all(steps).finally(() => run.step("tidy", () => {})),
+    ],
+    [
+      "an error of its own",
+      async (steps) =>
+        (await Promise.allSettled(steps)).some(({ status }) => status === "rejected") && refuse(),
+    ],
+  ])("needs one retry for a hundred failed steps behind %s", (_, gather) =>
+    withQueue({}, async (queue, cluster) => {
+      let hasExpired = true;
+      const send = () => hasExpired && refuse();
+      queue.work(async (count, run) => {
+        await gather(
+          Array.from({ length: count }, (_, at) => run.step(`mail:${at}`, send)),
+          run,
+        );
+      });
+      const job = await queue.add(100);
+      await untilState(queue, cluster, job.id, "failed");
+      hasExpired = false;
+      await queue.retry(job.id);
+      await queue.waitFor(job.id);
+      expect((await timeline(queue, job.id)).filter((line) => !line.endsWith("completed"))).toEqual(
+        [],
+      );
+    }),
+  );
+
+  it("keeps the failures that its handler has moved on from, unless the retry includes them", () =>
+    withQueue({}, async (queue, cluster) => {
+      let isDown = true;
+      queue.work(async (_, run) => {
+        let failures = 0;
+        for (const name of ["a", "b"])
+          await run.step(name, () => isDown && name === "a" && refuse()).catch(() => failures++);
+        if (failures > 0) refuse();
+      });
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "failed");
+      isDown = false;
+      await queue.retry(job.id);
+      await expect(queue.waitFor(job.id)).rejects.toThrow("refused");
+      expect((await queue.get(job.id))?.error).toMatch(/caught the failure of "a".*includeCaught/);
+      await queue.retry(job.id, { includeCaught: true });
+      await queue.waitFor(job.id);
+    }));
+
+  it("restarts from a step, keeps the earlier timeline, and gets its signal again", () =>
+    withQueue({}, async (queue, cluster) => {
+      const keys: string[] = [];
+      const note = (step: Step) => keys.push(step.idempotencyKey);
+      queue.work(async (_, run) => {
+        await run.step("charge", note);
+        await run.step("label", note);
+        const { value } = await run.waitForSignal(Approval);
+        return run.step("ship", () => (keys.length === 2 ? refuse() : value));
+      });
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      expect(await queue.restart(job.id)).toBeUndefined();
+      await queue.signal(job.id, Approval, "ann");
+      await untilState(queue, cluster, job.id, "failed");
+      const misspelt = await queue.restart(job.id, { fromStep: "lable" }).catch((error) => error);
+      expect(isMosaikError(misspelt, "NOT_FOUND")).toBe(true);
+      const discarded = ["label", "approval", "ship"];
+      expect(await queue.restart(job.id, { fromStep: "label" })).toEqual({ discarded });
+      expect(await queue.waitFor(job.id)).toBe("ann");
+      expect([keys.length, new Set(keys).size]).toEqual([3, 3]);
+      expect(await timeline(queue, job.id, true)).toEqual([
+        "label completed",
+        "approval completed",
+        "ship failed",
+      ]);
+    }));
+
+  it("restarts with more steps and children than one write handles", () =>
+    withQueue({}, async (queue, cluster) => {
+      let calls = 0;
+      queue.work(async (count, run) => {
+        const all = Array.from({ length: count }, (_, at) => [
+          run.step(`step:${at}`, () => calls++),
+          run.startChild(`child:${at}`, numbers(), 0, { id: `child:${at}`, delayMs: 1e9 }),
+        ]);
+        await Promise.all(all.flat());
+        return calls > count ? "done" : refuse();
+      });
+      const job = await queue.add(600);
+      await untilState(queue, cluster, job.id, "failed");
+      expect((await queue.restart(job.id))?.discarded).toHaveLength(1_200);
+      expect([await queue.waitFor(job.id), calls]).toEqual(["done", 1_200]);
+      expect(await queue.counts()).toMatchObject({ delayed: 600, cancelled: 0 });
+    }));
+});
+
+it("a parent is not replayed for each child that ends", () =>
+  withQueue({ globalConcurrency: 1 }, async (queue, cluster) => {
+    let runs = 0;
+    queue.work(async (count, run) => {
+      if (count === 0) return cluster.sleep(100);
+      runs++;
+      const starts = Array.from({ length: count }, (_, at) =>
+        run.startChild(`${at}`, numbers(), 0),
+      );
+      return (
+        await Promise.all((await Promise.all(starts)).map((child) => run.waitForChild(child)))
+      ).length;
+    });
+    expect([await queue.waitFor(await queue.add(200)), runs]).toEqual([200, 1]);
+  }));

@@ -1,0 +1,327 @@
+import { type Clock, isMosaikError, type Random, randomInteger, sleep } from "@mosaik/primitives";
+import { z } from "zod";
+import {
+  defineQueue,
+  defineSignal,
+  type JobRun,
+  PermanentError,
+  type Step,
+} from "../../../../src/jobs/index.ts";
+import type { Journal } from "./journal.ts";
+import {
+  type Instruction,
+  type Loop,
+  type Plan,
+  type QueueName,
+  type Racer,
+  roundName,
+  type StepCall,
+  undoName,
+  type Work,
+  type Workflow,
+} from "./plan.ts";
+
+/** The attempts of each step and each compensation. */
+export const stepAttempts = 2;
+
+/** The definition of a queue. The value of a job is the serial number of its workflow. */
+export function defineWorkflows(name: QueueName, { forgetsLabels }: Plan) {
+  const retain = { jobs: name === "labels" && forgetsLabels ? 0 : 1_000 };
+  return defineQueue<number, number>(name, {
+    schema: z.number(),
+    result: z.number(),
+    retry: { attempts: 10, backoffMs: 100, backoffMaxMs: 200 },
+    retain,
+    retainFailed: retain,
+  });
+}
+
+/** A queue without workers, in which each transaction leaves the number of its execution. */
+export const Ledger = defineQueue("step-ledger", { schema: z.number() });
+
+/** A queue without workers, whose jobs occupy the ids of `squatted` children. */
+export const Squatters = defineQueue("squatters", { schema: z.number() });
+
+/** After its sleep or its timeout has won so many rounds, a loop waits only for its signals. */
+const idleRoundsMax = 6;
+
+/** The definition of a signal. */
+export const signalNamed = (name: string) => defineSignal(name, { schema: z.number() });
+
+/** A watch does not show values, so the priority of a job carries its serial number. */
+export const priorityOf = (serial: number): number => 1_000 - serial;
+/** The inverse of {@link priorityOf}. */
+export const serialOf = (priority: number): number => 1_000 - priority;
+
+/** What a handler needs of its process. */
+export interface Host {
+  readonly plan: Plan;
+  readonly journal: Journal;
+  readonly random: Random;
+  readonly clock: Clock;
+  readonly release: 1 | 2;
+  now(): number;
+  trace(line: string): void;
+  /** Begins the faults of a boundary. It resolves once the process goes on, which is never if it was killed. */
+  reach(serial: number, boundary: string): Promise<void>;
+}
+
+/** One run of a workflow, which does what its instructions say and notes all that it sees. */
+export class Handler {
+  readonly #host: Host;
+  readonly #workflow: Workflow;
+  readonly #run: JobRun;
+  readonly #children = new Map<string, Parameters<JobRun["waitForChild"]>[0]>();
+  #hasEnded = false;
+
+  constructor(host: Host, workflow: Workflow, run: JobRun) {
+    this.#host = host;
+    this.#workflow = workflow;
+    this.#run = run;
+  }
+
+  async handle(): Promise<number> {
+    try {
+      return await this.#follow();
+    } finally {
+      this.#hasEnded = true;
+    }
+  }
+
+  async #follow(): Promise<number> {
+    const { serial, instructions, ending } = this.#workflow;
+    this.#trace(`starts attempt ${this.#run.attempt}`);
+    for (const instruction of instructions) {
+      await this.#host.reach(serial, `before ${instruction.name}`);
+      if (
+        instruction.kind === "step" &&
+        (instruction.release ?? this.#host.release) !== this.#host.release
+      )
+        continue;
+      await this.#observe(instruction);
+    }
+    await this.#host.reach(serial, "ending");
+    this.#host.journal.endings.add(serial);
+    if (ending === "throws") throw new PermanentError("planned");
+    if (ending === "step-fails") await this.#step({ kind: "step", name: "last", work: "fails" });
+    if (ending === "hangs") await this.#run.waitForSignal(signalNamed("never"));
+    return serial;
+  }
+
+  /** Every branch takes the same number of microtasks from its record to its race, so the records alone decide. */
+  async #observe(instruction: Instruction): Promise<string> {
+    const outcome = await this.#perform(instruction).then(
+      (value) => (typeof value === "object" ? outcomeOf(value) : (value ?? "done")),
+      (error: unknown) => {
+        // Once the run is over, all that it has left behind rejects with the reason for that.
+        const isOver = this.#hasEnded || this.#run.signal.aborted;
+        const isCaught = !isOver && catchesErrorsOf(instruction);
+        if (isCaught && isMosaikError(error) && caughtCodes.includes(error.code)) return error.code;
+        throw error;
+      },
+    );
+    this.#note(instruction.name, outcome);
+    return instruction.name;
+  }
+
+  #note(name: string, outcome: number | string): void {
+    const { journal } = this.#host;
+    const executions = journal.executions.length;
+    journal.observations.push({ ...this.#occasion(name), outcome, executions });
+    this.#trace(`gets ${outcome} from ${name}`);
+  }
+
+  // biome-ignore lint/suspicious/noConfusingVoidType: a sleep resolves with void
+  #perform(instruction: Instruction): Promise<Result | void> {
+    const { journal } = this.#host;
+    const { name } = instruction;
+    const run = this.#run;
+    switch (instruction.kind) {
+      case "step":
+        return this.#step(instruction);
+      case "sleep":
+        journal.waits.push(this.#occasion(name));
+        return run.sleep(name, instruction.ms);
+      case "signal":
+        journal.waits.push(this.#occasion(name));
+        return run.waitForSignal(signalNamed(instruction.signal), {
+          name,
+          timeoutMs: instruction.timeoutMs,
+        });
+      case "start":
+        return this.#startChild(name, instruction.child);
+      case "twin": {
+        const queue = defineWorkflows(this.#workflow.queue, this.#host.plan);
+        return run.startChild(name, queue, 0, { id: run.id }).then(({ id }) => id);
+      }
+      case "squatted":
+        return run.startChild(name, Squatters, 0, { id: name }).then(({ id }) => id);
+      case "loop":
+        return this.#loop(instruction);
+      case "child": {
+        const child = this.#children.get(instruction.started);
+        if (child === undefined) throw new Error(`the plan starts no child ${instruction.started}`);
+        return run.waitForChild(child) as Promise<number>; // all queues have numbers as results
+      }
+      case "race":
+        return Promise.race(instruction.branches.map((branch) => this.#observe(branch)));
+      case "all":
+        return Promise.all(instruction.branches.map((branch) => this.#observe(branch))).then(
+          String,
+        );
+      case "stumble":
+        if (journal.stumbles.some((one) => one.name === name)) return Promise.resolve();
+        journal.stumbles.push(this.#occasion(name));
+        return Promise.reject(new Error("planned"));
+    }
+  }
+
+  /** Races its waits in the style of the loop, and notes the outcome of each round. */
+  async #loop(loop: Loop): Promise<void> {
+    const { journal, reach } = this.#host;
+    const { serial } = this.#workflow;
+    const waits = new Map<Racer, Promise<RaceResult>>();
+    for (let round = 0, idleRounds = 0; ; round++) {
+      const name = roundName(loop, round);
+      const isLimited = idleRounds < idleRoundsMax;
+      const racers = loop.racers.filter(({ signal }) => isLimited || signal !== undefined);
+      const waitOf = (racer: Racer): Promise<RaceResult> => {
+        const kept = racer.use === "fresh" ? undefined : waits.get(racer);
+        const begin = () => this.#beginRacer(racer, name, isLimited);
+        const hasHelper = loop.style === "helpers" && racer.use === "fresh";
+        const wait = kept ?? (hasHelper ? (async () => await begin())() : begin());
+        waits.set(racer, wait);
+        return wait;
+      };
+      for (const racer of racers)
+        if (racer.use === "early" && loop.style !== "run.race") void waitOf(racer);
+      if (loop.work !== undefined) await this.#step({ kind: "step", name, work: loop.work });
+      await reach(serial, `racing in ${name}`);
+      const result = await (loop.style === "run.race"
+        ? this.#race(name, racers, isLimited)
+        : Promise.race(racers.map(waitOf)));
+      const outcome = typeof result === "object" ? outcomeOf(result) : (result ?? "slept");
+      this.#note(name, outcome);
+      await reach(serial, `after ${name}`);
+      if (loop.busyMs > 0) await sleep(this.#host.clock, loop.busyMs);
+      const signal = typeof outcome === "number" ? journal.signals[outcome]?.signal : undefined;
+      if (signal === loop.sends.at(-1)?.signal) return;
+      if (signal === undefined) idleRounds++;
+      for (const racer of racers) {
+        const hasWon = signal === undefined ? racer.ms !== undefined : racer.signal === signal;
+        if (hasWon) waits.delete(racer);
+      }
+    }
+  }
+
+  async #race(round: string, racers: readonly Racer[], isLimited: boolean): Promise<RaceResult> {
+    const signals = Object.fromEntries(
+      racers.flatMap(({ signal }) => (signal === undefined ? [] : [[signal, signalNamed(signal)]])),
+    );
+    const timeoutMs = isLimited ? racers.find(({ ms }) => ms !== undefined)?.ms : undefined;
+    const { winner, value } = await this.#run.race(`${round} race`, signals, { timeoutMs });
+    const sent = value === undefined ? "timeout" : this.#host.journal.signals[value]?.signal;
+    if (winner !== sent)
+      throw new PermanentError(`the winner of ${round} is ${winner}, not ${sent}`);
+    return value ?? "timed out";
+  }
+
+  #beginRacer(racer: Racer, round: string, isLimited: boolean): Promise<RaceResult> {
+    const { signal, ms, isLabelled } = racer;
+    if (signal === undefined) {
+      const sleeping = this.#run.sleep(`${round} sleep`, ms ?? 0);
+      return isLabelled ? sleeping.then(() => "slept") : sleeping;
+    }
+    const waiting = this.#run.waitForSignal(signalNamed(signal), {
+      name: `${round} ${signal}`,
+      timeoutMs: isLimited ? ms : undefined,
+    });
+    return isLabelled ? waiting.then(outcomeOf) : waiting;
+  }
+
+  async #startChild(name: string, serial: number): Promise<string> {
+    const { plan } = this.#host;
+    const queue = defineWorkflows(plan.workflows[serial]?.queue ?? "orders", plan);
+    // A parent with a generated id gets a new one when its own parent starts over, and its children need new ids too.
+    const id = serial % 2 === 0 ? `child ${serial} of ${this.#run.id}` : undefined;
+    const child = await this.#run.startChild(name, queue, serial, {
+      id,
+      priority: priorityOf(serial),
+    });
+    this.#children.set(name, child);
+    return child.id;
+  }
+
+  #step({ name, work, compensation }: StepCall): Promise<number> {
+    return this.#run.step(name, (step) => this.#execute(name, work, step, undefined), {
+      retry: { attempts: stepAttempts },
+      compensate:
+        compensation &&
+        ((result, step) => this.#execute(undoName(name), compensation, step, result)),
+    });
+  }
+
+  async #execute(
+    name: string,
+    work: Work,
+    step: Step,
+    undoes: number | undefined,
+  ): Promise<number> {
+    const { journal, clock, random, reach } = this.#host;
+    const { serial } = this.#workflow;
+    const { attempt, idempotencyKey } = step;
+    const number = journal.executions.length;
+    journal.executions.push({ ...this.#occasion(name), number, attempt, idempotencyKey, undoes });
+    this.#trace(`executes ${name} as ${number}, attempt ${attempt}`);
+    await reach(serial, `entering ${name}`);
+    if (work === "transaction") {
+      return step.transaction(async (tx) => {
+        await tx.open(Ledger).add(number);
+        await reach(serial, `leaving ${name}`);
+        return number;
+      });
+    }
+    // It ignores its signal, so that a run which has lost its job still tries to record the step.
+    if (work === "slow") await sleep(clock, randomInteger(random, 50, 600));
+    await reach(serial, `leaving ${name}`);
+    const fails = work === "fails" || (work === "broken" && journal.standstills.length === 0);
+    const isFlaky = work === "flaky" || work === "broken";
+    if (fails || (isFlaky && attempt === 1)) throw new Error("planned");
+    return number;
+  }
+
+  #occasion(name: string) {
+    return { serial: this.#workflow.serial, name, token: this.#run.token, atMs: this.#host.now() };
+  }
+
+  #trace(what: string): void {
+    this.#host.trace(
+      `runs workflow ${this.#workflow.serial} with token ${this.#run.token}: ${what}`,
+    );
+  }
+}
+
+type SignalResult =
+  | { readonly timedOut: true }
+  | { readonly timedOut: false; readonly value: number };
+type Result = number | string | SignalResult;
+// biome-ignore lint/suspicious/noConfusingVoidType: a sleep resolves with void
+type RaceResult = Result | void;
+
+function catchesErrorsOf(instruction: Instruction): boolean {
+  if (instruction.kind === "step") return instruction.work !== "broken";
+  if (instruction.kind === "child") return instruction.isFatal !== true;
+  return instruction.kind === "twin" || instruction.kind === "squatted";
+}
+
+const outcomeOf = (result: SignalResult): number | string =>
+  result.timedOut ? "timed out" : result.value;
+
+/** The errors of steps and children, after which the workflow goes on. */
+const caughtCodes: readonly string[] = [
+  "STEP_FAILED",
+  "JOB_FAILED",
+  "JOB_CANCELLED",
+  "NOT_FOUND",
+  "ALREADY_EXISTS",
+];

@@ -1,0 +1,211 @@
+import { isMosaikError } from "@mosaik/primitives";
+import type {
+  Dice,
+  Machine,
+  Process,
+  Program,
+  Simulation,
+  Workload,
+  WorkloadRun,
+} from "@mosaik/simulator";
+import type { JobWorker } from "../../../../../src/jobs/index.ts";
+import { affects, insist } from "../../../simulation/expectations.ts";
+import { Books } from "./books.ts";
+import { checkOrder } from "./model.ts";
+import { busyMs, type Order, type Plan, planOf, type Release } from "./plan.ts";
+import { plantedBugs } from "./planted-bugs.ts";
+import { definitionsOf, docks, Fulfilment, type Host, Limiter, numberOf } from "./shop.ts";
+import { idOf, Website } from "./website.ts";
+
+/** How long the orders may take after the last fault and the last deploy, in milliseconds. */
+const endingMsMax = 300_000;
+/** Without faults, a worker closes within this time, because it only finishes its running steps. In milliseconds. */
+const closeMsMax = 3_000;
+
+/**
+ * Runs a shop while releases are deployed and rolled back. Without any command from an operator, every order must end
+ * shipped or refunded.
+ */
+export const shop: Workload<Plan> = {
+  name: "shop",
+  plan: planOf,
+  conditions: ({ dataNodes, faults }) => ({
+    dataNodes,
+    faults,
+    faultEveryMs: 2_000,
+    stormMs: busyMs,
+  }),
+  // These take recorded steps back.
+  excludedFaults: ["restore", "recover"],
+  plantedBugs,
+  create: (sim, plan, dice) => new Story(sim, plan, dice),
+};
+
+const { Orders } = definitionsOf("new");
+
+type SimulatedHost = Host & { readonly process: Process };
+
+class Story implements WorkloadRun {
+  readonly #sim: Simulation;
+  readonly #plan: Plan;
+  readonly #dice: Dice;
+  readonly #books: Map<Order, Books>;
+  /** The machine that takes the orders and sends the signals. */
+  readonly #website: Machine;
+  /** The machines of the workers, each with the release that its next process will run. */
+  readonly #installed = new Map<Machine, Release>();
+  readonly #hosts: SimulatedHost[] = [];
+  #isCalm = true;
+  #isOver = false;
+
+  constructor(sim: Simulation, plan: Plan, dice: Dice) {
+    this.#sim = sim;
+    this.#plan = plan;
+    this.#dice = dice;
+    this.#books = new Map(plan.orders.map((order) => [order, new Books()]));
+    this.#website = sim.addMachine({ name: "shop website", isSpared: true });
+    for (let slot = 0; slot < plan.workers; slot++) {
+      const program = (process: Process) => this.#work(process);
+      this.#installed.set(sim.addMachine({ name: `shop worker ${slot}`, program }), "old");
+    }
+    sim.onFault((fault) => {
+      if (!this.#isOver && affects(fault, [...this.#installed.keys()])) this.#isCalm = false;
+    });
+  }
+
+  async start(): Promise<void> {
+    await this.#sim.untilSettled();
+    await Promise.all([this.#website, ...this.#installed.keys()].map((machine) => machine.start()));
+  }
+
+  async act(): Promise<void> {
+    const website = this.#openWebsite();
+    const customers = [...this.#books].map(([order, books]) => website.buy(order, books));
+    await Promise.all([...customers, this.#deploy()]);
+  }
+
+  async settle(): Promise<void> {
+    const sim = this.#sim;
+    const orders = await this.#node.open(Orders);
+    const website = this.#openWebsite();
+    for (const endMs = sim.now + endingMsMax; sim.now < endMs; await sim.sleep(500)) {
+      const { completed, failed, cancelled } = await insist(sim, () => orders.counts());
+      if (completed + failed + cancelled === this.#books.size) break;
+    }
+    await this.#checkLeaks();
+    for (const [order, books] of this.#books) {
+      books.end = await website.readEnd(order);
+      const { job, timeline = [] } = books.end ?? {};
+      sim.count(job?.state === "completed" ? "shippedOrders" : "refusedOrders");
+      sim.count("refunds", books.count("refund"));
+      sim.count("unreceivedSignals", timeline.filter(({ state }) => state === "unreceived").length);
+    }
+    this.#isOver = true;
+  }
+
+  *check(): Generator<string> {
+    if (!this.#isOver) return;
+    for (const [order, books] of this.#books) {
+      for (const problem of checkOrder(order, books, this.#plan, this.#isCalm))
+        yield `${idOf(order)} ${problem}`;
+    }
+  }
+
+  get #node() {
+    const { process } = this.#website;
+    if (process === undefined) throw new Error("the website of the shop does not run");
+    return process.node;
+  }
+
+  #openWebsite(): Website {
+    return new Website(this.#sim, this.#node, this.#dice, this.#plan);
+  }
+
+  /** Rolls each release out to one worker after the other, so that releases run side by side. */
+  async #deploy(): Promise<void> {
+    const { deploys, reusesName } = this.#plan;
+    const machines = [...this.#installed.keys()].slice(0, reusesName ? -1 : undefined);
+    const pauseMsMax = Math.round((2 * busyMs) / (deploys.length * machines.length));
+    for (const release of deploys) {
+      for (const machine of machines) {
+        await this.#sim.sleep(this.#dice.between(0, pauseMsMax));
+        this.#installed.set(machine, release);
+        // A machine that is down gets the release when it starts.
+        await machine.restart("close", this.#dice.between(0, 300));
+      }
+    }
+  }
+
+  #work(process: Process): Program {
+    const sim = this.#sim;
+    const plan = this.#plan;
+    const { machine, node, dice } = process;
+    const release = this.#installed.get(machine) ?? "old";
+    const trace = (line: string): void => sim.trace(`${machine.name} ${line}`);
+    const host: SimulatedHost = {
+      plan,
+      process,
+      release,
+      limiter: new Limiter(),
+      lockWaits: 0,
+      trace,
+    };
+    this.#hosts.push(host);
+    trace(`runs the ${release} release`);
+    const orders = definitionsOf(release, plan.flaw).Orders.createHandle(node.data.client);
+    const worker = orders.work(
+      (value, run) => {
+        const [order, books] = [...this.#books][numberOf(value)] ?? [];
+        if (order === undefined || books === undefined) throw new Error(`${run.id} is not planned`);
+        return new Fulfilment(host, order, books, run).handle();
+      },
+      { concurrency: dice.between(1, 4), leaseMs: 2_000 },
+    );
+    void this.#watchDeclines(host, worker);
+    return { close: () => this.#close(host, worker) };
+  }
+
+  /** The new release can run every order, so an order that it declines may wait for ever. */
+  async #watchDeclines({ release, trace }: Host, worker: JobWorker): Promise<void> {
+    for await (const event of worker.events()) {
+      if (event.kind !== "declined") continue;
+      trace(`declines ${event.id}: ${event.reason.message}`);
+      this.#sim.count("declines");
+      if (release === "new" && !this.#plan.reusesName)
+        this.#sim.violation(`the new release has declined ${event.id}: ${event.reason.message}`);
+    }
+  }
+
+  /** A closing worker waits only for the steps that are running, and for the locks that its handlers have asked for. */
+  async #close(host: SimulatedHost, worker: JobWorker): Promise<void> {
+    const sim = this.#sim;
+    let isClosed = false;
+    const closing = worker.close().then(() => {
+      isClosed = true;
+    });
+    for (let sinceMs = sim.now; !isClosed && this.#isCalm && !this.#isOver; await sim.sleep(20)) {
+      if (host.lockWaits > 0) sinceMs = sim.now;
+      if (sim.now - sinceMs > closeMsMax)
+        return sim.violation(`${host.process.machine.name} does not hand its jobs over`);
+    }
+    await closing;
+  }
+
+  /** Now that the orders have ended, no handler may hold a permit or a lock, although the workers still run. */
+  async #checkLeaks(): Promise<void> {
+    const sim = this.#sim;
+    const holders = () =>
+      this.#hosts.filter(({ process, limiter }) => process.isAlive && limiter.calls > 0);
+    await sim.until(() => holders().length === 0, 10_000);
+    for (const { process } of holders())
+      sim.violation(`${process.machine.name} has leaked a permit`);
+    for (const dock of docks) {
+      try {
+        await (await insist(sim, () => this.#node.lock(dock))).release();
+      } catch (error) {
+        if (!isMosaikError(error, "TIMEOUT")) throw error;
+        sim.violation(`the lock "${dock}" has leaked`);
+      }
+    }
+  }
+}

@@ -1,0 +1,659 @@
+import { isMosaikError } from "@mosaik/primitives";
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { defineMap } from "../../../src/index.ts";
+import { defineSignal, type JobRun, PermanentError, type Step } from "../../../src/jobs/index.ts";
+import {
+  collect,
+  entriesOf,
+  hang,
+  nextDecline,
+  numbers,
+  recordingLogger,
+  withQueue,
+} from "../setup.ts";
+import { refuse, timeline, untilState } from "./handlers.ts";
+
+const Vote = defineSignal("vote", { schema: z.number() });
+const Stop = defineSignal("stop", { schema: z.number() });
+const Booked = numbers();
+
+describe("a step", () => {
+  it("whose increment is refused at the commit has failed its attempt, and has written nothing", () =>
+    withQueue({}, async (queue, cluster) => {
+      const Stock = defineMap("stock", { schema: z.number().min(0) });
+      const stock = await (await cluster.client()).open(Stock);
+      await stock.set("tea", 1);
+      const reserve = (step: Step) =>
+        step.transaction((tx) => tx.open(Stock).incrementAtCommit("tea", -1));
+      queue.work(async (_, run) => {
+        await run.step("first", reserve);
+        return run
+          .step("second", reserve, { retry: { attempts: 2 } })
+          .catch(({ data, cause }) => [data.attempts, cause.code]);
+      });
+      expect(await queue.waitFor(await queue.add(1))).toEqual([2, "REJECTED"]);
+      expect(await stock.get("tea")).toBe(0);
+    }));
+
+  it("runs once, gives every run a copy of its result, and resumes use up no attempt", () =>
+    withQueue({ retry: { attempts: 1 } }, async (queue) => {
+      const original = { at: new Date(5) };
+      const seen: unknown[] = [];
+      let calls = 0;
+      queue.work(async (_, run) => {
+        const result = await run.step("first", () => (calls++ === 0 ? original : undefined));
+        seen.push([result, result === original, run.attempt]);
+        await run.sleep("a", 1_000);
+        await run.sleep("b", 1_000);
+        return run.step("nothing", () => {});
+      });
+      const job = await queue.add(1);
+      expect(await queue.waitFor(job)).toBeUndefined();
+      expect(seen).toEqual(Array(3).fill([original, false, 1]));
+      expect(await queue.steps(job.id)).toMatchObject([
+        { name: "first", kind: "step", state: "completed", attempts: 1, result: original },
+        { name: "a", kind: "sleep", state: "completed" },
+        { name: "b", kind: "sleep", state: "completed" },
+        { name: "nothing", result: undefined },
+      ]);
+    }));
+
+  it("keeps its idempotency key through a crash, and the steps before it do not run again", () =>
+    withQueue({}, async (queue, cluster) => {
+      const keys: string[] = [];
+      const handler = (second: () => unknown) => async (_: number, run: JobRun) => {
+        await run.step("first", (step) => void keys.push(step.idempotencyKey));
+        await run.step("second", (step) => keys.push(step.idempotencyKey) && second());
+      };
+      const node = await cluster.client();
+      (await node.open(numbers())).work(handler(hang));
+      const job = await queue.add(1, { id: "a" });
+      await cluster.until(() => keys.length === 2);
+      cluster.kill(node);
+      queue.work(handler(() => 1));
+      await queue.waitFor(job);
+      expect(await queue.get("a")).toMatchObject({ attempt: 2, losses: 0 });
+      await queue.waitFor(await queue.add(1, { id: "a", replace: true }));
+      expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 1, 3, 4]);
+    }));
+
+  it("has its own attempts, between which the job sleeps", () =>
+    withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
+      const flaky = ({ attempt }: Step) => {
+        if (attempt < 3) throw new Error(`down ${attempt}`);
+        return attempt;
+      };
+      queue.work((_, run) => run.step("call", flaky, { retry: { attempts: 3 } }));
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      expect(await queue.steps(job.id)).toMatchObject([
+        { state: "waiting", attempts: 1, error: expect.stringContaining("down 1") },
+      ]);
+      expect(await queue.waitFor(job)).toBe(3);
+      expect(await queue.get(job.id)).toMatchObject({ attempt: 1, failures: 0 });
+    }));
+
+  it("is retried at once if its job is promoted, which does not end a sleep", () =>
+    withQueue({ retry: { backoffMs: 1e6, backoffMaxMs: 1e6 } }, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        await run.step("call", ({ attempt }) => (attempt < 2 ? Promise.reject("down") : attempt));
+        await run.sleep("long", 1e6);
+      });
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      await queue.promote(job.id);
+      await cluster.sleep(1_000);
+      await queue.promote(job.id);
+      await cluster.sleep(1_000);
+      expect(await timeline(queue, job.id)).toEqual(["call completed", "long waiting"]);
+    }));
+
+  it("is retried while a parallel step keeps the run going", () =>
+    withQueue({}, async (queue) => {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      queue.work((_, run) =>
+        Promise.all([
+          run.step("slow", () => promise.then(() => "slow")),
+          run.step("flaky", ({ attempt }) => (attempt < 3 ? Promise.reject("down") : resolve())),
+        ]),
+      );
+      expect(await queue.waitFor(await queue.add(1))).toEqual(["slow", undefined]);
+    }));
+
+  it("that has ended its job runs again after a retry, but one whose failure was handled does not", () =>
+    withQueue({}, async (queue, cluster) => {
+      const calls: string[] = [];
+      let isDown = true;
+      queue.work(async (_, run) => {
+        const step = (name: string, work: () => unknown) =>
+          run.step(name, () => calls.push(name) && work());
+        const card = await step("card", refuse).catch(
+          (error) => isMosaikError(error) && error.code,
+        );
+        await step("invoice", () => 1);
+        await Promise.all([
+          step("ship", () => isDown && refuse()),
+          step("label", () => cluster.sleep(100).then(() => isDown && refuse())),
+          step("mail", () => cluster.sleep(200)),
+        ]);
+        return card;
+      });
+      const job = await queue.add(1);
+      await expect(queue.waitFor(job)).rejects.toThrow(
+        'the step "ship" has failed: PermanentError: refused',
+      );
+      expect(await queue.get(job.id)).toMatchObject({ failures: 1 });
+      isDown = false;
+      await queue.retry(job.id);
+      expect(await queue.waitFor(job.id)).toBe("STEP_FAILED");
+      expect(calls.sort()).toEqual(["card", "invoice", "label", "label", "mail", "ship", "ship"]);
+    }));
+
+  it("cannot be recorded, or commit its transaction, by a run that has lost its job", () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      const { promise, resolve } = Promise.withResolvers<void>();
+      const handler = (who: number, wait: unknown) => (_: number, run: JobRun) =>
+        Promise.all([
+          run.step("plain", async () => {
+            await wait;
+            return who;
+          }),
+          run.step("book", (step) =>
+            step.transaction(async (tx) => {
+              await wait;
+              await tx.open(Booked).add(who, { id: `by ${who}`, delayMs: 500_000 });
+              return who;
+            }),
+          ),
+        ]);
+      const stale = (await node.open(numbers())).work(handler(1, promise), { leaseMs: 600_000 });
+      await queue.add(1, { id: "a" });
+      await cluster.until(() => stale.running === 1);
+      cluster.memory.freeze(node.peer);
+      await queue.remove("a");
+      const job = await queue.add(1, { id: "a" });
+      resolve();
+      await cluster.sleep(100);
+      queue.work(handler(2, cluster.sleep(1_000)));
+      await cluster.sleep(100);
+      cluster.memory.thaw(node.peer);
+      expect(await queue.waitFor(job)).toEqual([2, 2]);
+      expect((await collect(queue.jobs("delayed"))).map(({ id }) => id)).toEqual(["by 2"]);
+    }));
+
+  it("commits its transaction together with its record, even if the worker dies before the step returns", () =>
+    withQueue({}, async (queue, cluster) => {
+      const handler = (after: () => unknown) => (_: number, run: JobRun) =>
+        run.step("book", async (step) => {
+          await step.transaction((tx) =>
+            tx
+              .open(Booked)
+              .add(2, { delayMs: 500_000 })
+              .then(() => "booked"),
+          );
+          await after();
+        });
+      const node = await cluster.client();
+      (await node.open(numbers())).work(
+        handler(() => {
+          cluster.kill(node);
+          return hang();
+        }),
+      );
+      const job = await queue.add(1);
+      while ((await queue.counts()).delayed === 0) await cluster.sleep(20);
+      queue.work(handler(() => {}));
+      expect(await queue.waitFor(job)).toBe("booked");
+      expect((await queue.counts()).delayed).toBe(1);
+    }));
+
+  it("that has lost a race is waited for and recorded, but gets no further attempt", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work((_, run) =>
+        Promise.race([
+          run.step("slow", () => cluster.sleep(5_000)),
+          run.step("flaky", () => cluster.sleep(2_000).then(() => Promise.reject("down"))),
+          run.sleep("limit", 1_000).then(() => "too slow"),
+        ]),
+      );
+      const job = await queue.add(1);
+      expect(await queue.waitFor(job)).toBe("too slow");
+      expect(await queue.steps(job.id)).toMatchObject([
+        { name: "limit", state: "completed" },
+        { name: "flaky", state: "abandoned", attempts: 1 },
+        { name: "slow", state: "completed" },
+      ]);
+    }));
+
+  it("of the largest size shares a worker with results of the largest size", () =>
+    withQueue({}, async (queue) => {
+      const large = "x".repeat(256 * 1_024 - 100);
+      queue.work(
+        async (steps, run) => {
+          for (let at = 0; at < steps; at++) await run.step(`${at}`, () => large);
+          if (steps > 0) await run.sleep("pause", 1);
+          return large;
+        },
+        { concurrency: 2 },
+      );
+      const jobs = await Promise.all([queue.add(3), queue.add(0)]);
+      for (const job of jobs) expect(await queue.waitFor(job)).toHaveLength(large.length);
+      expect(await queue.steps(jobs[0].id)).toHaveLength(4);
+    }));
+});
+
+describe("a handler that has to be changed", () => {
+  const twice = (step: Step) => step.transaction(() => 1).then(() => step.transaction(() => 1));
+  it.each<[string, (run: JobRun) => Promise<unknown>]>([
+    [
+      'the name "a" is used for two steps',
+      (run) => run.step("a", () => 1).then(() => run.sleep("a", 1)),
+    ],
+    ['the result of the step "a" cannot be stored', (run) => run.step("a", () => () => {})],
+    ["store it elsewhere", (run) => run.step("a", () => "x".repeat(300_000))],
+    [
+      "another value than its transaction",
+      (run) => run.step("a", (step) => step.transaction(() => 1).then(() => 2)),
+    ],
+    ["has thrown after its transaction", (run) => run.step("a", twice)],
+    ['run.sleep() was called inside the step "a"', (run) => run.step("a", () => run.sleep("b", 1))],
+    [
+      'run.waitForSignal() was called inside the step "a"',
+      (run) => run.step("a", () => run.waitForSignal(Vote, { timeoutMs: 1 })),
+    ],
+    [
+      'run.waitForChild() was called inside the step "a"',
+      (run) => run.step("a", async () => run.waitForChild(await run.startChild("b", Booked, 2))),
+    ],
+    [
+      "more than 25000 steps",
+      async (run) => {
+        for (let at = 0; at <= 25_000; at++) void run.step(`${at}`, hang);
+      },
+    ],
+  ])("fails its job alone, whatever it catches: %s", (message, misuse) =>
+    withQueue({}, async (queue) => {
+      queue.work((value, run) => (value === 1 ? misuse(run).catch(() => "caught") : "fine"), {
+        concurrency: 2,
+      });
+      const job = await queue.add(1);
+      await expect(queue.waitFor(job)).rejects.toMatchObject({
+        code: "JOB_FAILED",
+        data: { error: expect.stringContaining(message) },
+      });
+      expect(await queue.get(job.id)).toMatchObject({ attempt: 1 });
+      expect(await queue.waitFor(await queue.add(2))).toBe("fine");
+    }),
+  );
+
+  it("is told what is wrong with a name that was cut within a character", () =>
+    withQueue({ retry: { attempts: 1 } }, async (queue) => {
+      queue.work((_, run) => run.step("😀".slice(0, 1), () => {}));
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("half of a surrogate pair");
+    }));
+
+  it("is told to use step.transaction inside a step", () =>
+    withQueue({ retry: { attempts: 1 } }, async (queue) => {
+      queue.work((_, run) => run.step("a", () => run.transaction(() => {})));
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("step.transaction(");
+    }));
+});
+
+describe("a wait", () => {
+  it("holds no slot, runs no catch or finally, and counts against the capacity", () =>
+    withQueue({ capacity: 3 }, async (queue, cluster) => {
+      let unwound = 0;
+      const worker = queue.work((_, run) => run.sleep("long", 60_000).finally(() => unwound++));
+      await queue.addMany([1, 2, 3].map((value) => ({ value, id: `${value}` })));
+      await untilState(queue, cluster, "3", "sleeping");
+      expect([worker.running, worker.stuck, unwound]).toEqual([0, 0, 0]);
+      expect(await collect(queue.jobs("sleeping"))).toHaveLength(3);
+      await expect(queue.add(4)).rejects.toMatchObject({ code: "REJECTED" });
+      await queue.cancel("2");
+      expect(await timeline(queue, "2")).toEqual(["long abandoned"]);
+      await queue.waitFor("3");
+      const [sleep] = await queue.steps("3");
+      expect(Number(sleep?.endedAt) - Number(sleep?.startedAt)).toBeGreaterThanOrEqual(60_000);
+      expect(await queue.counts()).toMatchObject({ sleeping: 0, completed: 2, cancelled: 1 });
+    }));
+
+  it("that is not awaited yet lets the handler go on with other work", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        const vote = run.waitForSignal(Vote);
+        await cluster.sleep(500);
+        await run.step("ask", () => queue.signal(run.id, Vote, 7));
+        return vote;
+      });
+      expect(await queue.waitFor(await queue.add(1))).toEqual({ timedOut: false, value: 7 });
+    }));
+
+  it("gets the signals that came early in their order, and drops one that does not fit", () =>
+    withQueue({}, async (queue, cluster) => {
+      const job = await queue.add(1);
+      for (const value of [1, "two", 3]) await queue.signal(job.id, "vote", value);
+      const { log, lines } = recordingLogger();
+      (await (await cluster.client({ log })).open(numbers())).work(async (_, run) => {
+        const votes = [];
+        for (const name of ["a", "b", "c"])
+          votes.push((await run.waitForSignal(Vote, { name })).value);
+        return votes;
+      });
+      await untilState(queue, cluster, job.id, "sleeping");
+      await expect(queue.signal(job.id, Vote, "four" as never)).rejects.toMatchObject({
+        code: "INVALID_VALUE",
+      });
+      expect(await queue.signal(job.id, Vote, 4)).toBe(true);
+      expect(await queue.waitFor(job)).toEqual([1, 3, 4]);
+      expect(lines.map(([message]) => message)).toEqual([
+        "a signal does not fit its schema, and was dropped",
+      ]);
+      expect(await queue.signal(job.id, Vote, 5)).toBe(false);
+      const missing = { code: "NOT_FOUND", message: expect.stringContaining("outbox") };
+      await expect(queue.signal("none", Vote, 5)).rejects.toMatchObject(missing);
+      await expect(queue.waitFor("none")).rejects.toMatchObject(missing);
+    }));
+
+  it("misses no signal, whenever it arrives", () =>
+    withQueue({}, async (queue, cluster) => {
+      const sender = await (await cluster.client()).open(numbers());
+      await sender.counts();
+      queue.work(async (_, run) => (await run.waitForSignal(Vote)).value);
+      for (let afterMs = 0; afterMs < 20; afterMs++) {
+        const job = await queue.add(1);
+        await cluster.sleep(afterMs);
+        await sender.signal(job.id, Vote, afterMs);
+        expect(await cluster.within(1_000, queue.waitFor(job))).toBe(afterMs);
+      }
+    }));
+
+  it("gets its signal while a step is running", () =>
+    withQueue({}, async (queue, cluster) => {
+      const slow = () => cluster.sleep(5_000);
+      queue.work((_, run) => Promise.race([run.step("slow", slow), run.waitForSignal(Vote)]));
+      const job = await queue.add(1);
+      await cluster.sleep(1_000);
+      await queue.signal(job.id, Vote, 1);
+      expect(await queue.waitFor(job)).toEqual({ timedOut: false, value: 1 });
+    }));
+
+  it("has timed out although no worker has looked, and the late signal is kept", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => [
+        await run.waitForSignal(Vote, { timeoutMs: 1_000 }),
+        await run.waitForSignal(Vote, { name: "again" }),
+      ]);
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      await queue.pause();
+      await cluster.sleep(1_000);
+      await queue.signal(job.id, Vote, 1);
+      await queue.resume();
+      expect(await queue.waitFor(job)).toEqual([{ timedOut: true }, { timedOut: false, value: 1 }]);
+    }));
+
+  it.each([
+    ["before the job starts", -1],
+    ["while the steps run", 10],
+    ["while the job sleeps", 2_000],
+  ])("that loses a race in a loop uses up none of the signals sent %s", (_, gapMs) =>
+    withQueue({}, async (queue, cluster) => {
+      const runs: unknown[][] = [];
+      const handler = async (_: number, run: JobRun) => {
+        const got: unknown[] = [];
+        runs.push(got);
+        for (let round = 0; round < 6; round++) {
+          const winner = await Promise.race([
+            run.waitForSignal(Vote, { name: `vote:${round}` }),
+            run.waitForSignal(Stop, { name: `stop:${round}` }).then(({ value }) => ({ value })),
+          ]);
+          got.push(winner.value);
+          await run.step(`work:${round}`, () => cluster.sleep(300));
+        }
+        await run.sleep("replay", 1_000);
+      };
+      const job = await queue.add(1);
+      if (gapMs >= 0) {
+        queue.work(handler);
+        await untilState(queue, cluster, job.id, "sleeping");
+      }
+      for (const [at, signal] of [Stop, Vote, Vote, Stop, Stop, Vote].entries()) {
+        await queue.signal(job.id, signal, at);
+        await cluster.sleep(Math.max(0, gapMs));
+      }
+      if (gapMs < 0) queue.work(handler);
+      await cluster.within(10_000, queue.waitFor(job));
+      expect(runs.at(-1)).toEqual([0, 1, 2, 3, 4, 5]);
+      for (const got of runs) expect(got).toEqual([0, 1, 2, 3, 4, 5].slice(0, got.length));
+    }),
+  );
+
+  it.each(["before the job starts", "during a step"])(
+    "that is used in every race does not overtake the earlier signals sent %s",
+    (when) =>
+      withQueue({}, async (queue) => {
+        const job = await queue.add(1);
+        const send = async () => {
+          for (const [at, signal] of [Vote, Vote, Vote, Stop].entries())
+            await queue.signal(job.id, signal, at);
+        };
+        if (when === "before the job starts") await send();
+        queue.work(async (_, run) => {
+          const stop = run.waitForSignal(Stop);
+          if (when === "during a step") await run.step("send", send);
+          const got: unknown[] = [];
+          while (!got.includes(3)) {
+            const vote = run.waitForSignal(Vote, { name: `vote:${got.length}` });
+            got.push((await Promise.race([stop, vote])).value);
+          }
+          await run.sleep("replay", 100);
+          return got;
+        });
+        expect(await queue.waitFor(job)).toEqual([0, 1, 2, 3]);
+      }),
+  );
+
+  it("that was begun before its race has the same rank in the run that compensates", () =>
+    withQueue({}, async (queue, cluster) => {
+      const undone: unknown[] = [];
+      queue.work(async (_, run) => {
+        const waits = [run.waitForSignal(Vote), run.waitForSignal(Stop)];
+        await run.step("send", async () => {
+          await queue.signal(run.id, Stop, 1);
+          await queue.signal(run.id, Vote, 2);
+        });
+        const { value: first } = await Promise.race(waits);
+        await Promise.all(waits);
+        await run.step("book", () => 0, { compensate: () => void undone.push(first) });
+        throw new PermanentError("planned");
+      });
+      await expect(cluster.within(5_000, queue.waitFor(await queue.add(1)))).rejects.toThrow(
+        "planned",
+      );
+      expect(undone).toEqual([1]);
+    }));
+
+  it("that has lost a race can be awaited again, until a later wait takes its place", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (waitsAgain, run) => {
+        const vote = run.waitForSignal(Vote);
+        await Promise.race([vote, run.sleep("limit", 100)]);
+        await run.step("remind", () => queue.signal(run.id, Vote, 7));
+        if (waitsAgain) await run.waitForSignal(Vote, { name: "again" });
+        return (await vote).value;
+      });
+      expect(await queue.waitFor(await queue.add(0))).toBe(7);
+      await expect(cluster.within(5_000, queue.waitFor(await queue.add(1)))).rejects.toThrow(
+        'the wait "vote" is awaited after it has lost a race',
+      );
+    }));
+
+  it("that has lost a race does not put the job to sleep while the handler does other work", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        const losers = [run.sleep("limit", 86_400_000), run.waitForSignal(Vote)];
+        const winner = await Promise.race([run.step("quick", () => "done"), ...losers]);
+        await cluster.sleep(500);
+        return winner;
+      });
+      expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe("done");
+    }));
+
+  it.each(["itself", "through then()"])(
+    "that enters every race %s does not overtake earlier signals",
+    (how) =>
+      withQueue({}, async (queue, cluster) => {
+        const job = await queue.add(1);
+        for (const vote of [1, 2, 3]) await queue.signal(job.id, Vote, vote);
+        await queue.signal(job.id, Stop, 0);
+        queue.work(async (_, run) => {
+          const wait = run.waitForSignal(Stop);
+          const stop = how === "itself" ? wait : wait.then((outcome) => outcome);
+          for (const votes: unknown[] = []; ; ) {
+            const name = `vote:${votes.length}`;
+            const { value } = await Promise.race([stop, run.waitForSignal(Vote, { name })]);
+            if (value === 0) return votes;
+            votes.push(await run.step(`count ${name}`, () => cluster.sleep(100).then(() => value)));
+          }
+        });
+        expect(await cluster.within(2_000, queue.waitFor(job))).toEqual([1, 2, 3]);
+      }),
+  );
+
+  it("that has lost a race to a wait which had already ended gives its signal back", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        const limit = run.sleep("limit", 100);
+        await Promise.race([limit, run.step("quick", () => {})]);
+        await run.step("slow", () => cluster.sleep(500));
+        await Promise.race([limit, run.waitForSignal(Vote)]);
+        await run.step("remind", () => queue.signal(run.id, Vote, 7));
+        return (await run.waitForSignal(Vote, { name: "again" })).value;
+      });
+      expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe(7);
+    }));
+
+  it("that has lost a race through finally() gives its signal back", () =>
+    withQueue({}, async (queue, cluster) => {
+      const job = await queue.add(1);
+      await queue.signal(job.id, Vote, 1);
+      await queue.signal(job.id, Stop, 2);
+      queue.work(async (_, run) => {
+        const next = (round: number) =>
+          Promise.race([
+            run.waitForSignal(Vote, { name: `vote:${round}` }),
+            run.waitForSignal(Stop, { name: `stop:${round}` }).finally(() => {}),
+          ]);
+        const first = await next(0);
+        await run.step("count", () => cluster.sleep(100));
+        return [first.value, (await next(1)).value];
+      });
+      expect(await cluster.within(2_000, queue.waitFor(job))).toEqual([1, 2]);
+    }));
+
+  it.each([500, 60_000])("lets a handler go on that was busy with something else for %i ms", (ms) =>
+    withQueue({}, async (queue, cluster) => {
+      let runs = 0;
+      queue.work(async (_, run) => {
+        runs++;
+        await Promise.race([cluster.sleep(ms), run.waitForSignal(Vote)]);
+        return run.step("after", () => "done");
+      });
+      expect([await queue.waitFor(await queue.add(1)), runs]).toEqual(["done", 1]);
+    }),
+  );
+
+  it("keeps its signal if it shares only Promise.all or a callback with an earlier outcome", () =>
+    withQueue({}, async (queue) => {
+      queue.work(async (_, run) => {
+        const got: unknown[] = [];
+        const [note] = [(outcome: unknown) => void got.push(outcome)];
+        await Promise.all([
+          run.step("first", () => 0).then(note, note),
+          run.waitForSignal(Vote).then(note, note),
+          run.sleep("pause", 100).then(() => run.step("send", () => queue.signal(run.id, Vote, 1))),
+        ]);
+        return [...got, await run.waitForSignal(Vote, { name: "again", timeoutMs: 100 })];
+      });
+      expect(await queue.waitFor(await queue.add(1))).toEqual([
+        0,
+        { timedOut: false, value: 1 },
+        { timedOut: true },
+      ]);
+    }));
+
+  it("wins a race in every run if it has won it once", () =>
+    withQueue({}, async (queue, cluster) => {
+      const winners: unknown[] = [];
+      queue.work(async (_, run) => {
+        const slow = run.sleep("slow", 2_000).then(() => "slow");
+        const step = run.step("step", () => cluster.sleep(1_000)).then(() => "step");
+        const quick = async () => {
+          await run.sleep("quick", 100);
+          return run.step("then", () => "quick");
+        };
+        winners.push(await Promise.race([slow, step, quick()]));
+        await run.sleep("afterwards", 60_000);
+        await run.sleep("once more", 60_000);
+      });
+      await queue.waitFor(await queue.add(1));
+      expect(winners).toEqual(["quick", "quick", "quick"]);
+    }));
+});
+
+describe("a journal", () => {
+  it("lets a new release add, remove and reorder steps, but not change their kind", () =>
+    withQueue({}, async (queue, cluster) => {
+      const old = queue.work(async (_, run) => {
+        for (const name of ["a", "b", "c"]) await run.step(name, () => `old ${name}`);
+        await run.sleep("pause", 2_000);
+      });
+      const [first, second] = [await queue.add(1), await queue.add(2)];
+      await untilState(queue, cluster, second.id, "sleeping");
+      await old.close();
+      const worker = queue.work(async (value, run) => {
+        if (value === 2) return run.sleep("a", 1);
+        const results = [];
+        for (const name of ["c", "d", "a"]) results.push(await run.step(name, () => `new ${name}`));
+        return results;
+      });
+      expect(await nextDecline(worker)).toContain('"a" was recorded as a step');
+      expect(await queue.waitFor(first)).toEqual(["old c", "new d", "old a"]);
+      expect(await queue.get(second.id)).toMatchObject({ attempt: 1, failures: 0 });
+    }));
+
+  it("is removed with its job, even if that takes several writes", () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      queue.work((count, run) =>
+        Promise.all(
+          Array.from({ length: count }, (_, at) =>
+            run.waitForSignal(Vote, { name: `${at}`, timeoutMs: 500_000 }),
+          ),
+        ),
+      );
+      await queue.remove((await queue.add(0)).id);
+      await cluster.sleep(100);
+      const job = await queue.add(2_500);
+      await untilState(queue, cluster, job.id, "sleeping");
+      expect(await queue.steps(job.id)).toHaveLength(2_500);
+      await queue.remove(job.id);
+      await cluster.sleep(2_000);
+      // The head, the timer, and the four entries of the worker.
+      expect(await entriesOf(node, "jobs")).toBeLessThanOrEqual(6);
+    }));
+});
+
+it("a job that sleeps in a wait which a later release has removed goes on when it is promoted", () =>
+  withQueue({}, async (queue, cluster) => {
+    const old = queue.work((_, run) => run.sleep("long", 1e9));
+    const job = await queue.add(1);
+    await untilState(queue, cluster, job.id, "sleeping");
+    await old.close();
+    queue.work(() => "done");
+    expect(await queue.promote(job.id)).toBe(true);
+    await cluster.sleep(1_000);
+    expect(await queue.get(job.id)).toMatchObject({ state: "completed", attempt: 1 });
+  }));

@@ -1,0 +1,255 @@
+import { discovery } from "@mosaik/discovery";
+import { rawCodec } from "@mosaik/primitives";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { putEntry } from "../../src/engine/entry-operations.ts";
+import { call } from "../../src/engine/operation.ts";
+import { defineEventLog } from "../../src/event-log/index.ts";
+import {
+  defineCell,
+  defineList,
+  defineMap,
+  defineOnce,
+  definePriorityQueue,
+  defineSet,
+  encodeKey,
+} from "../../src/index.ts";
+import { defineQueue } from "../../src/jobs/index.ts";
+import { keyspaceClient } from "../../src/services.ts";
+import {
+  describeCollection,
+  type EntryEdit,
+  type EntryQuery,
+  listCollections,
+  listLocks,
+  OpaqueValue,
+  openByName,
+  openLogByName,
+  openQueueByName,
+  readEntries,
+  removeEntry,
+  valueText,
+  writeEntries,
+} from "../../src/tools/index.ts";
+import { type Cluster, inCluster } from "../cluster.ts";
+
+const Prices = defineMap("prices", { schema: z.number() });
+const version = expect.any(Number);
+
+const startClient = (cluster: Cluster) =>
+  cluster.start({ discovery: discovery(), ...keyspaceClient() }, { seededWith: "all" });
+
+/** Starts a data node, a program that has the definitions, and a tool that does not. */
+async function start(cluster: Cluster) {
+  await cluster.dataNodes(1);
+  const [program, { data }] = [await startClient(cluster), await startClient(cluster)];
+  const page = async (name: string, query?: EntryQuery) =>
+    readEntries(await openByName(data, name), query);
+  return {
+    program,
+    data,
+    page,
+    entries: async (name: string, query?: EntryQuery) => (await page(name, query)).entries,
+    set: async (name: string, ...edits: EntryEdit[]) =>
+      writeEntries(await openByName(data, name), edits),
+    remove: async (name: string, key?: string) => removeEntry(await openByName(data, name), key),
+    list: async (options?: { onlyQueuesAndLogs: boolean }) => {
+      const all = [];
+      for await (const reports of listCollections(data, options)) all.push(...reports);
+      return all;
+    },
+  };
+}
+
+test("opening by name creates nothing, and writing keeps the limit and the retention", () =>
+  inCluster(async (cluster) => {
+    const { program, data, set, list } = await start(cluster);
+    await expect(openByName(data, "prices")).rejects.toMatchObject({ code: "NOT_FOUND" });
+    await expect(openByName(data, "mosaik/leases")).rejects.toThrow("reserved");
+    expect(await list()).toEqual([]);
+
+    await program.open(defineMap("prices", { schema: z.number(), limit: { entries: 1 } }));
+    await program.open(defineEventLog("orders", { schema: z.string(), retain: { forMs: 60_000 } }));
+    await (await openLogByName(data, "orders")).append("A-7");
+    const writing = set("prices", { key: "nail", value: "3" }, { key: "nut", value: "4" });
+    await expect(writing).rejects.toMatchObject({ code: "QUOTA_EXCEEDED", data: { written: 1 } });
+    await cluster.sleep(1_000);
+    expect(await list()).toMatchObject([
+      { name: "orders", size: 1, log: { retain: { forMs: 60_000 } } },
+      { name: "prices", size: 1, limit: { entries: 1 } },
+    ]);
+    await expect(openQueueByName(data, "prices")).rejects.toThrow("is a map, not a job queue");
+  }));
+
+test("entries are listed in pages, by prefix and by key", () =>
+  inCluster(async (cluster) => {
+    const { program, page, entries } = await start(cluster);
+    const prices = await program.open(Prices);
+    await prices.setMany(["nail", "nut", "nuts", "screw"].map((name, at) => [name, at]));
+    const first = await page("prices", { prefix: "n", limit: 2 });
+    expect(first.entries).toMatchObject([{ key: '"nail"', value: 0 }, { key: '"nut"' }]);
+    expect(await page("prices", { prefix: "n", limit: 2, start: first.next })).toEqual({
+      entries: [{ key: '"nuts"', value: 2, version }],
+    });
+    expect((await page("prices", { limit: 4 })).next).toBeUndefined();
+    expect(await entries("prices", { key: "nut" })).toMatchObject([{ value: 1 }]);
+  }));
+
+test("a custom codec and malformed bytes are opaque, and hide no other entry", () =>
+  inCluster(async (cluster) => {
+    const { program, data, entries, set } = await start(cluster);
+    const codec = { ...rawCodec, id: "own" };
+    const blob = await program.open(
+      defineCell("blob", { schema: z.instanceof(Uint8Array), codec }),
+    );
+    await blob.set(Uint8Array.of(7));
+    expect(await entries("blob")).toStrictEqual([
+      { value: new OpaqueValue(Uint8Array.of(7)), version },
+    ]);
+    await expect(set("blob", { value: '"a"' })).rejects.toThrow('its codec, "own"');
+
+    await (await program.open(Prices)).set("nut", 4);
+    const value = Uint8Array.of(9);
+    for (const key of [encodeKey("nail"), "\xff"])
+      await program.data.client.run(call(Prices, putEntry, { key, value }));
+    const opened = await openByName(data, "prices");
+    const read = [];
+    if (opened.kind === "map") for await (const entry of opened.handle) read.push(entry);
+    const opaque = new OpaqueValue(value);
+    expect(read).toStrictEqual([
+      ["nail", opaque],
+      ["nut", 4],
+      ["\xff", opaque],
+    ]);
+    expect(valueText(opaque)).toEqual({ shown: "opaque" });
+  }));
+
+test("a long text is cut between two characters", () => {
+  expect(valueText("😀😀", 6)).toEqual({ value: '"😀😀"' });
+  expect(valueText("😀😀", 4)).toEqual({ value: '"😀\ufffd', shown: "cut" });
+});
+
+test("programs read what a tool has written to a map, a set and a once", () =>
+  inCluster(async (cluster) => {
+    const { program, set, remove, entries } = await start(cluster);
+    const prices = await program.open(Prices);
+    await set("prices", { key: "nail", value: "3", ttlMs: 5_000 }, { key: "nut", value: "4" });
+    expect(await prices.increment("nail")).toBe(4);
+    expect([await remove("prices", "nut"), await remove("prices", "none")]).toEqual([true, false]);
+    expect(await entries("prices")).toMatchObject([
+      { key: '"nail"', expiresAt: expect.any(Number) },
+    ]);
+    await cluster.sleep(6_000);
+    expect(await entries("prices")).toEqual([]);
+
+    const ids = await program.open(defineSet("ids", { schema: z.bigint() }));
+    await set("ids", { key: "7n", ttlMs: 5_000 }, { key: "8n" });
+    await set("ids", { key: "7n" });
+    expect(await ids.has(7n)).toBe(true);
+    expect(await entries("ids")).toEqual([
+      { key: "7n", version },
+      { key: "8n", version },
+    ]);
+
+    const owner = await program.open(defineOnce("owner", { schema: z.string() }));
+    expect(await set("owner", { value: '"ann"' })).toBe(1);
+    expect(await set("owner", { value: '"bob"' })).toBe(0);
+    expect(await owner.get()).toBe("ann");
+    expect(await remove("owner")).toBe(true);
+  }));
+
+test("a list is shown and edited by index", () =>
+  inCluster(async (cluster) => {
+    const { program, page, set, remove, entries } = await start(cluster);
+    const steps = await program.open(defineList("steps", { schema: z.number() }));
+    await set("steps", { value: "10" }, { value: "11" }, { value: "12" }, { value: "13" });
+    await set("steps", { key: "3", value: "23" });
+    expect([await remove("steps", "0"), await remove("steps", "9")]).toEqual([true, false]);
+    expect(await steps.at(2)).toBe(23);
+    expect(await entries("steps", { key: "1" })).toMatchObject([{ key: "1", value: 12 }]);
+    const { next } = await page("steps", { limit: 2 });
+    expect(await entries("steps", { start: next })).toMatchObject([{ key: "2", value: 23 }]);
+  }));
+
+test("a priority queue is shown by key with its priorities, and an edit keeps its order", () =>
+  inCluster(async (cluster) => {
+    const { program, set, remove, entries, list } = await start(cluster);
+    const scores = await program.open(definePriorityQueue("scores", { schema: z.number() }));
+    const score = (key: string, priority: number) => ({ key, priority, value: "0" });
+    await set("scores", score("ann", 3), score("bob", 2), score("eve", 1));
+    await remove("scores", "eve");
+    expect(await entries("scores")).toMatchObject([
+      { key: '"ann"', priority: 3, value: 0 },
+      { key: '"bob"', priority: 2, value: 0 },
+    ]);
+    expect(await list()).toMatchObject([{ size: 2 }]);
+    expect(await scores.popMin()).toMatchObject({ key: "bob" });
+  }));
+
+test("an edit with one entry that does not suit the kind changes nothing", () =>
+  inCluster(async (cluster) => {
+    const { program, set } = await start(cluster);
+    const prices = await program.open(Prices);
+    const nail = { key: "nail", value: "3" };
+    await expect(set("prices", nail, { key: "nut", value: "four" })).rejects.toThrow("is not JSON");
+    await expect(set("prices", { ...nail, priority: 1 })).rejects.toThrow("have no priority");
+    expect(await prices.size()).toBe(0);
+  }));
+
+test("queues, logs and groups are listed with their status, and the dead letters of a group are jobs", () =>
+  inCluster(async (cluster) => {
+    const { program, data, list } = await start(cluster);
+    await program.open(Prices);
+    await (await program.open(defineQueue("mails", { schema: z.string() }))).add("welcome");
+    const orders = await program.open(defineEventLog("orders", { schema: z.string() }));
+    orders.work("billing", () => Promise.reject(new Error("no card")), { retry: { attempts: 1 } });
+    await cluster.sleep(1_000);
+    await orders.append("A-7");
+    await cluster.sleep(1_000);
+    expect(await list({ onlyQueuesAndLogs: true })).toMatchObject([
+      { name: "mails", kind: "queue", size: 1, queue: { counts: { waiting: 1 } } },
+      { name: "orders", kind: "event-log", log: { nextOffset: 1, groups: 1 } },
+      { name: "orders#billing", kind: "consumer-group", group: { deadLetters: 1, workers: 1 } },
+    ]);
+    expect(await describeCollection(data, "mails")).toMatchObject({ size: 1 });
+    expect(await describeCollection(data, "mail")).toBeUndefined();
+    const jobs = await openQueueByName(data, "orders#billing");
+    expect(await jobs.get("0")).toMatchObject({ state: "failed", value: "A-7" });
+  }));
+
+test("a lock is listed with its holder, its token and its waiters", () =>
+  inCluster(async (cluster) => {
+    const { program, data } = await start(cluster);
+    const waiter = await startClient(cluster);
+    const lock = await program.lock("façade");
+    waiter.lock("façade").catch(() => {}); // it waits until the test ends
+    await cluster.sleep(2_000);
+    const holder = {
+      peer: program.peer,
+      token: lock.token,
+      leaseMs: 4_000,
+      sinceMs: expect.any(Number),
+    };
+    expect(await listLocks(data)).toEqual({
+      locks: [{ name: "façade", kind: "lock", holder, waiting: 1, waiters: [waiter.peer] }],
+      total: 1,
+    });
+
+    // The successor's time counts from the handover, and not from when it began to wait.
+    const sinceMs = async () => (await listLocks(data)).locks[0]?.holder?.sinceMs ?? Number.NaN;
+    const firstMs = await sinceMs();
+    await lock.release();
+    expect(await sinceMs()).toBeGreaterThanOrEqual(firstMs + 2_000);
+  }));
+
+test("a collection with a malformed entry is reported as such, beside the others", () =>
+  inCluster(async (cluster) => {
+    const { program, list } = await start(cluster);
+    const Best = definePriorityQueue("best", { schema: z.string() });
+    await program.open(Prices);
+    await program.data.client.run(call(Best, putEntry, { key: "x", value: new Uint8Array(1) }));
+    expect(await list()).toMatchObject([
+      { name: "best", size: 1, problem: expect.stringContaining("malformed item") },
+      { name: "prices", size: 0 },
+    ]);
+  }));

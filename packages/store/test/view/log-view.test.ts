@@ -1,0 +1,277 @@
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { defineEventLog } from "../../src/event-log/index.ts";
+import { defineView } from "../../src/view/index.ts";
+import { inCluster } from "../cluster.ts";
+import { append, type NumberOptions, numbers, range, withLog } from "../event-log/setup.ts";
+import { viewer } from "./setup.ts";
+
+/** A view with the sums of the even and of the odd numbers, and the numbers that it has folded. */
+function sums(options: NumberOptions = {}, version = 1) {
+  const folded: number[] = [];
+  const Sums = defineView("sums", {
+    from: numbers(options),
+    version,
+    key: (value) => (value % 2 === 0 ? "even" : "odd"),
+    initial: () => 0,
+    reduce: (sum, value) => {
+      folded.push(value);
+      return sum + value;
+    },
+  });
+  return { Sums, folded };
+}
+
+const minute = { retain: { forMs: 60_000 } };
+
+test("a caller can wait for its own event, and for all events so far", () =>
+  withLog({}, async (log, cluster) => {
+    await append(log, [1, 2]);
+    const node = await viewer(cluster);
+    const view = node.views.fold(sums().Sums);
+    await view.when.ready();
+    expect(Object.fromEntries(view.entries())).toEqual({ even: 2, odd: 1 });
+
+    await view.when.reaches((await log.append(3)).offset);
+    expect(view.get("odd")).toBe(4);
+
+    await node.transaction((tx) => tx.open(numbers()).append(4));
+    await view.catchUp();
+    expect([view.get("even"), view.nextOffset, view.partial]).toEqual([6, 4, false]);
+  }));
+
+test("a watcher gets the changed and the removed entries", () =>
+  withLog({}, async (log, cluster) => {
+    const Open = defineView("open", {
+      from: numbers(),
+      key: (value) => (value === 0 ? undefined : `${Math.abs(value)}`),
+      initial: () => 0,
+      reduce: (_, value, { offset }) => (value > 0 ? offset : undefined),
+    });
+    const view = (await viewer(cluster)).views.fold(Open);
+    const changes = view.watch();
+    const first = changes.next();
+    await append(log, [0, 7, 8]);
+    expect([...(await first).value.changed]).toEqual([
+      ["7", 1],
+      ["8", 2],
+    ]);
+    await log.append(-7);
+    expect([...(await changes.next()).value.changed]).toEqual([["7", undefined]]);
+    await view.close();
+    expect((await changes.next()).done).toBe(true);
+  }));
+
+test("a watcher whose loop begins late is told that entries have changed since it was created", () =>
+  withLog({}, async (log, cluster) => {
+    const view = (await viewer(cluster)).views.fold(sums().Sums);
+    const changes = view.watch();
+    await view.when.reaches((await log.append(1)).offset);
+    const first = changes.next();
+    await view.close();
+    expect((await first).value).toEqual({ changed: new Map(), isResync: true });
+  }));
+
+test("a view waits for data nodes that start later, and outlasts their outage", () =>
+  inCluster(async (cluster) => {
+    const node = await viewer(cluster);
+    const view = node.views.fold(sums().Sums);
+    await cluster.sleep(30_000);
+    const server = await cluster.dataNode({ founders: 1 });
+    await view.when.ready();
+    const log = await node.open(numbers());
+    await log.append(1);
+    await server.close();
+    await cluster.sleep(30_000);
+    await cluster.restart(server);
+    await view.when.reaches((await log.append(3)).offset);
+    expect(view.get("odd")).toBe(4);
+  }));
+
+test("a new node continues from the checkpoint, even if the retention has removed its events", () =>
+  withLog(minute, async (log, cluster) => {
+    const first = await viewer(cluster);
+    first.views.fold(sums(minute).Sums);
+    await append(log, range(0, 10));
+    await cluster.sleep(70_000);
+    await first.close();
+    await log.append(10);
+
+    const { Sums, folded } = sums(minute);
+    const view = (await viewer(cluster)).views.fold(Sums);
+    await view.when.ready();
+    expect([view.get("even"), view.missed, folded]).toEqual([30, 0, [10]]);
+  }));
+
+test("a new version has its own checkpoint, and counts the events that are gone", () =>
+  withLog(minute, async (log, cluster) => {
+    const node = await viewer(cluster);
+    const old = node.views.fold(sums(minute).Sums);
+    await append(log, range(0, 10));
+    await cluster.sleep(70_000);
+    const view = node.views.fold(sums(minute, 2).Sums);
+    await view.when.ready();
+    await view.when.reaches((await log.append(10)).offset);
+    expect([view.get("even"), view.missed, view.partial]).toEqual([10, 10, true]);
+    await old.catchUp();
+    expect([old.get("even"), old.missed]).toEqual([30, 0]);
+
+    await cluster.sleep(70_000);
+    const later = (await viewer(cluster)).views.fold(sums(minute, 2).Sums);
+    await later.when.ready();
+    expect([later.get("even"), later.missed]).toEqual([10, 10]);
+  }));
+
+test("a view that the retention has overtaken takes the checkpoint of another node", () =>
+  withLog(minute, async (log, cluster) => {
+    const [away, there] = [await viewer(cluster), await viewer(cluster)];
+    const view = away.views.fold(sums(minute).Sums);
+    there.views.fold(sums(minute).Sums);
+    await view.when.reaches((await log.append(2)).offset);
+    cluster.memory.partition([away.peer]);
+    await append(log, [4, 6]);
+    await cluster.sleep(70_000);
+    cluster.memory.heal();
+    await view.when.reaches((await log.append(8)).offset);
+    expect([view.get("even"), view.missed]).toEqual([20, 0]);
+  }));
+
+test("a view begins again if its log is dropped, and does not use the former checkpoint", () =>
+  withLog({}, async (log, cluster, writer) => {
+    const view = (await viewer(cluster)).views.fold(sums().Sums);
+    await append(log, [2, 4, 6]);
+    await cluster.sleep(15_000);
+    await writer.data.drop("events");
+    await append(log, [1, 1, 1, 1]);
+    const other = (await viewer(cluster)).views.fold(sums().Sums);
+    for (const each of [view, other]) {
+      await each.catchUp();
+      expect([...each.entries()]).toEqual([["odd", 4]]);
+    }
+
+    await cluster.sleep(25_000);
+    const { Sums, folded } = sums();
+    const last = (await viewer(cluster)).views.fold(Sums);
+    await last.when.ready();
+    expect([last.get("odd"), folded]).toEqual([4, []]);
+  }));
+
+test("a view whose values would lose their class in a checkpoint saves none, and is equal on all nodes", () =>
+  withLog({}, async (log, cluster) => {
+    class Money {
+      amount = 0;
+      get cents(): number {
+        return this.amount;
+      }
+    }
+    const Total = defineView("total", {
+      from: numbers(),
+      initial: () => new Money(),
+      reduce: (total, value) => Object.assign(new Money(), { amount: total.cents + value }),
+    });
+    await append(log, [1, 2]);
+    const first = (await viewer(cluster)).views.fold(Total);
+    await cluster.sleep(25_000);
+    const second = (await viewer(cluster)).views.fold(Total);
+    await append(log, [3]);
+    await Promise.all([first.catchUp(), second.catchUp()]);
+    expect([first.get()?.cents, second.get()?.cents]).toEqual([6, 6]);
+  }));
+
+test.for([
+  ["UNREADABLE_VALUE", z.number().max(2)],
+  ["HANDLER_FAILED", z.number()],
+] as const)("a view stops with %s before an event that it cannot fold", ([code, schema]) =>
+  withLog({}, async (log, cluster) => {
+    const node = await viewer(cluster);
+    const Strict = defineView("sums", {
+      from: defineEventLog("events", { schema }),
+      initial: () => 0,
+      reduce: (sum, value) => {
+        if (value > 2) throw new Error("too large");
+        return sum + value;
+      },
+    });
+    const view = node.views.fold(Strict);
+    const watching = (async () => {
+      for await (const _ of view.watch());
+    })().catch((error: unknown) => error);
+    await append(log, [1, 3, 1]);
+    await expect(view.when.reaches(2)).rejects.toMatchObject({ code });
+    await expect(view.catchUp()).rejects.toMatchObject({ code });
+    expect(await watching).toMatchObject({ code });
+    expect([view.get(), view.nextOffset, view.when.ready().met]).toEqual([1, 1, false]);
+    expect(node.status.value.problems).toMatchObject([{ name: "view.stopped" }]);
+    await view.close();
+    expect(node.status.value.problems).toEqual([]);
+  }),
+);
+
+test("a large state is saved as it was at its offset, although reduce changes values in place", () =>
+  withLog({}, async (log, cluster, writer) => {
+    const Lists = defineView("lists", {
+      from: numbers(),
+      key: (value) => `${value % 20}`,
+      initial: (key) => ({ padding: "x".repeat(key === "0" ? 700_000 : 40_000), values: [-1] }),
+      reduce: (entry, value) => {
+        entry.values.push(value);
+        return entry;
+      },
+    });
+    await append(log, range(0, 20));
+    const first = (await viewer(cluster)).views.fold(Lists);
+    await first.when.ready();
+    for (const value of range(20, 60)) await log.append(value); // during the first checkpoint
+    await first.catchUp();
+    await cluster.sleep(1_000);
+    const second = (await viewer(cluster)).views.fold(Lists);
+    await second.when.ready();
+    expect([...second.entries()]).toEqual([...first.entries()]);
+
+    // The next checkpoint takes the place of the first.
+    await cluster.sleep(60_000);
+    const stored = (await writer.data.list()).find(({ name }) => name === "view.lists.v1");
+    expect(stored?.bytes).toBeGreaterThan(1_400_000);
+    expect(stored?.bytes).toBeLessThan(1_600_000);
+  }));
+
+test("a checkpoint that does not fit into the key space leaves nothing behind, and the view goes on", () =>
+  inCluster(async (cluster) => {
+    await cluster.dataNode({ founders: 1, quotaBytes: 500_000 });
+    const node = await viewer(cluster);
+    const log = await node.open(numbers());
+    const padding = "x".repeat(1_000_000);
+    const view = node.views.fold(
+      defineView("large", { from: numbers(), initial: () => "", reduce: (_, n) => n + padding }),
+    );
+    await log.append(1);
+    await cluster.sleep(5_000);
+    const stored = (await node.data.list()).find(({ name }) => name === "view.large.v1");
+    expect(stored?.bytes).toBeLessThan(100);
+    await view.when.reaches((await log.append(2)).offset);
+  }));
+
+test("a node that may only read the log folds it without a checkpoint, and one that may not is told so", () =>
+  inCluster(async (cluster) => {
+    const secretKey = new Uint8Array(32).fill(1);
+    const probe = await cluster.client({ secretKey, seededWith: "none", isListening: false });
+    const { peer } = probe;
+    await probe.close();
+    const grants = {
+      "*": ["read:log:events", "append:log:events"],
+      [peer]: ["keep:data"],
+    } as const;
+    await cluster.dataNode({ founders: 1 }, { grants, secretKey });
+    const node = await viewer(cluster);
+    const view = node.views.fold(sums().Sums);
+    await (await node.open(numbers())).append(2);
+    await cluster.sleep(15_000);
+    await view.catchUp();
+    expect(view.get("even")).toBe(2);
+
+    const from = defineEventLog("secrets", { schema: z.number() });
+    const secret = node.views.fold(
+      defineView("last", { from, initial: () => 0, reduce: (_, n) => n }),
+    );
+    await expect(secret.when.ready()).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+  }));
