@@ -3,16 +3,16 @@ import { library } from "../../tooling/config/tsup.shared.ts";
 
 const entries = {
   index: "src/index.ts",
-  node: "src/disk/node/index.ts",
-  memory: "src/disk/memory/index.ts",
+  node: "src/engine/disk/node/index.ts",
+  memory: "src/engine/disk/memory/index.ts",
   machine: "src/machine.ts",
-  jobs: "src/jobs/index.ts",
-  "event-log": "src/event-log/index.ts",
-  outbox: "src/outbox/index.ts",
-  views: "src/view/index.ts",
-  tools: "src/tools/index.ts",
-  "threads-node": "src/jobs/thread/node/index.ts",
-  "threads-browser": "src/jobs/thread/browser.ts",
+  jobs: "src/work/jobs/index.ts",
+  "event-log": "src/work/event-log/index.ts",
+  outbox: "src/work/outbox/index.ts",
+  views: "src/work/view/index.ts",
+  tools: "src/server/tools/index.ts",
+  "threads-node": "src/work/jobs/thread/node/index.ts",
+  "threads-browser": "src/work/jobs/thread/browser.ts",
 };
 
 export default defineConfig({

@@ -24,9 +24,13 @@ export type { Keyspace } from "./client/keyspace.ts";
 export type { Lease } from "./client/leases.ts";
 export type { Open } from "./client/open.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
-export type { ChangeStream } from "./collection/local/feed.ts";
-export type { CollectionReplica } from "./collection/local/replica.ts";
-export type { UnreadableChange, WatchEvent, WatchOptions } from "./collection/local/watch.ts";
+export type { ChangeStream } from "./collections/collection/local/feed.ts";
+export type { CollectionReplica } from "./collections/collection/local/replica.ts";
+export type {
+  UnreadableChange,
+  WatchEvent,
+  WatchOptions,
+} from "./collections/collection/local/watch.ts";
 export type {
   CacheLimitOptions,
   IncrementOptions,
@@ -36,7 +40,44 @@ export type {
   SetOptions,
   TtlOptions,
   ValueOptions,
-} from "./collection/options.ts";
+} from "./collections/collection/options.ts";
+export { defineList, type ListHandle, type SharedList } from "./collections/list/list.ts";
+export type { ListChange, ListReplica, ListView } from "./collections/list/replica.ts";
+export {
+  type CellHandle,
+  defineCell,
+  type SharedCell,
+  type TransactionCell,
+} from "./collections/map/cell.ts";
+export type { CellChange, CellReplica, CellView } from "./collections/map/cell-replica.ts";
+export {
+  defineAttachedMap,
+  defineMap,
+  type MapHandle,
+  type MapOptions,
+  type SharedMap,
+  type TransactionMap,
+} from "./collections/map/map.ts";
+export type { MapChange, MapReplica, MapView } from "./collections/map/map-replica.ts";
+export { defineOnce, type OnceHandle, type SharedOnce } from "./collections/map/once.ts";
+export { deleteEntries, getTtl, incrementEntry, setEntries } from "./collections/map/operations.ts";
+export { defineSet, type SetHandle, type SharedSet } from "./collections/map/set.ts";
+export type { SetChange, SetReplica, SetView } from "./collections/map/set-replica.ts";
+export type { UpdateOptions } from "./collections/map/update.ts";
+export type { PriorityRange } from "./collections/priority-queue/operations.ts";
+export {
+  definePriorityQueue,
+  type PriorityQueueHandle,
+  type PriorityQueueOptions,
+  type SharedPriorityQueue,
+} from "./collections/priority-queue/priority-queue.ts";
+export type {
+  PriorityEntry,
+  PriorityQueueChange,
+  PriorityQueueReplica,
+  PriorityQueueView,
+  PriorityRangeOptions,
+} from "./collections/priority-queue/replica.ts";
 export {
   encodedKeyBytesMax,
   pageEntriesMax,
@@ -44,18 +85,12 @@ export {
   quotaBytesMin,
   ttlMsMax,
 } from "./config.ts";
-export type { DataNode, DataNodeOptions, ServedSpace } from "./data-node/data-node-api.ts";
-export { type Outlook, outlooksOf } from "./data-node/outlook.ts";
-export { checkServedSpaces, dataNode, keyspaceGroupKey } from "./data-node/service.ts";
-export { type ClientFlow, type ClientReport, ClientSection } from "./diagnostics/client-section.ts";
-export { keyspaceMetrics, logMetrics, queueMetrics } from "./diagnostics/metrics.ts";
-export { type DataNodeReport, DataNodeSection } from "./diagnostics/sections.ts";
-export type { DataEngine } from "./disk/disk-machine.ts";
-export { type CollectionKey, encodeKey, isCollectionKey } from "./encoding/key-format.ts";
-export type { KeyPrefix, KeySelection, WatchedKeys } from "./encoding/keys.ts";
-export { parseValue } from "./encoding/text.ts";
-export { encodeValue } from "./encoding/value-format.ts";
 export { countEntries, getEntry, readPage } from "./engine/common-operations.ts";
+export type { DataEngine } from "./engine/disk/disk-machine.ts";
+export { type CollectionKey, encodeKey, isCollectionKey } from "./engine/encoding/key-format.ts";
+export type { KeyPrefix, KeySelection, WatchedKeys } from "./engine/encoding/keys.ts";
+export { parseValue } from "./engine/encoding/text.ts";
+export { encodeValue } from "./engine/encoding/value-format.ts";
 export { clearEntries } from "./engine/entry-operations.ts";
 export {
   type Call,
@@ -68,45 +103,19 @@ export {
 } from "./engine/operation.ts";
 export type { ReadPoint, Written } from "./engine/requests.ts";
 export type { Entry, Key, Range } from "./engine/table.ts";
-export { parseGroupName } from "./event-log/group-names.ts";
-export type { ScheduledRunOptions, Schedules } from "./jobs/schedule/schedule.ts";
-export type { CronOptions, ScheduleInfo, ScheduleTimes } from "./jobs/schedule/schedule-records.ts";
-export type { ScheduledRun } from "./jobs/schedule/schedule-runner.ts";
-export { defineList, type ListHandle, type SharedList } from "./list/list.ts";
-export type { ListChange, ListReplica, ListView } from "./list/replica.ts";
 export type { ElectionOptions } from "./lock/campaigns.ts";
 export type { Elections } from "./lock/elect.ts";
 export type { Leadership, Lock, LockOptions, Locks } from "./lock/lock.ts";
-export { type CellHandle, defineCell, type SharedCell, type TransactionCell } from "./map/cell.ts";
-export type { CellChange, CellReplica, CellView } from "./map/cell-replica.ts";
+export type { DataNode, DataNodeOptions, ServedSpace } from "./server/data-node/data-node-api.ts";
+export { type Outlook, outlooksOf } from "./server/data-node/outlook.ts";
+export { checkServedSpaces, dataNode, keyspaceGroupKey } from "./server/data-node/service.ts";
 export {
-  defineAttachedMap,
-  defineMap,
-  type MapHandle,
-  type MapOptions,
-  type SharedMap,
-  type TransactionMap,
-} from "./map/map.ts";
-export type { MapChange, MapReplica, MapView } from "./map/map-replica.ts";
-export { defineOnce, type OnceHandle, type SharedOnce } from "./map/once.ts";
-export { deleteEntries, getTtl, incrementEntry, setEntries } from "./map/operations.ts";
-export { defineSet, type SetHandle, type SharedSet } from "./map/set.ts";
-export type { SetChange, SetReplica, SetView } from "./map/set-replica.ts";
-export type { UpdateOptions } from "./map/update.ts";
-export type { PriorityRange } from "./priority-queue/operations.ts";
-export {
-  definePriorityQueue,
-  type PriorityQueueHandle,
-  type PriorityQueueOptions,
-  type SharedPriorityQueue,
-} from "./priority-queue/priority-queue.ts";
-export type {
-  PriorityEntry,
-  PriorityQueueChange,
-  PriorityQueueReplica,
-  PriorityQueueView,
-  PriorityRangeOptions,
-} from "./priority-queue/replica.ts";
+  type ClientFlow,
+  type ClientReport,
+  ClientSection,
+} from "./server/diagnostics/client-section.ts";
+export { keyspaceMetrics, logMetrics, queueMetrics } from "./server/diagnostics/metrics.ts";
+export { type DataNodeReport, DataNodeSection } from "./server/diagnostics/sections.ts";
 export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
 export { keyspaceMachineName, spaceOfMachine } from "./spaces/machine-names.ts";
 export { attachedName, checkSpace, defaultSpace, type SpaceOptions } from "./spaces/names.ts";
@@ -114,3 +123,11 @@ export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./spaces/offers.ts
 export { checkReads } from "./transaction/operations.ts";
 export type { Transact, Transaction, TransactionOptions } from "./transaction/transaction.ts";
 export type { Change } from "./wire.ts";
+export { parseGroupName } from "./work/event-log/group-names.ts";
+export type { ScheduledRunOptions, Schedules } from "./work/jobs/schedule/schedule.ts";
+export type {
+  CronOptions,
+  ScheduleInfo,
+  ScheduleTimes,
+} from "./work/jobs/schedule/schedule-records.ts";
+export type { ScheduledRun } from "./work/jobs/schedule/schedule-runner.ts";

@@ -4,5 +4,5 @@
  *
  * @module
  */
-export { keyspaceMachine } from "./data-node/data-node.ts";
-export { readBackedUpSpace } from "./tools/backup.ts";
+export { keyspaceMachine } from "./server/data-node/data-node.ts";
+export { readBackedUpSpace } from "./server/tools/backup.ts";

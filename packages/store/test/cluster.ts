@@ -7,7 +7,7 @@ import {
   type SimulatedNode,
   type SimulationInit,
 } from "../../discovery/test/simulated-network.ts";
-import { modelEngine } from "../src/disk/memory/index.ts";
+import { modelEngine } from "../src/engine/disk/memory/index.ts";
 import { type DataNodeOptions, dataNode, keyspaceClient } from "../src/index.ts";
 
 const clientServices = () => ({ discovery: discovery(), ...keyspaceClient() });

@@ -1,14 +1,14 @@
 import * as gateway from "../../../packages/adapters/src/gateway/config.ts";
 import * as discovery from "../../../packages/discovery/src/config.ts";
 import * as functions from "../../../packages/functions/src/config.ts";
-import { watchBufferBytesMax } from "../../../packages/store/src/collection/config.ts";
+import { watchBufferBytesMax } from "../../../packages/store/src/collections/collection/config.ts";
 import * as store from "../../../packages/store/src/config.ts";
-import { logLimits } from "../../../packages/store/src/event-log/operations/limits.ts";
-import * as jobs from "../../../packages/store/src/jobs/config.ts";
+import { logLimits } from "../../../packages/store/src/work/event-log/operations/limits.ts";
+import * as jobs from "../../../packages/store/src/work/jobs/config.ts";
 import {
   defaultQueueRules,
   queueLimits,
-} from "../../../packages/store/src/jobs/queue/operations/limits.ts";
+} from "../../../packages/store/src/work/jobs/queue/operations/limits.ts";
 import * as streams from "../../../packages/streams/src/config.ts";
 import * as topics from "../../../packages/streams/src/topics/config.ts";
 import * as transport from "../../../packages/transport/src/config.ts";

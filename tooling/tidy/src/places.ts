@@ -83,9 +83,9 @@ export const adapters: readonly string[] = [
   "packages/discovery/src/tickets/", // JWTs, by `jose`
   "packages/groups/src/storage/memory/",
   "packages/groups/src/storage/node/",
-  "packages/store/src/disk/memory/",
-  "packages/store/src/disk/node/",
-  "packages/store/src/jobs/thread/node/",
+  "packages/store/src/engine/disk/memory/",
+  "packages/store/src/engine/disk/node/",
+  "packages/store/src/work/jobs/thread/node/",
   "packages/mosaik/src/node/",
   "packages/mosaik/src/testing/real-work.ts", // watches real timers and requests
   "packages/mosaik/src/operations/serve/",

@@ -24,18 +24,6 @@ import {
 import type { CollectionRef } from "../../../store/src/engine/operation.ts";
 import { encodeWrite } from "../../../store/src/engine/requests.ts";
 import { readCounter } from "../../../store/src/engine/table.ts";
-import { checkRun, reportRuns } from "../../../store/src/jobs/queue/operations/completing.ts";
-import { decodeMail } from "../../../store/src/jobs/queue/operations/mailbox.ts";
-import { storeSchedule } from "../../../store/src/jobs/schedule/operations.ts";
-import {
-  scheduleId,
-  schedulesCollection,
-} from "../../../store/src/jobs/schedule/record-operations.ts";
-import { startChild } from "../../../store/src/jobs/workflow/operations/family-operations.ts";
-import {
-  commitStep,
-  readSteps,
-} from "../../../store/src/jobs/workflow/operations/step-operations.ts";
 import {
   abandonLease,
   holderOf,
@@ -49,6 +37,18 @@ import { dataNodeOffer, spaceOffer } from "../../../store/src/spaces/offers.ts";
 import { checkReads } from "../../../store/src/transaction/operations.ts";
 import { reserveKeys } from "../../../store/src/transaction/reservation-operations.ts";
 import { type KeyspaceMessage, keyspaceProtocol } from "../../../store/src/wire.ts";
+import { checkRun, reportRuns } from "../../../store/src/work/jobs/queue/operations/completing.ts";
+import { decodeMail } from "../../../store/src/work/jobs/queue/operations/mailbox.ts";
+import { storeSchedule } from "../../../store/src/work/jobs/schedule/operations.ts";
+import {
+  scheduleId,
+  schedulesCollection,
+} from "../../../store/src/work/jobs/schedule/record-operations.ts";
+import { startChild } from "../../../store/src/work/jobs/workflow/operations/family-operations.ts";
+import {
+  commitStep,
+  readSteps,
+} from "../../../store/src/work/jobs/workflow/operations/step-operations.ts";
 import { defineMap, defineQueue } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
 

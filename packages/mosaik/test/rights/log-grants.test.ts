@@ -5,15 +5,15 @@ import type { Grant } from "@mosaik/transport";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { dropCollection } from "../../../store/src/engine/common-operations.ts";
-import { groupRef } from "../../../store/src/event-log/group-names.ts";
-import { jobIdOf } from "../../../store/src/event-log/operations/feed.ts";
+import { groupRef } from "../../../store/src/work/event-log/group-names.ts";
+import { jobIdOf } from "../../../store/src/work/event-log/operations/feed.ts";
 import {
   acknowledgeEvent,
   createGroup,
-} from "../../../store/src/event-log/operations/group-operations.ts";
-import { setRetention } from "../../../store/src/event-log/operations/log-operations.ts";
-import { addJobs } from "../../../store/src/jobs/queue/operations/adding.ts";
-import { setQueueMode } from "../../../store/src/jobs/queue/operations/managing.ts";
+} from "../../../store/src/work/event-log/operations/group-operations.ts";
+import { setRetention } from "../../../store/src/work/event-log/operations/log-operations.ts";
+import { addJobs } from "../../../store/src/work/jobs/queue/operations/adding.ts";
+import { setQueueMode } from "../../../store/src/work/jobs/queue/operations/managing.ts";
 import { defineEventLog, defineMap, PermanentError } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
 

@@ -2,11 +2,11 @@ import type { Discovery } from "@mosaik/discovery";
 import { abortable, backoffMs, MosaikError, onAbort, sleep } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { moveBackoff, requestTimeoutMs } from "../config.ts";
-import type { ClientReport } from "../diagnostics/client-section.ts";
 import { catalogCollection } from "../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import { decodeWriteOutcome, type ReadPoint, type Written } from "../engine/requests.ts";
 import type { LeaseTerms } from "../lock/lease-operations.ts";
+import type { ClientReport } from "../server/diagnostics/client-section.ts";
 import {
   defaultSpace,
   describeSubject,

@@ -2,7 +2,6 @@ import type { Discovery } from "@mosaik/discovery";
 import { checkOptions, checkType, MosaikError, waitOptions } from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
-import { ClientSection } from "../diagnostics/client-section.ts";
 import {
   catalogCollection,
   dropCollection,
@@ -11,6 +10,7 @@ import {
 } from "../engine/common-operations.ts";
 import { type CatalogQuery, type CollectionInfo, call } from "../engine/operation.ts";
 import { compareKeys } from "../engine/table.ts";
+import { ClientSection } from "../server/diagnostics/client-section.ts";
 import { about, type SpaceOptions, spaceIn } from "../spaces/names.ts";
 import { version } from "../version.ts";
 import { KeyspaceClient, type WaitOptions } from "./client.ts";

@@ -15,7 +15,6 @@ import {
   requestTimeoutMs,
   waitingReportMs,
 } from "../config.ts";
-import type { SpaceClientReport } from "../diagnostics/client-section.ts";
 import { catalogCollection, probe } from "../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import {
@@ -28,6 +27,7 @@ import {
   versionOfOutcome,
   type Written,
 } from "../engine/requests.ts";
+import type { SpaceClientReport } from "../server/diagnostics/client-section.ts";
 import { defaultSpace, type Subject, subjectOf, unitOf } from "../spaces/names.ts";
 import { findWhereabouts, movingError } from "../spaces/whereabouts.ts";
 import type { DataNodeStatus, KeyspaceMessage } from "../wire.ts";

@@ -1,13 +1,13 @@
-import { eventLogKind } from "../event-log/operations/log-operations.ts";
-import { queueKind } from "../jobs/queue/operations/queue-kind.ts";
-import { scheduleKind } from "../jobs/schedule/firing-operations.ts";
-import { listKind } from "../list/operations.ts";
+import { listKind } from "../collections/list/operations.ts";
+import { cellKind, mapKind, onceKind, setKind } from "../collections/map/operations.ts";
+import { priorityQueueKind } from "../collections/priority-queue/operations.ts";
 import { holderKind, leaseKind } from "../lock/ending-operations.ts";
 import { lockKind } from "../lock/operations.ts";
-import { cellKind, mapKind, onceKind, setKind } from "../map/operations.ts";
-import { priorityQueueKind } from "../priority-queue/operations.ts";
+import { toolsKind } from "../server/tools/operations.ts";
 import { moveKind } from "../spaces/copy-operations.ts";
-import { toolsKind } from "../tools/operations.ts";
+import { eventLogKind } from "../work/event-log/operations/log-operations.ts";
+import { queueKind } from "../work/jobs/queue/operations/queue-kind.ts";
+import { scheduleKind } from "../work/jobs/schedule/firing-operations.ts";
 import { catalogKind } from "./common-operations.ts";
 import type { Kind } from "./operation.ts";
 

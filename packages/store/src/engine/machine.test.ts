@@ -1,8 +1,8 @@
 import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
 import { ByteReader, layout } from "@mosaik/primitives/binary";
 import { describe, expect, test } from "vitest";
+import { expireEntry } from "../collections/map/operations.ts";
 import { cachedCollectionsMax } from "../config.ts";
-import { expireEntry } from "../map/operations.ts";
 import type { WriteFrame } from "./commands.ts";
 import { joinParts, splitParts } from "./commands.ts";
 import { countEntries, dropCollection, getEntry, readPage } from "./common-operations.ts";

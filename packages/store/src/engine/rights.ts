@@ -1,8 +1,8 @@
 import { decodeUtf8, MosaikError } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
-import { parseGroupName } from "../event-log/group-names.ts";
 import { parseAttachedName } from "../spaces/names.ts";
+import { parseGroupName } from "../work/event-log/group-names.ts";
 import type {
   Call,
   CollectionAction,

@@ -11,7 +11,7 @@ import {
 } from "../engine/operation.ts";
 import { type LockSort, needToList, needToOperate, textOf } from "../engine/rights.ts";
 import { compareKeys, type Key, prefixRange, take } from "../engine/table.ts";
-import { queueKeys } from "../jobs/queue/operations/queue-keys.ts";
+import { queueKeys } from "../work/jobs/queue/operations/queue-keys.ts";
 import {
   leaseIdLayout,
   leasePrefix,

@@ -32,7 +32,7 @@ import {
   scheduleKeys,
   schedulesCollection,
   storedScheduleLayout,
-} from "../jobs/schedule/record-operations.ts";
+} from "../work/jobs/schedule/record-operations.ts";
 import { isInSet, type Move, type MoveSet, moveSetLayout } from "./move.ts";
 import { movesOf } from "./moves.ts";
 import type { Subject } from "./names.ts";

@@ -5,9 +5,9 @@ import { moveBackoff, moveDrainMsDefault, moveLimits, movePollMs } from "../conf
 import { readPage } from "../engine/common-operations.ts";
 import { type Call, call, type Operation } from "../engine/operation.ts";
 import { keyAfter } from "../engine/table.ts";
-import { getQueueStatus } from "../jobs/queue/operations/reading.ts";
 import { revokeLease } from "../lock/ending-operations.ts";
 import { leasesCollection, readLease, subjectOfLease } from "../lock/lease-operations.ts";
+import { getQueueStatus } from "../work/jobs/queue/operations/reading.ts";
 import {
   type CopyCursor,
   type CopyPage,

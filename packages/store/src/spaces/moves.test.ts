@@ -16,8 +16,8 @@ import {
 import { Registry } from "../engine/registry.ts";
 import { decodeFailure, encodeWrite } from "../engine/requests.ts";
 import { needsOfCall, needToOperate } from "../engine/rights.ts";
-import { storeSchedule } from "../jobs/schedule/operations.ts";
-import { schedulesCollection } from "../jobs/schedule/record-operations.ts";
+import { storeSchedule } from "../work/jobs/schedule/operations.ts";
+import { schedulesCollection } from "../work/jobs/schedule/record-operations.ts";
 import { moveKind, receiveCollection } from "./copy-operations.ts";
 import {
   beginMove,

@@ -9,13 +9,13 @@ import type { ReadContext } from "../engine/operation.ts";
 import type { Quota } from "../engine/quota.ts";
 import type { Store } from "../engine/store.ts";
 import { prefixRange, take } from "../engine/table.ts";
+import { lockCollections } from "../lock/listing-operations.ts";
+import { queuePrefix } from "../lock/operations.ts";
 import {
   findSchedule,
   scheduleId,
   schedulesCollection,
-} from "../jobs/schedule/record-operations.ts";
-import { lockCollections } from "../lock/listing-operations.ts";
-import { queuePrefix } from "../lock/operations.ts";
+} from "../work/jobs/schedule/record-operations.ts";
 import { isInSet, type Move, matchesLock, type PastMoves } from "./move.ts";
 import { ownerOf, type Subject, subjectOfUnit, unitOf, type Whereabouts } from "./names.ts";
 import { movingError } from "./whereabouts.ts";

@@ -23,14 +23,14 @@ import {
 import { needToOperate } from "../engine/rights.ts";
 import type { StoredCollection } from "../engine/stored-collection.ts";
 import { keyRange, prefixRange, take } from "../engine/table.ts";
-import { dropSchedulesOf } from "../jobs/schedule/firing-operations.ts";
+import { lockCollections } from "../lock/listing-operations.ts";
+import { dropSchedulesOf } from "../work/jobs/schedule/firing-operations.ts";
 import {
   replaceSchedule,
   scheduleId,
   schedulesCollection,
-} from "../jobs/schedule/record-operations.ts";
-import { waitingRelatives } from "../jobs/workflow/operations/family-layout.ts";
-import { lockCollections } from "../lock/listing-operations.ts";
+} from "../work/jobs/schedule/record-operations.ts";
+import { waitingRelatives } from "../work/jobs/workflow/operations/family-layout.ts";
 import {
   locksOverlap,
   type Move,

@@ -2,11 +2,11 @@ import { abortable, fail, isMosaikError, MosaikError, ok, type Result } from "@m
 import { layout } from "@mosaik/primitives/binary";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
 import type { TransactionExecutor } from "../client/definition.ts";
+import { incrementEntry } from "../collections/map/operations.ts";
 import { lookAheadCallsMax } from "../config.ts";
 import type { CollectionKeys } from "../engine/head.ts";
 import { type Call, type CollectionRef, checkInput, inCollection } from "../engine/operation.ts";
 import type { Key } from "../engine/table.ts";
-import { incrementEntry } from "../map/operations.ts";
 import { DraftContext } from "./draft-context.ts";
 import { DraftJournal, DraftTable } from "./draft-table.ts";
 import { spanOf } from "./range-set.ts";

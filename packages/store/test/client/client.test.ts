@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { insertListItems, removeListItem } from "../../src/collections/list/operations.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
 import { type Change, call, countEntries, getEntry } from "../../src/index.ts";
-import { insertListItems, removeListItem } from "../../src/list/operations.ts";
 import { locksCollection } from "../../src/lock/operations.ts";
 import { type Client, inCluster, leaderOf } from "../cluster.ts";
 

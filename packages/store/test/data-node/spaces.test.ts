@@ -1,7 +1,7 @@
 import { memoryStorage } from "@mosaik/groups/memory";
 import { describe, expect, test } from "vitest";
-import type { KeyspaceMember } from "../../src/data-node/member.ts";
-import { dataNode } from "../../src/data-node/service.ts";
+import type { KeyspaceMember } from "../../src/server/data-node/member.ts";
+import { dataNode } from "../../src/server/data-node/service.ts";
 import { everySpaceOffer, nodesOffering } from "../../src/spaces/offers.ts";
 import { inCluster, type Server } from "../cluster.ts";
 

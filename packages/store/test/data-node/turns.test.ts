@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
+import { defineMap } from "../../src/collections/map/map.ts";
 import { turnLimits } from "../../src/config.ts";
-import { PeerLoad } from "../../src/data-node/peer-loads.ts";
-import { Turns } from "../../src/data-node/turns.ts";
-import { defineMap } from "../../src/map/map.ts";
+import { PeerLoad } from "../../src/server/data-node/peer-loads.ts";
+import { Turns } from "../../src/server/data-node/turns.ts";
 import { type Client, inCluster } from "../cluster.ts";
 
 const Rows = defineMap("rows", { schema: z.number() });

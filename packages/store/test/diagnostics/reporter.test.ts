@@ -5,10 +5,10 @@ import { MetricsSection } from "@mosaik/transport/advanced";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { waitingReportMs } from "../../src/config.ts";
-import { dataNode } from "../../src/data-node/service.ts";
-import { ClientSection } from "../../src/diagnostics/client-section.ts";
-import { DataNodeSection } from "../../src/diagnostics/sections.ts";
 import { defineMap } from "../../src/index.ts";
+import { dataNode } from "../../src/server/data-node/service.ts";
+import { ClientSection } from "../../src/server/diagnostics/client-section.ts";
+import { DataNodeSection } from "../../src/server/diagnostics/sections.ts";
 import { keyspaceClient } from "../../src/services.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
 

@@ -3,6 +3,18 @@ import { concatBytes, type Random, randomInteger, seededRandom } from "@mosaik/p
 import { ByteReader, LayoutError, layout } from "@mosaik/primitives/binary";
 import { beforeAll, describe, expect, test } from "vitest";
 import {
+  insertListItems,
+  swapListItems,
+  truncateList,
+} from "../../src/collections/list/operations.ts";
+import { addEntries, deleteEntries, setEntries } from "../../src/collections/map/operations.ts";
+import {
+  deleteRankedItems,
+  deleteRankedRange,
+  itemPrefix,
+  putRankedItems,
+} from "../../src/collections/priority-queue/operations.ts";
+import {
   budgets,
   costs,
   largeValueBytes,
@@ -11,9 +23,9 @@ import {
   replacedBytesMax,
   writeBytesMax,
 } from "../../src/config.ts";
-import { encodeKey } from "../../src/encoding/key-format.ts";
 import { joinParts, splitParts } from "../../src/engine/commands.ts";
 import { commonOperations, createCollection } from "../../src/engine/common-operations.ts";
+import { encodeKey } from "../../src/engine/encoding/key-format.ts";
 import { type Engine, memoryEngine } from "../../src/engine/engine.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
 import { builtInKinds } from "../../src/engine/kinds.ts";
@@ -28,17 +40,6 @@ import {
 import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeRead, encodeWrite } from "../../src/engine/requests.ts";
 import { type Entry, type Key, LazyEntry, leadingNumber, take } from "../../src/engine/table.ts";
-import { blockLayout, blocksFrom } from "../../src/event-log/operations/log-layout.ts";
-import { appendEvents } from "../../src/event-log/operations/log-operations.ts";
-import { addJobs } from "../../src/jobs/queue/operations/adding.ts";
-import { reportRuns } from "../../src/jobs/queue/operations/completing.ts";
-import { jobLayout, readJobRecord } from "../../src/jobs/queue/operations/job-record.ts";
-import { defaultQueueRules, queueLimits } from "../../src/jobs/queue/operations/limits.ts";
-import { cancelJobs, removeJobs } from "../../src/jobs/queue/operations/managing.ts";
-import { readQueueHead } from "../../src/jobs/queue/operations/queue-head.ts";
-import { outputKey, queueKeys } from "../../src/jobs/queue/operations/queue-keys.ts";
-import { storeSchedule } from "../../src/jobs/schedule/operations.ts";
-import { insertListItems, swapListItems, truncateList } from "../../src/list/operations.ts";
 import {
   grantLease,
   leasePrefix,
@@ -46,13 +47,16 @@ import {
   termsPrefix,
 } from "../../src/lock/lease-operations.ts";
 import { claimLock, locksCollection } from "../../src/lock/operations.ts";
-import { addEntries, deleteEntries, setEntries } from "../../src/map/operations.ts";
-import {
-  deleteRankedItems,
-  deleteRankedRange,
-  itemPrefix,
-  putRankedItems,
-} from "../../src/priority-queue/operations.ts";
+import { blockLayout, blocksFrom } from "../../src/work/event-log/operations/log-layout.ts";
+import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
+import { addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
+import { reportRuns } from "../../src/work/jobs/queue/operations/completing.ts";
+import { jobLayout, readJobRecord } from "../../src/work/jobs/queue/operations/job-record.ts";
+import { defaultQueueRules, queueLimits } from "../../src/work/jobs/queue/operations/limits.ts";
+import { cancelJobs, removeJobs } from "../../src/work/jobs/queue/operations/managing.ts";
+import { readQueueHead } from "../../src/work/jobs/queue/operations/queue-head.ts";
+import { outputKey, queueKeys } from "../../src/work/jobs/queue/operations/queue-keys.ts";
+import { storeSchedule } from "../../src/work/jobs/schedule/operations.ts";
 
 const registry = new Registry(builtInKinds);
 const peer = "ab".repeat(32);

@@ -5,10 +5,10 @@ import { digest, isMosaikError, seededRandom } from "@mosaik/primitives";
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type DiskLimits, diskLimits } from "../../src/config.ts";
-import { DiskEngine } from "../../src/disk/disk-engine.ts";
-import { ModelRows } from "../../src/disk/memory/model-rows.ts";
-import { SqliteRows } from "../../src/disk/node/sqlite-rows.ts";
-import type { RowChange, RowStore } from "../../src/disk/row-store.ts";
+import { DiskEngine } from "../../src/engine/disk/disk-engine.ts";
+import { ModelRows } from "../../src/engine/disk/memory/model-rows.ts";
+import { SqliteRows } from "../../src/engine/disk/node/sqlite-rows.ts";
+import type { RowChange, RowStore } from "../../src/engine/disk/row-store.ts";
 
 const tiny: DiskLimits = { blockBytes: 256, cacheBytes: 1_024, verifiedBytes: 512 };
 const id = digest("engine");

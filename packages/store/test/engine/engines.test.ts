@@ -11,10 +11,10 @@ import {
   largeValueBytes,
   writeBytesMax,
 } from "../../src/config.ts";
-import { DiskEngine } from "../../src/disk/disk-engine.ts";
-import { ModelRows } from "../../src/disk/memory/model-rows.ts";
-import { SqliteRows } from "../../src/disk/node/sqlite-rows.ts";
-import type { RowStore } from "../../src/disk/row-store.ts";
+import { DiskEngine } from "../../src/engine/disk/disk-engine.ts";
+import { ModelRows } from "../../src/engine/disk/memory/model-rows.ts";
+import { SqliteRows } from "../../src/engine/disk/node/sqlite-rows.ts";
+import type { RowStore } from "../../src/engine/disk/row-store.ts";
 import { type Engine, memoryEngine } from "../../src/engine/engine.ts";
 import {
   counterKeyBytes,

@@ -1,6 +1,8 @@
 import { ByteReader, decodeTotal, layout } from "@mosaik/primitives/binary";
 import fc from "fast-check";
 import { expect, inject, test } from "vitest";
+import { insertListItems } from "../../src/collections/list/operations.ts";
+import { getValues, incrementEntry, setEntries } from "../../src/collections/map/operations.ts";
 import {
   commandLayout,
   joinParts,
@@ -18,8 +20,6 @@ import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import { call } from "../../src/engine/operation.ts";
 import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeRead, encodeWrite, readTarget } from "../../src/engine/requests.ts";
-import { insertListItems } from "../../src/list/operations.ts";
-import { getValues, incrementEntry, setEntries } from "../../src/map/operations.ts";
 import { defaultSpace } from "../../src/spaces/names.ts";
 import { endReservation, reserveKeys } from "../../src/transaction/reservation-operations.ts";
 import { type KeyspaceMessage, keyspaceProtocol } from "../../src/wire.ts";

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { call } from "../../src/engine/operation.ts";
-import { groupRef } from "../../src/event-log/group-names.ts";
-import type { EventGap } from "../../src/event-log/index.ts";
 import { defineMap } from "../../src/index.ts";
-import { PermanentError } from "../../src/jobs/index.ts";
-import { setQueueMode } from "../../src/jobs/queue/operations/managing.ts";
+import { groupRef } from "../../src/work/event-log/group-names.ts";
+import type { EventGap } from "../../src/work/event-log/index.ts";
+import { PermanentError } from "../../src/work/jobs/index.ts";
+import { setQueueMode } from "../../src/work/jobs/queue/operations/managing.ts";
 import { collect, hang } from "../jobs/setup.ts";
 import { append, numbers, range, untilDone, withLog } from "./setup.ts";
 

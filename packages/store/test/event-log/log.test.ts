@@ -1,14 +1,14 @@
 import { createLogger } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import { defineMap } from "../../src/index.ts";
 import {
   defineEventLog,
   type EventGap,
   type EventLog,
   type EventStart,
-} from "../../src/event-log/index.ts";
-import { defineMap } from "../../src/index.ts";
-import { defineQueue } from "../../src/jobs/index.ts";
+} from "../../src/work/event-log/index.ts";
+import { defineQueue } from "../../src/work/jobs/index.ts";
 import { inCluster, leaderOf } from "../cluster.ts";
 import { collect } from "../jobs/setup.ts";
 import { append, numbers, range, withLog } from "./setup.ts";

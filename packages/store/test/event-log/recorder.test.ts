@@ -1,7 +1,7 @@
 import { defineStream, type RecordingGap } from "@mosaik/streams";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineEventLog, type EventLog, type LoggedEvent } from "../../src/event-log/index.ts";
+import { defineEventLog, type EventLog, type LoggedEvent } from "../../src/work/event-log/index.ts";
 import type { Cluster } from "../cluster.ts";
 import { viewer } from "../view/setup.ts";
 import { type NumberOptions, numbers, range, withLog } from "./setup.ts";

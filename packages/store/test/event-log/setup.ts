@@ -1,5 +1,9 @@
 import { z } from "zod";
-import { defineEventLog, type EventLog, type EventLogOptions } from "../../src/event-log/index.ts";
+import {
+  defineEventLog,
+  type EventLog,
+  type EventLogOptions,
+} from "../../src/work/event-log/index.ts";
 import { type Client, type Cluster, inCluster, type Server } from "../cluster.ts";
 
 /** The options of a log of numbers. */

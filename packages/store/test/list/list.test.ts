@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
+import { readListItem } from "../../src/collections/list/operations.ts";
 import { defineList, type ListHandle, type SharedList } from "../../src/index.ts";
-import { readListItem } from "../../src/list/operations.ts";
 import { all, withClients } from "../clients.ts";
 import { checkModel, modelTtlMs } from "../collection/ordered-model.ts";
 

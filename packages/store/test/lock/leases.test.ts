@@ -7,7 +7,6 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { budgets, leaseBatchMax, longLocksMax } from "../../src/config.ts";
 import { call, countEntries, dataNode, keyspaceClient } from "../../src/index.ts";
-import { defineQueue } from "../../src/jobs/queue/define-queue.ts";
 import {
   holderOf,
   holdersCollection,
@@ -15,7 +14,8 @@ import {
   noticesCollection,
   renewLeases,
 } from "../../src/lock/lease-operations.ts";
-import { endLeases } from "../../src/tools/locks.ts";
+import { endLeases } from "../../src/server/tools/locks.ts";
+import { defineQueue } from "../../src/work/jobs/queue/define-queue.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 
 /** Starts a data node, an operator's connection to it, and a client. */

@@ -2,8 +2,8 @@ import { jsonCodec, rawCodec } from "@mosaik/primitives";
 import * as v from "valibot";
 import { expect, test } from "vitest";
 import { z } from "zod";
+import type { MapHandle } from "../../src/collections/map/map.ts";
 import { defineCell, defineMap, defineOnce, defineSet } from "../../src/index.ts";
-import type { MapHandle } from "../../src/map/map.ts";
 import { all, withClients } from "../clients.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });

@@ -1,10 +1,10 @@
-import { decodeKey } from "../../src/encoding/key-format.ts";
-import { Values } from "../../src/encoding/values.ts";
+import { decodeRankedItem, itemPrefix } from "../../src/collections/priority-queue/operations.ts";
+import { decodeKey } from "../../src/engine/encoding/key-format.ts";
+import { Values } from "../../src/engine/encoding/values.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import type { Entry, Key } from "../../src/index.ts";
-import { readQueueHead } from "../../src/jobs/queue/operations/queue-head.ts";
-import { queueKeys } from "../../src/jobs/queue/operations/queue-keys.ts";
-import { decodeRankedItem, itemPrefix } from "../../src/priority-queue/operations.ts";
+import { readQueueHead } from "../../src/work/jobs/queue/operations/queue-head.ts";
+import { queueKeys } from "../../src/work/jobs/queue/operations/queue-keys.ts";
 import type { Step } from "./events.ts";
 import { Book, Cache, Syncs, Ticks } from "./program.ts";
 import { Line, Members, Ranking, showRanked } from "./structures.ts";

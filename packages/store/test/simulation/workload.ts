@@ -7,7 +7,7 @@ import type {
   Workload,
   WorkloadRun,
 } from "@mosaik/simulator";
-import { endLeases, listLocks } from "../../src/tools/locks.ts";
+import { endLeases, listLocks } from "../../src/server/tools/locks.ts";
 import {
   checkCopies,
   checkExclusion,

@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { putEntry } from "../../src/engine/entry-operations.ts";
 import { call } from "../../src/engine/operation.ts";
-import { defineEventLog } from "../../src/event-log/index.ts";
 import {
   defineCell,
   defineList,
@@ -14,8 +13,6 @@ import {
   defineSet,
   encodeKey,
 } from "../../src/index.ts";
-import { defineQueue } from "../../src/jobs/index.ts";
-import { keyspaceClient } from "../../src/services.ts";
 import {
   describeCollection,
   type EntryEdit,
@@ -30,7 +27,10 @@ import {
   removeEntry,
   valueText,
   writeEntries,
-} from "../../src/tools/index.ts";
+} from "../../src/server/tools/index.ts";
+import { keyspaceClient } from "../../src/services.ts";
+import { defineEventLog } from "../../src/work/event-log/index.ts";
+import { defineQueue } from "../../src/work/jobs/index.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });

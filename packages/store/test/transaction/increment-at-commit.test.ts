@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
-import { defineCell } from "../../src/map/cell.ts";
-import { defineMap, type SharedMap, type TransactionMap } from "../../src/map/map.ts";
+import { defineCell } from "../../src/collections/map/cell.ts";
+import { defineMap, type SharedMap, type TransactionMap } from "../../src/collections/map/map.ts";
 import type { Transaction } from "../../src/transaction/transaction.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 

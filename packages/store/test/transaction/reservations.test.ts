@@ -1,13 +1,13 @@
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
+import { defineMap } from "../../src/collections/map/map.ts";
 import { reservationLimits, reservationMs } from "../../src/config.ts";
 import { catalogCollection } from "../../src/engine/common-operations.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import { call } from "../../src/engine/operation.ts";
-import { defineQueue } from "../../src/jobs/index.ts";
-import { defineMap } from "../../src/map/map.ts";
 import { endReservation, reserveKeys } from "../../src/transaction/reservation-operations.ts";
 import type { Transaction } from "../../src/transaction/transaction.ts";
+import { defineQueue } from "../../src/work/jobs/index.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../cluster.ts";
 
 const Views = defineMap("views", { schema: z.number() });

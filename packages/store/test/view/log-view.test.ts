@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineEventLog } from "../../src/event-log/index.ts";
-import { defineView } from "../../src/view/index.ts";
+import { defineEventLog } from "../../src/work/event-log/index.ts";
+import { defineView } from "../../src/work/view/index.ts";
 import { inCluster } from "../cluster.ts";
 import { append, type NumberOptions, numbers, range, withLog } from "../event-log/setup.ts";
 import { viewer } from "./setup.ts";

@@ -11,8 +11,8 @@ import {
 } from "@mosaik/store/tools";
 import type { Grant } from "@mosaik/transport";
 import { z } from "zod";
+import { hasEntry } from "../../../../store/src/collections/map/operations.ts";
 import { encodeReadOutcome } from "../../../../store/src/engine/requests.ts";
-import { hasEntry } from "../../../../store/src/map/operations.ts";
 import { defaultSpace } from "../../../../store/src/spaces/names.ts";
 import { dataNodeOffer, spaceOffer } from "../../../../store/src/spaces/offers.ts";
 import { keyspaceProtocol } from "../../../../store/src/wire.ts";

@@ -8,7 +8,7 @@ import type {
   WorkloadRun,
 } from "@mosaik/simulator";
 import { z } from "zod";
-import { defineMap } from "../../../src/map/map.ts";
+import { defineMap } from "../../../src/collections/map/map.ts";
 import { greedyBugs } from "./planted-bugs.ts";
 
 const Rows = defineMap("greedy-rows", { schema: z.number() });

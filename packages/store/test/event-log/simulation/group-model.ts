@@ -1,6 +1,6 @@
 // What a consumer group promises, stated over the journal of a seed.
 import { overlaps } from "@mosaik/simulator";
-import type { EventGap } from "../../../src/event-log/index.ts";
+import type { EventGap } from "../../../src/work/event-log/index.ts";
 import {
   type EventFacts,
   type GroupFacts,

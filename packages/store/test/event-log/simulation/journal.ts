@@ -1,13 +1,13 @@
 import type { Period, Process, Simulation } from "@mosaik/simulator";
 import { z } from "zod";
+import { defineMap } from "../../../src/index.ts";
 import {
   type ConsumerGroupStatus,
   defineEventLog,
   type EventGap,
   type EventInfo,
   type EventStart,
-} from "../../../src/event-log/index.ts";
-import { defineMap } from "../../../src/index.ts";
+} from "../../../src/work/event-log/index.ts";
 import type { Behaviour, GroupName, Plan, Release } from "./plan.ts";
 
 const schema = z.object({ serial: z.number(), padding: z.string() });

@@ -1,6 +1,6 @@
 import { isMosaikError, sleep } from "@mosaik/primitives";
 import type { Process } from "@mosaik/simulator";
-import type { Appended, EventLog } from "../../../src/event-log/index.ts";
+import type { Appended, EventLog } from "../../../src/work/event-log/index.ts";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";
 import {
   Commits,

@@ -1,6 +1,6 @@
 import { isMosaikError, sleep } from "@mosaik/primitives";
 import type { Process } from "@mosaik/simulator";
-import { defineView, type LogView } from "../../../src/view/index.ts";
+import { defineView, type LogView } from "../../../src/work/view/index.ts";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";
 import { defineLog, type Stage } from "./journal.ts";
 import type { Bookmark } from "./reader.ts";

@@ -1,7 +1,7 @@
 import { sleep } from "@mosaik/primitives";
 import type { Process, Program } from "@mosaik/simulator";
-import type { EventRun } from "../../../src/event-log/index.ts";
-import { type JobWorker, PermanentError, RetryLaterError } from "../../../src/jobs/index.ts";
+import type { EventRun } from "../../../src/work/event-log/index.ts";
+import { type JobWorker, PermanentError, RetryLaterError } from "../../../src/work/jobs/index.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";
 import { defineLog, Effects, inProcess, type RunFacts, type Stage, type Value } from "./journal.ts";
 import { type GroupName, groupNames, type Release, settings } from "./plan.ts";

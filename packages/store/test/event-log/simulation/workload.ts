@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import type { Dice, Machine, Process, Workload, WorkloadRun } from "@mosaik/simulator";
-import type { EventLog } from "../../../src/event-log/index.ts";
+import type { EventLog } from "../../../src/work/event-log/index.ts";
 import { collect } from "../../jobs/setup.ts";
 import { affects, insist } from "../../jobs/simulation/expectations.ts";
 import { checkGroup, checkRestoredGroup } from "./group-model.ts";

@@ -4,12 +4,12 @@ import { diagnostics } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/advanced";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { dataNode } from "../../../src/data-node/service.ts";
-import { reportLimits } from "../../../src/diagnostics/limits.ts";
-import { queueMetrics } from "../../../src/diagnostics/metrics.ts";
-import { DataNodeSection } from "../../../src/diagnostics/sections.ts";
-import { defineQueue } from "../../../src/jobs/index.ts";
+import { dataNode } from "../../../src/server/data-node/service.ts";
+import { reportLimits } from "../../../src/server/diagnostics/limits.ts";
+import { queueMetrics } from "../../../src/server/diagnostics/metrics.ts";
+import { DataNodeSection } from "../../../src/server/diagnostics/sections.ts";
 import { keyspaceClient } from "../../../src/services.ts";
+import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { type Cluster, inCluster } from "../../cluster.ts";
 import { hang, numbers } from "../setup.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { defineQueue, PermanentError, type Queue } from "../../../src/jobs/index.ts";
+import { defineQueue, PermanentError, type Queue } from "../../../src/work/jobs/index.ts";
 import { entriesOf, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
 
 const forgetful = { retain: { jobs: 0 }, retainFailed: { jobs: 0 } };

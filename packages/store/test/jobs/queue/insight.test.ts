@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import { defineMap } from "../../../src/collections/map/map.ts";
 import {
   defineSignal,
   type JobFilter,
@@ -9,8 +10,7 @@ import {
   type Queue,
   queueLimits,
   signalsOf,
-} from "../../../src/jobs/index.ts";
-import { defineMap } from "../../../src/map/map.ts";
+} from "../../../src/work/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import { collect, hang, numbers, withQueue } from "../setup.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { type JobOptions, PermanentError, type Queue } from "../../../src/jobs/index.ts";
+import { type JobOptions, PermanentError, type Queue } from "../../../src/work/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
 import { collect, entriesOf, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
 

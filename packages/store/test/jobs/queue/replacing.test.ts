@@ -7,7 +7,7 @@ import {
   PermanentError,
   type Queue,
   queueLimits,
-} from "../../../src/jobs/index.ts";
+} from "../../../src/work/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
 import { entriesOf, hang, numbers, withQueue } from "../setup.ts";
 

@@ -3,17 +3,17 @@ import * as v from "valibot";
 import { describe, expect, test } from "vitest";
 import { countEntries } from "../../../src/engine/common-operations.ts";
 import { call, getEntry } from "../../../src/index.ts";
-import { defineQueue } from "../../../src/jobs/index.ts";
-import { queueKeys } from "../../../src/jobs/queue/operations/queue-keys.ts";
-import { fireSchedule } from "../../../src/jobs/schedule/firing-operations.ts";
-import { storeSchedule } from "../../../src/jobs/schedule/operations.ts";
+import { leasesCollection } from "../../../src/lock/lease-operations.ts";
+import { defineQueue } from "../../../src/work/jobs/index.ts";
+import { queueKeys } from "../../../src/work/jobs/queue/operations/queue-keys.ts";
+import { fireSchedule } from "../../../src/work/jobs/schedule/firing-operations.ts";
+import { storeSchedule } from "../../../src/work/jobs/schedule/operations.ts";
 import {
   type ScheduledJob,
   scheduleId,
   schedulesCollection,
-} from "../../../src/jobs/schedule/record-operations.ts";
-import { putSchedule, removeSchedule } from "../../../src/jobs/schedule/schedule-records.ts";
-import { leasesCollection } from "../../../src/lock/lease-operations.ts";
+} from "../../../src/work/jobs/schedule/record-operations.ts";
+import { putSchedule, removeSchedule } from "../../../src/work/jobs/schedule/schedule-records.ts";
 import { type Client, inCluster, leaderOf } from "../../cluster.ts";
 import { collect } from "../setup.ts";
 

@@ -1,7 +1,7 @@
 // What the faults of a seed mean for the workloads of queues and workflows.
 import { isMosaikError } from "@mosaik/primitives";
 import type { FaultRecord, Machine, Simulation } from "@mosaik/simulator";
-import type { KeyspaceMember } from "../../../src/data-node/member.ts";
+import type { KeyspaceMember } from "../../../src/server/data-node/member.ts";
 
 /** The errors with which a call may fail while there are faults. */
 export const expectedCodes: readonly string[] = ["UNAVAILABLE", "NO_QUORUM", "UNKNOWN_OUTCOME"];

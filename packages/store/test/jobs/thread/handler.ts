@@ -1,7 +1,7 @@
 import { threadId } from "node:worker_threads";
 import { MosaikError } from "@mosaik/primitives";
-import { PermanentError, RetryLaterError } from "../../../src/jobs/failure.ts";
-import type { JobRun } from "../../../src/jobs/worker/worker-api.ts";
+import { PermanentError, RetryLaterError } from "../../../src/work/jobs/failure.ts";
+import type { JobRun } from "../../../src/work/jobs/worker/worker-api.ts";
 
 class CardDeclined extends PermanentError {
   override name = "CardDeclined";

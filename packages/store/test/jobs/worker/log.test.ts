@@ -1,8 +1,8 @@
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
-import { defineSignal, PermanentError, type Queue } from "../../../src/jobs/index.ts";
-import { reportRuns } from "../../../src/jobs/queue/operations/completing.ts";
-import { defineMap } from "../../../src/map/map.ts";
+import { defineMap } from "../../../src/collections/map/map.ts";
+import { defineSignal, PermanentError, type Queue } from "../../../src/work/jobs/index.ts";
+import { reportRuns } from "../../../src/work/jobs/queue/operations/completing.ts";
 import { inCluster } from "../../cluster.ts";
 import { entriesOf, hang, numbers, withQueue } from "../setup.ts";
 

@@ -8,7 +8,7 @@ import { createProcessReaper } from "@mosaik/testing/processes";
 import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { expect, it, onTestFinished } from "vitest";
-import { dataNode } from "../../../src/data-node/service.ts";
+import { dataNode } from "../../../src/server/data-node/service.ts";
 import { keyspaceClient } from "../../../src/services.ts";
 import { numbers } from "../setup.ts";
 

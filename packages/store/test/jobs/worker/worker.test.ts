@@ -4,14 +4,14 @@ import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import type { ChangeListener } from "../../../src/client/subscriptions.ts";
 import { pageBytesMax } from "../../../src/config.ts";
-import { queueMetrics } from "../../../src/diagnostics/metrics.ts";
-import { describeFailure } from "../../../src/jobs/failure.ts";
+import { queueMetrics } from "../../../src/server/diagnostics/metrics.ts";
+import { describeFailure } from "../../../src/work/jobs/failure.ts";
 import {
   defineQueue,
   type JobHandler,
   type JobRun,
   PermanentError,
-} from "../../../src/jobs/index.ts";
+} from "../../../src/work/jobs/index.ts";
 import { inCluster, leaderOf } from "../../cluster.ts";
 import { collect, hang, numbers, recordingLogger, untilWorkers, withQueue } from "../setup.ts";
 

@@ -2,7 +2,12 @@ import { isMosaikError } from "@mosaik/primitives";
 import { expect, it, onTestFinished } from "vitest";
 import { z } from "zod";
 import { budgets } from "../../../src/config.ts";
-import { defineQueue, type JobRun, PermanentError, type Queue } from "../../../src/jobs/index.ts";
+import {
+  defineQueue,
+  type JobRun,
+  PermanentError,
+  type Queue,
+} from "../../../src/work/jobs/index.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../../cluster.ts";
 import { entriesOf, hang, type NumberOptions, numbers, withQueue } from "../setup.ts";
 

@@ -6,7 +6,7 @@ import {
   type JobRun,
   PermanentError,
   type Queue,
-} from "../../../src/jobs/index.ts";
+} from "../../../src/work/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
 import { hang, type NumberOptions, nextDecline, numbers, withQueue } from "../setup.ts";
 

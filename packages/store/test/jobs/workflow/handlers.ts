@@ -1,5 +1,10 @@
 import { z } from "zod";
-import { defineSignal, PermanentError, type Queue, type Step } from "../../../src/jobs/index.ts";
+import {
+  defineSignal,
+  PermanentError,
+  type Queue,
+  type Step,
+} from "../../../src/work/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
 
 /** A signal with the name of whoever has approved. */

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineSignal, type JobRun, type Queue } from "../../../src/jobs/index.ts";
+import { defineSignal, type JobRun, type Queue } from "../../../src/work/jobs/index.ts";
 import { withQueue } from "../setup.ts";
 import { Approval, refuse, untilState } from "./handlers.ts";
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineSignal, queueLimits } from "../../../src/jobs/index.ts";
+import { defineSignal, queueLimits } from "../../../src/work/jobs/index.ts";
 import { withQueue } from "../setup.ts";
 import { Approval, refuse } from "./handlers.ts";
 

@@ -7,7 +7,7 @@ import {
   queueLimits,
   RetryLaterError,
   type Step,
-} from "../../../src/jobs/index.ts";
+} from "../../../src/work/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
 import { hang, nextDecline, numbers, recordingLogger, withQueue } from "../setup.ts";
 import { Approval, createLimiter, failOnce, refuse, timeline, untilState } from "./handlers.ts";

@@ -8,8 +8,8 @@ import type {
   WorkloadRun,
 } from "@mosaik/simulator";
 import { z } from "zod";
+import { defineMap } from "../../../src/collections/map/map.ts";
 import { reservationLimits, reservationMs } from "../../../src/config.ts";
-import { defineMap } from "../../../src/map/map.ts";
 import type { Transaction } from "../../../src/transaction/transaction.ts";
 import { contentionBugs } from "./planted-bugs.ts";
 

@@ -1,5 +1,5 @@
 import type { Period } from "@mosaik/simulator";
-import type { JobStatus, WorkerEvent } from "../../../../src/jobs/index.ts";
+import type { JobStatus, WorkerEvent } from "../../../../src/work/jobs/index.ts";
 import type { Behaviour, JobChange } from "./plan.ts";
 
 /** The value of a job. Ids are used again and again, but each call of `add` has its own serial number. */

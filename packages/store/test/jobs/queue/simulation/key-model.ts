@@ -1,5 +1,5 @@
 // What a queue promises about keys, stated over the journal of a seed. Nothing here looks inside the queue.
-import type { JobStatus } from "../../../../src/jobs/index.ts";
+import type { JobStatus } from "../../../../src/work/jobs/index.ts";
 import type { Journal, Step } from "./journal.ts";
 import type { KeyPlan } from "./plan.ts";
 

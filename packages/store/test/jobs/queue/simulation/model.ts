@@ -1,6 +1,6 @@
 // What a queue promises, stated over the journal of a seed. Nothing here looks inside the queue.
 import { overlaps } from "@mosaik/simulator";
-import type { JobState } from "../../../../src/jobs/index.ts";
+import type { JobState } from "../../../../src/work/jobs/index.ts";
 import { checkAdding, isSuperseded } from "./adding-model.ts";
 import { checkEvents } from "./event-model.ts";
 import {

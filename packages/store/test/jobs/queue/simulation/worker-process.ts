@@ -8,7 +8,7 @@ import {
   type JobWorker,
   PermanentError,
   RetryLaterError,
-} from "../../../../src/jobs/index.ts";
+} from "../../../../src/work/jobs/index.ts";
 import {
   type Journal,
   type Outcome,

@@ -6,7 +6,7 @@ import {
   type JobRun,
   PermanentError,
   type Step,
-} from "../../../../src/jobs/index.ts";
+} from "../../../../src/work/jobs/index.ts";
 import type { Journal } from "./journal.ts";
 import {
   type Instruction,

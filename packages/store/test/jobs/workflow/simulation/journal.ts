@@ -1,4 +1,4 @@
-import type { JobStatus } from "../../../../src/jobs/index.ts";
+import type { JobStatus } from "../../../../src/work/jobs/index.ts";
 
 /** Where and when a handler did something. Times are those of the simulation. */
 interface Occasion {

@@ -9,8 +9,8 @@ import type {
   WorkloadRun,
 } from "@mosaik/simulator";
 import type { KeyspaceMachine } from "../../../../src/engine/machine.ts";
-import type { Queue } from "../../../../src/jobs/index.ts";
-import { queueKeys } from "../../../../src/jobs/queue/operations/queue-keys.ts";
+import type { Queue } from "../../../../src/work/jobs/index.ts";
+import { queueKeys } from "../../../../src/work/jobs/queue/operations/queue-keys.ts";
 import { collect } from "../../setup.ts";
 import { affects, insist, mayResync, wasAccepted } from "../../simulation/expectations.ts";
 import {

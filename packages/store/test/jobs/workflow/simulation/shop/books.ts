@@ -1,4 +1,4 @@
-import type { JobStatus, JobStep } from "../../../../../src/jobs/index.ts";
+import type { JobStatus, JobStep } from "../../../../../src/work/jobs/index.ts";
 import type { Invoice } from "./invoices.ts";
 
 /** What the shop asks of the bank, the insurer and the carrier. */

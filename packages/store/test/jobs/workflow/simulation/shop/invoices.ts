@@ -3,7 +3,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import type { Process } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineMap } from "../../../../../src/index.ts";
-import type { Step } from "../../../../../src/jobs/index.ts";
+import type { Step } from "../../../../../src/work/jobs/index.ts";
 import type { Order, Release } from "./plan.ts";
 
 const OldInvoice = z.object({

@@ -10,7 +10,7 @@ import {
   PermanentError,
   RetryLaterError,
   type Step,
-} from "../../../../../src/jobs/index.ts";
+} from "../../../../../src/work/jobs/index.ts";
 import type { Books, Effect, Receipt } from "./books.ts";
 import { markPaid } from "./invoices.ts";
 import type { Flaw, Order, Plan, Release } from "./plan.ts";

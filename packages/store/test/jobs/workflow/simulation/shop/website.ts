@@ -1,6 +1,6 @@
 import type { Dice, Simulation } from "@mosaik/simulator";
 import type { Node } from "mosaik";
-import type { SignalDefinition } from "../../../../../src/jobs/index.ts";
+import type { SignalDefinition } from "../../../../../src/work/jobs/index.ts";
 import { insist, wasAccepted } from "../../../simulation/expectations.ts";
 import type { Books, SentSignal } from "./books.ts";
 import { Invoices, newInvoice } from "./invoices.ts";

@@ -1,0 +1,35 @@
+import { checkType, superjsonCodec } from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../client/client.ts";
+import { UnknownFields } from "../../engine/encoding/unknown-fields.ts";
+import { Values } from "../../engine/encoding/values.ts";
+import type { ValueOptions } from "./options.ts";
+
+/**
+ * Returns a function that gives all handles of a definition on one node the same parts, which `create` builds around
+ * the values. Nodes do not share them, because the values remember whether their node has read unknown fields.
+ *
+ * @throws `TypeError` if `unknownFields` is invalid.
+ */
+export function partsPerClient<Value, Parts>(
+  name: string,
+  { schema, codec = superjsonCodec, unknownFields = "keep" }: ValueOptions<Value, unknown>,
+  create: (values: Values<Value>) => Parts,
+): (client: KeyspaceClient) => Parts {
+  const isPolicy = unknownFields === "keep" || unknownFields === "drop";
+  checkType(`\`unknownFields\` of "${name}"`, '"keep" or "drop"', unknownFields, isPolicy);
+  const created = new WeakMap<KeyspaceClient, Parts>();
+  return (client) => {
+    let parts = created.get(client);
+    if (parts === undefined) {
+      const unknown = unknownFields === "keep" ? new UnknownFields(name, schema, codec) : undefined;
+      parts = create(new Values(name, schema, codec, "value", unknown));
+      created.set(client, parts);
+    }
+    return parts;
+  };
+}
+
+/** The id of the codec of a definition. */
+export function codecIdOf({ codec = superjsonCodec }: Pick<ValueOptions<never>, "codec">): string {
+  return codec.id;
+}

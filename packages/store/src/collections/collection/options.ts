@@ -1,0 +1,209 @@
+import {
+  type Codec,
+  checkDefineArguments,
+  checkInteger,
+  checkOptions,
+  checkSchemas,
+  checkType,
+  type OptionNames,
+  type SchemaOption,
+} from "@mosaik/primitives";
+import type { WaitOptions } from "../../client/client.ts";
+import { checkCollectionName } from "../../client/definition.ts";
+import { ttlMsMax } from "../../config.ts";
+import type { CollectionKey } from "../../engine/encoding/key-format.ts";
+import type { KeySelection } from "../../engine/encoding/keys.ts";
+import type { CollectionLimit } from "../../engine/operation.ts";
+import { checkNoSeparator, type SpaceOptions } from "../../spaces/names.ts";
+import type { Lifetime } from "../map/operations.ts";
+
+/** The options that every collection with values accepts in its definition. */
+export interface ValueOptions<Value, Input = Value> extends SpaceOptions {
+  /**
+   * The schema of the values, from any Standard Schema library. Each node checks what it writes and what it reads, so
+   * releases with different schemas can share a collection.
+   */
+  readonly schema: SchemaOption<Value, Input>;
+  /**
+   * How values are encoded as bytes. The codec cannot change once the collection exists. Plain
+   * numbers bypass the codec, so that the data nodes can increment them. Default: superjson.
+   */
+  readonly codec?: Codec | undefined;
+  /**
+   * What a write does to the fields of a stored value that this schema strips, because another release has added them.
+   * Default: `"keep"`, with which a write preserves them or fails with `REJECTED`. `"drop"` erases them, which suits
+   * caches, and a release that removes a field on purpose.
+   */
+  readonly unknownFields?: "keep" | "drop" | undefined;
+}
+
+export const valueOptions: OptionNames<ValueOptions<never>> = {
+  schema: true,
+  codec: true,
+  unknownFields: true,
+  space: true,
+};
+
+/**
+ * A size limit for one collection, within the quota of the whole key space. A write that would
+ * exceed the limit fails with `QUOTA_EXCEEDED` and changes nothing.
+ *
+ * The data nodes store the limit with the collection, so it also applies to nodes whose definition
+ * has no `limit`. If definitions differ, the definition that was last used to open or write the
+ * collection wins. Pass `limit: {}` to remove a stored limit.
+ */
+export interface LimitOptions {
+  /** The maximum number of entries. Default: no limit. */
+  readonly entries?: number | undefined;
+  /**
+   * The maximum size of all encoded keys and values in bytes, as `node.data.list()` reports it.
+   * Default: no limit.
+   */
+  readonly bytes?: number | undefined;
+}
+
+/** A size limit for a map or a set. With `whenFull: "evict"`, the collection becomes a cache. */
+export interface CacheLimitOptions extends LimitOptions {
+  /**
+   * What happens when a write would exceed the limit. Default: `"refuse"`, which fails the write
+   * with `QUOTA_EXCEEDED`.
+   *
+   * `"evict"` removes the entries that were **written longest ago**. This is not LRU: reads do not
+   * count, because they do not pass through the log. Watchers see a change of the kind `evicted`.
+   * If the whole key space is full, a cache also evicts its own entries to make room, but never the
+   * entries of another collection.
+   */
+  readonly whenFull?: "refuse" | "evict" | undefined;
+}
+
+const limitOptions: OptionNames<LimitOptions> = { entries: true, bytes: true };
+const cacheLimitOptions: OptionNames<CacheLimitOptions> = { ...limitOptions, whenFull: true };
+
+/** Checks the `limit` of a definition, and returns it as a part of its collection. @throws `TypeError` or `RangeError`. */
+export function readLimit(
+  name: string,
+  options: CacheLimitOptions | undefined,
+  { mayEvict }: { readonly mayEvict: boolean },
+): { readonly limit?: CollectionLimit } {
+  if (options === undefined) return {};
+  const owner = `the limit of "${name}"`;
+  const isObject = typeof options === "object" && options !== null;
+  checkType(owner, "an object such as { entries: 10_000 }", options, isObject);
+  checkOptions(owner, options, mayEvict ? cacheLimitOptions : limitOptions);
+  const { entries, bytes, whenFull = "refuse" } = options;
+  if (entries !== undefined) checkInteger(`entries in ${owner}`, entries, 1);
+  if (bytes !== undefined) checkInteger(`bytes in ${owner}`, bytes, 1);
+  const isPolicy = whenFull === "refuse" || whenFull === "evict";
+  checkType(`whenFull in ${owner}`, '"refuse" or "evict"', whenFull, isPolicy);
+  const evicts = whenFull === "evict";
+  if (evicts && (entries ?? bytes) === undefined)
+    throw new TypeError(`${owner} needs entries or bytes, or it would never evict anything`);
+  return { limit: { entries, bytes, evicts } };
+}
+
+/** Options of a write that can give an entry a TTL. */
+export interface TtlOptions extends WaitOptions {
+  /**
+   * The TTL: how long the entry lives after this write, in whole milliseconds from 1 to 100 years.
+   * Each method says what it does without this option.
+   */
+  readonly ttlMs?: number | undefined;
+}
+
+export const ttlOptions: OptionNames<TtlOptions> = { ttlMs: true, signal: true };
+
+/** Options of `set`. Without `ttlMs` and `keepTtl`, the entry never expires, even if it had a TTL before. */
+export interface SetOptions extends TtlOptions {
+  /** Keeps the entry's current TTL. It cannot be combined with `ttlMs`. Default: false. */
+  readonly keepTtl?: boolean | undefined;
+}
+
+export const setOptions: OptionNames<SetOptions> = { ...ttlOptions, keepTtl: "boolean" };
+
+/** Options of `increment`. */
+export interface IncrementOptions extends WaitOptions {
+  /** The TTL in milliseconds, if the increment creates the entry. An existing entry keeps its TTL. Default: none. */
+  readonly ttlMs?: number | undefined;
+  /** The lowest allowed result. Below it, the call fails with `REJECTED`. Default: no limit. */
+  readonly min?: number | undefined;
+  /** The highest allowed result. Above it, the call fails with `REJECTED`. Default: no limit. */
+  readonly max?: number | undefined;
+}
+
+export const incrementOptions: OptionNames<IncrementOptions> = {
+  ...ttlOptions,
+  min: true,
+  max: true,
+};
+
+/** Selects a range of keys in a replica. */
+export interface RangeOptions<K> extends KeySelection<K> {
+  /** The maximum number of entries to return. Default: all. */
+  readonly limit?: number | undefined;
+}
+
+export const rangeOptions: OptionNames<RangeOptions<CollectionKey>> = {
+  prefix: true,
+  start: true,
+  end: true,
+  reverse: "boolean",
+  limit: true,
+};
+
+/** Selects a range of keys to read from the data nodes. */
+export interface ScanOptions<K> extends RangeOptions<K>, WaitOptions {}
+
+export const scanOptions: OptionNames<ScanOptions<CollectionKey>> = {
+  ...rangeOptions,
+  signal: true,
+};
+
+/** Checks the arguments of a function such as `defineMap`. @throws `TypeError` or `RangeError`. */
+export function checkDefinitionOptions(
+  factory: string,
+  name: string,
+  options: { readonly schema: unknown; readonly codec?: Pick<Codec, "id"> | undefined },
+  known: object,
+): void {
+  checkDefineArguments(factory, name, options, known);
+  checkCollectionName(name);
+  checkNoSeparator("a collection", name);
+  const { schema, codec } = options;
+  const hasSchema = schema !== undefined;
+  checkType(`\`schema\` of "${name}"`, "a schema, such as z.string()", schema, hasSchema);
+  checkSchemas(`"${name}"`, options, ["schema", "key"]);
+  const isCodec = codec === undefined || typeof codec?.id === "string";
+  checkType(`\`codec\` of "${name}"`, "a codec, such as jsonCodec", codec, isCodec);
+}
+
+/**
+ * Returns what a write with these options does to the TTL.
+ *
+ * @param otherwise - what the write does if it has neither `ttlMs` nor `keepTtl`.
+ * @throws `RangeError` or `TypeError` if the TTL is invalid.
+ */
+export function lifetimeOf(
+  collection: string,
+  { ttlMs, keepTtl }: SetOptions = {},
+  otherwise: "keep" | "forever" = "forever",
+): Lifetime {
+  if (ttlMs === undefined) return keepTtl === true ? "keep" : otherwise;
+  if (keepTtl === true) {
+    throw new TypeError(`a write to "${collection}" cannot have both ttlMs and keepTtl`);
+  }
+  checkInteger(`ttlMs of a write to "${collection}"`, ttlMs, 1, ttlMsMax);
+  return ttlMs;
+}
+
+/** The number of entries that a range may return. @throws `RangeError`. */
+export function limitOf(collection: string, limit: number = Number.POSITIVE_INFINITY): number {
+  if (limit !== Number.POSITIVE_INFINITY) checkInteger(`the limit for "${collection}"`, limit, 0);
+  return limit;
+}
+
+/** The items of an iterable. A string is refused, because it would be taken apart into characters. @throws `TypeError`. */
+export function arrayFrom<Item>(name: string, items: Iterable<Item>): Item[] {
+  const isIterable = typeof items === "object" && items !== null && Symbol.iterator in items;
+  checkType(name, "an array or another iterable", items, isIterable);
+  return [...items];
+}

@@ -1,0 +1,139 @@
+import { inBatches, isMosaikError, MosaikError } from "@mosaik/primitives";
+import type { Executor, WaitOptions } from "../../client/client.ts";
+import { pageBytesMax, pageEntriesMax } from "../../config.ts";
+import { type Page, type PageRequest, readPage } from "../../engine/common-operations.ts";
+import {
+  type CollectionRef,
+  call,
+  type Operation,
+  type WriteOperation,
+} from "../../engine/operation.ts";
+import { type Entry, type Key, keyAfter, type Range } from "../../engine/table.ts";
+import { getTtl } from "../map/operations.ts";
+import { type Protection, runOverwrite } from "./overwrite.ts";
+
+/** One collection, reached through a client or through a transaction. The handles of all kinds are built on it. */
+export class RemoteTable {
+  readonly collection: CollectionRef;
+  readonly #executor: Executor;
+  readonly #protection: Protection;
+
+  constructor(executor: Executor, collection: CollectionRef, protection: Protection = {}) {
+    this.#protection = protection;
+    this.#executor = executor;
+    this.collection = collection;
+  }
+
+  run<Input, Output>(
+    operation: Operation<Input, Output>,
+    input: NoInfer<Input>,
+    options: WaitOptions | undefined,
+  ): Promise<Output> {
+    return this.#executor.run(call(this.collection, operation, input), { signal: options?.signal });
+  }
+
+  /** Like `run`, for a write that may replace stored values, whose unknown fields it must not erase. */
+  overwrite<Input, Output>(
+    operation: WriteOperation<Input, Output>,
+    input: NoInfer<Input>,
+    options: WaitOptions | undefined,
+  ): Promise<Output> {
+    const write = call(this.collection, operation, input);
+    return runOverwrite(this.#executor, write, this.#protection, { signal: options?.signal });
+  }
+
+  /** The milliseconds that an entry has left, `Infinity` if it never expires, or `undefined` if there is none. */
+  async ttl(key: Key, options: WaitOptions | undefined): Promise<number | undefined> {
+    const ttlMs = await this.run(getTtl, key, options);
+    return ttlMs === null ? Number.POSITIVE_INFINITY : ttlMs;
+  }
+
+  /**
+   * Reads at most `limit` entries of a range, a page at a time, and yields the result of `read` for
+   * each entry.
+   */
+  async *scan<Item>(
+    range: Range,
+    limit: number,
+    options: WaitOptions | undefined,
+    read: (key: Key, entry: Entry) => Item,
+    operation: Operation<PageRequest, Page> = readPage,
+  ): AsyncGenerator<Item, void> {
+    let rest = range;
+    for (let left = limit; left > 0; ) {
+      const request = { ...rest, limit: Math.min(left, pageEntriesMax) };
+      const { entries, isLast } = await this.run(operation, request, options);
+      for (const [key, entry] of entries) {
+        options?.signal?.throwIfAborted();
+        yield read(key, entry);
+      }
+      const last = entries.at(-1)?.[0];
+      if (isLast || last === undefined) return;
+      left -= entries.length;
+      rest = range.reverse ? { ...range, end: last } : { ...range, start: keyAfter(last) };
+    }
+  }
+
+  /**
+   * Writes many items in atomic parts, one part after the other, and returns the sum of what `write` returns.
+   *
+   * @throws the error of the part that failed, with the number of items before that part in `data.written`.
+   */
+  async writeInParts<Item>(
+    items: readonly Item[],
+    bytesOf: (item: Item) => number,
+    write: (part: readonly Item[]) => Promise<number>,
+  ): Promise<number> {
+    let sum = 0;
+    let written = 0;
+    const limits = { itemsMax: pageEntriesMax, bytesMax: pageBytesMax, bytesOf };
+    for (const part of inBatches(items, limits)) {
+      try {
+        sum += await write(part);
+      } catch (error) {
+        throw afterParts(
+          error,
+          written,
+          `the first ${written} of ${items.length} items were written to "${this.collection.name}"`,
+        );
+      }
+      written += part.length;
+    }
+    return sum;
+  }
+
+  /**
+   * Repeats a write that removes a page of entries at most, until it removes fewer, and returns the total.
+   *
+   * @throws the error of the step that failed, with the number of entries removed before it in `data.written`.
+   */
+  async removeInSteps(step: () => Promise<number>): Promise<number> {
+    for (let total = 0; ; ) {
+      const removed = await step().catch((error: unknown) => {
+        throw afterParts(
+          error,
+          total,
+          `${total} entries were removed from "${this.collection.name}"`,
+        );
+      });
+      total += removed;
+      if (removed < pageEntriesMax) return total;
+    }
+  }
+}
+
+/** Most errors promise that nothing has changed, which is not true of a call whose earlier parts were written. */
+function afterParts(error: unknown, written: number, what: string): unknown {
+  if (written === 0 || !isMosaikError(error)) return error;
+  const { code, detail, message, data } = error;
+  return new MosaikError(code, `${what}, and then: ${message}`, {
+    detail,
+    cause: error,
+    data: { ...data, written },
+  });
+}
+
+/** What a key counts towards the size of a request. It is a generous bound, on which the documented batch sizes rest. */
+export function keyBytes(key: Key): number {
+  return 2 * key.length + 3;
+}

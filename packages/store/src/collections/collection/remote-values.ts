@@ -1,0 +1,246 @@
+import {
+  checkOptions,
+  checkType,
+  equalBytes,
+  isMosaikError,
+  MosaikError,
+  type Schema,
+  sha256,
+  waitOptions,
+} from "@mosaik/primitives";
+import type { WaitOptions } from "../../client/client.ts";
+import type { TransactionExecutor } from "../../client/definition.ts";
+import { writeBytesMax } from "../../config.ts";
+import { describePlace } from "../../engine/encoding/errors.ts";
+import type { CollectionKey } from "../../engine/encoding/key-format.ts";
+import { decodeNumberValue, encodeNumberValue } from "../../engine/encoding/value-format.ts";
+import type { Values } from "../../engine/encoding/values.ts";
+import { call } from "../../engine/operation.ts";
+import type { Key } from "../../engine/table.ts";
+import {
+  addEntries,
+  type Bound,
+  type Comparison,
+  getValue,
+  type Increment,
+  incrementEntry,
+  setEntries,
+  swapEntry,
+} from "../map/operations.ts";
+import { comparedBytesMax, requestOverheadBytes } from "./config.ts";
+import {
+  type IncrementOptions,
+  incrementOptions,
+  lifetimeOf,
+  type SetOptions,
+  setOptions,
+  type TtlOptions,
+  ttlOptions,
+} from "./options.ts";
+import { keyBytes, type RemoteTable } from "./remote-table.ts";
+import { numberRulesOf } from "./schema-bounds.ts";
+
+/** The place of a value: its key in the table, and the application's key for error messages, if it has one. */
+export interface Slot {
+  readonly encoded: Key;
+  readonly key?: CollectionKey;
+}
+
+/** The place of the value of a cell or a write-once value. */
+export const onlySlot: Slot = { encoded: "" };
+
+/** The reads and writes of single values that maps, cells and write-once values share. They are documented there. */
+export class RemoteValues<Value> {
+  readonly #table: RemoteTable;
+  readonly #values: Values<Value>;
+  readonly #schema: Schema<Value>;
+  readonly #name: string;
+
+  constructor(table: RemoteTable, values: Values<Value>, schema: Schema<Value>) {
+    this.#table = table;
+    this.#values = values;
+    this.#schema = schema;
+    this.#name = table.collection.name;
+  }
+
+  /** Encodes a value, and checks that it fits into a write. @throws `INVALID_VALUE` or `TOO_LARGE`. */
+  encode(slot: Slot, value: unknown): Uint8Array {
+    return encodeToFit(this.#name, this.#values, slot, value);
+  }
+
+  async get({ encoded, key }: Slot, options: WaitOptions | undefined): Promise<Value | undefined> {
+    checkOptions("get()", options, waitOptions);
+    const bytes = await this.#table.run(getValue, encoded, options);
+    return bytes && this.#values.decode(bytes, key);
+  }
+
+  set(slot: Slot, value: unknown, options: SetOptions | undefined): Promise<void> {
+    checkOptions("set()", options, setOptions);
+    const lifetime = lifetimeOf(this.#name, options);
+    const entries = [[slot.encoded, this.encode(slot, value)] as const];
+    return this.#table.overwrite(setEntries, { entries, lifetime }, options);
+  }
+
+  async setIfAbsent(slot: Slot, value: unknown, options: TtlOptions | undefined): Promise<boolean> {
+    const lifetime = lifetimeOf(this.#name, options);
+    const entries = [[slot.encoded, this.encode(slot, value)] as const];
+    return (await this.#table.run(addEntries, { entries, lifetime }, options)) === 1;
+  }
+
+  async compareAndSet(
+    slot: Slot,
+    expectedValue: unknown,
+    nextValue: unknown,
+    options: TtlOptions | undefined,
+  ): Promise<boolean> {
+    checkOptions("compareAndSet()", options, ttlOptions);
+    const lifetime = lifetimeOf(this.#name, options, "keep");
+    const next = nextValue === undefined ? null : this.encode(slot, nextValue);
+    const swap = (expected: Comparison | null, next: Uint8Array | null): Promise<boolean> =>
+      this.#table.run(swapEntry, { key: slot.encoded, expected, next, lifetime }, options);
+    if (expectedValue === undefined) return swap(null, next);
+    const read = () => this.#table.run(getValue, slot.encoded, options);
+    const change = { key: slot.key, expected: expectedValue, next };
+    return swapIfEqual<typeof next>(this.#values, change, swap, read);
+  }
+
+  async increment(slot: Slot, by: number, options: IncrementOptions = {}): Promise<number> {
+    checkOptions("increment()", options, incrementOptions);
+    const result = await this.#table.run(
+      incrementEntry,
+      this.#increment(slot, by, options),
+      options,
+    );
+    this.#checkResult(slot, result);
+    return result;
+  }
+
+  incrementAtCommit(
+    transaction: TransactionExecutor,
+    slot: Slot,
+    by: number,
+    options: IncrementOptions = {},
+  ): void {
+    checkOptions("incrementAtCommit()", options, incrementOptions);
+    options.signal?.throwIfAborted();
+    const adding = call(this.#table.collection, incrementEntry, this.#increment(slot, by, options));
+    transaction.postpone(slot.encoded, adding, (result) => this.#checkResult(slot, result));
+  }
+
+  #increment(slot: Slot, by: number, options: IncrementOptions): Increment {
+    const lifetime = lifetimeOf(this.#name, options);
+    const rules = numberRulesOf(this.#schema);
+    const bounds: Bound[] = [...rules.bounds];
+    if (options.min !== undefined) bounds.push(["at least", this.#finite("min", options.min)]);
+    if (options.max !== undefined) bounds.push(["at most", this.#finite("max", options.max)]);
+    this.#finite("the amount", by);
+    if (rules.isInteger && !Number.isInteger(by)) {
+      throw this.#invalid(slot, `its schema accepts only integers, but the amount is ${by}`);
+    }
+    const created = this.#mayCreate(slot, by) ? lifetime : null;
+    return { key: slot.encoded, by, bounds, created };
+  }
+
+  /** Whether the schema accepts a number as a first value. @throws `INVALID_VALUE` if it converts the number. */
+  #mayCreate(slot: Slot, value: number): boolean {
+    let bytes: Uint8Array;
+    try {
+      bytes = this.#values.encode(value);
+    } catch {
+      // The amount need not be a valid value: -1 is a fine change of a stock that cannot be negative.
+      return false;
+    }
+    if (decodeNumberValue(bytes) !== undefined) return equalBytes(bytes, encodeNumberValue(value));
+    throw this.#invalid(slot, "its schema converts numbers; use a transaction instead");
+  }
+
+  /** Data nodes cannot run a schema, so a rule that is not a bound can only be checked afterwards. */
+  #checkResult({ key }: Slot, result: number): void {
+    try {
+      this.#values.decode(encodeNumberValue(result), key);
+    } catch (cause) {
+      const place = { collection: this.#name, field: "value", key };
+      const message =
+        `${describePlace(place)} was incremented to ${result}, which its schema does not accept, so reading it fails ` +
+        "until it is changed again. Prevent this with the options min and max, or call increment() in a transaction";
+      throw new MosaikError("UNREADABLE_VALUE", message, { cause, data: { ...place, result } });
+    }
+  }
+
+  #finite(what: string, value: number): number {
+    const name = `${what} of an increment in "${this.#name}"`;
+    checkType(name, "a number", value, typeof value === "number");
+    if (!Number.isFinite(value)) throw new RangeError(`${name} must be finite, got ${value}`);
+    return value;
+  }
+
+  #invalid({ key }: Slot, problem: string): MosaikError {
+    const place = { collection: this.#name, field: "value", key };
+    const message = `cannot increment ${describePlace(place)}: ${problem}`;
+    return new MosaikError("INVALID_VALUE", message, { detail: "schema", data: place });
+  }
+}
+
+/** Encodes a value, and checks that it fits into a write. @throws `INVALID_VALUE` or `TOO_LARGE`. */
+export function encodeToFit<Value>(
+  collection: string,
+  values: Values<Value>,
+  { encoded, key }: Slot,
+  value: unknown,
+): Uint8Array {
+  const bytes = values.encode(value, key);
+  const bytesMax = writeBytesMax - requestOverheadBytes - keyBytes(encoded);
+  if (bytes.byteLength <= bytesMax) return bytes;
+  const place = { collection, field: "value", key };
+  const message = `${describePlace(place)} has ${bytes.byteLength} bytes, but at most ${bytesMax} are allowed; store it elsewhere and keep a reference`;
+  throw new MosaikError("TOO_LARGE", message, { data: { ...place, bytes: bytes.byteLength } });
+}
+
+/**
+ * Carries out a compare-and-set. Data nodes compare bytes, but an equal value may be stored as other bytes. So after a
+ * mismatch this node compares the stored value itself, and tries again with exactly its bytes. Only such a value can
+ * have unknown fields, which the new value then keeps.
+ */
+export async function swapIfEqual<Next extends Uint8Array | null>(
+  values: Values<unknown>,
+  change: {
+    readonly key?: CollectionKey | undefined;
+    readonly expected: unknown;
+    readonly next: Next;
+  },
+  swap: (expected: Comparison, next: Next | Uint8Array) => Promise<boolean>,
+  read: () => Promise<Uint8Array | undefined>,
+): Promise<boolean> {
+  const expected = values.expect(change.expected, change.key);
+  const comparisonOf = (bytes: Uint8Array): Comparison =>
+    bytes.byteLength > comparedBytesMax ? { sha256: sha256(bytes) } : bytes;
+  let next: Next | Uint8Array = change.next;
+  for (let bytes = expected.bytes; ; ) {
+    if (bytes !== undefined && (await swap(comparisonOf(bytes), next))) return true;
+    bytes = await read();
+    if (bytes === undefined || !expected.matches(bytes)) return false;
+    if (change.next !== null) next = values.keepUnknownFields(bytes, change.next, change.key);
+  }
+}
+
+/** Decodes what a call has removed. If that fails, the error carries the bytes, because they are stored nowhere else. */
+export function decodeRemoved<Item>(
+  collection: string,
+  bytes: Uint8Array,
+  decode: () => Item,
+): Item {
+  try {
+    return decode();
+  } catch (error) {
+    if (!isMosaikError(error, "UNREADABLE_VALUE")) throw error;
+    const { cause, data } = error;
+    const reason = cause instanceof Error ? cause.message : error.message;
+    const message =
+      `an entry was removed from "${collection}", but this node cannot read it: ${reason}. Its encoded value is in ` +
+      "data.bytes of this error. Remove entries in a transaction to keep such an entry stored";
+    throw new MosaikError("UNREADABLE_VALUE", message, {
+      cause,
+      data: { ...data, bytes: bytes.slice() },
+    });
+  }
+}

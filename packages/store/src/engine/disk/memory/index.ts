@@ -1,0 +1,32 @@
+/**
+ * The disk engine of the key space on a simulated disk, for tests that crash data nodes.
+ *
+ * @module
+ */
+import type { DiskLimits } from "../../../config.ts";
+import { DiskEngine } from "../disk-engine.ts";
+import type { DataEngine } from "../disk-machine.ts";
+import { ModelRows } from "./model-rows.ts";
+
+/** So small that a few dozen entries already split, merge and evict blocks. */
+const modelLimits: DiskLimits = { blockBytes: 256, cacheBytes: 2_048, verifiedBytes: 1_024 };
+
+/**
+ * The disk engine on a simulated disk, for tests under virtual time. It loses what was not synced when the disk crashes,
+ * and notices damage as the real engine does. Each checkpoint rewrites its whole file, so it suits only small states.
+ *
+ * @example
+ * ```ts
+ * import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
+ * import { dataNode } from "@mosaik/store";
+ * import { modelEngine } from "@mosaik/store/memory";
+ *
+ * const storage = memoryStorage({ disk: new MemoryDisk() });
+ * const service = dataNode({ founders: 3, storage, engine: modelEngine });
+ * console.log(service.dependencies); // [ 'discovery', 'groups' ]
+ * ```
+ */
+export const modelEngine: DataEngine = async (files) => {
+  const rows = await ModelRows.open(files.directory, files.name);
+  return DiskEngine.open(rows, modelLimits, (error) => files.failed(error));
+};

@@ -1,0 +1,503 @@
+import { isMosaikError, MosaikError, OncePerTurn } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import {
+  bookkeepingBytes,
+  encodedKeyBytesMax,
+  messageBytesTarget,
+  peerLimits,
+  readBytesMax,
+  turnLimits,
+} from "../../config.ts";
+import type { CommandResult, FrameFailure, Stamp, WriteFrame } from "../../engine/commands.ts";
+import { catalogCollection } from "../../engine/common-operations.ts";
+import { unlessEngineFails } from "../../engine/engine.ts";
+import type { Reservation } from "../../engine/head.ts";
+import { call, type Requirement } from "../../engine/operation.ts";
+import type { Registry } from "../../engine/registry.ts";
+import { encodeRead } from "../../engine/requests.ts";
+import type { Subject } from "../../spaces/names.ts";
+import { findWhereabouts } from "../../spaces/whereabouts.ts";
+import {
+  type DataNodeStatus,
+  type KeyspaceLink,
+  type KeyspaceMessage,
+  type Numbered,
+  numberedBytes,
+  type Reply,
+  type Request,
+} from "../../wire.ts";
+import { ClientRights, encodeRefusal, unmetError } from "./client-rights.ts";
+import type { LeaseAudits } from "./lease-audits.ts";
+import type { KeyspaceMember } from "./member.ts";
+import type { PeerLoad } from "./peer-loads.ts";
+import type { ReadSlices } from "./read-slices.ts";
+import type { Turns } from "./turns.ts";
+import type { ServedWatch, Watches } from "./watches.ts";
+import type { FrameSource, Piece } from "./write-queue.ts";
+import type { WriteTurns } from "./write-turns.ts";
+
+/** What a link needs from its data node. */
+export interface Server {
+  readonly context: ServiceContext;
+  readonly member: KeyspaceMember;
+  readonly registry: Registry;
+  readonly audits: LeaseAudits;
+  readonly watches: Watches;
+  readonly readSlices: ReadSlices;
+  readonly turns: Turns;
+  readonly writeTurns: WriteTurns;
+  /** The time for a request; `undefined` if this data node cannot serve requests yet. */
+  stamp(): Stamp | undefined;
+  status(): Omit<DataNodeStatus, "areWatchesCurrent">;
+}
+
+/** A read that has passed the barrier and may be answered. `readAt` is the time at which it arrived. */
+interface ReadyRead {
+  readonly read: Numbered;
+  readonly readAt: number;
+}
+
+/** A data node's end of the link to one client. */
+export class ClientLink implements FrameSource {
+  readonly #link: KeyspaceLink;
+  readonly #server: Server;
+  readonly #load: PeerLoad;
+  readonly #rights: ClientRights;
+  readonly #watches = new Map<number, ServedWatch>();
+  /** Watches that wait for a barrier or for the gate before they start. */
+  readonly #starting = new Set<ServedWatch>();
+  #readyReads: ReadyRead[] = [];
+  /** Watches that have started, but are behind and not in a feed. */
+  readonly #behind = new Set<ServedWatch>();
+  readonly #nextCatchUp: OncePerTurn;
+  readonly #fellBehind = (watch: ServedWatch): void => {
+    this.#behind.add(watch);
+    this.#nextCatchUp.schedule();
+  };
+  readonly #refused = (watch: ServedWatch, error: MosaikError): void => {
+    this.#unwatch(watch.id);
+    this.#notWatched(watch, error);
+  };
+  /** Answers reads, and lets watches catch up, for as long as it is this peer's turn. */
+  readonly #work = (): void => {
+    const { turns, context } = this.#server;
+    const startMs = context.clock.monotonic();
+    this.#answerReads();
+    this.#catchUp();
+    turns.demanded(this.#load, this.#backlogCost);
+    if (this.#readyReads.length + this.#behind.size === 0) this.#backlogCost = 0;
+    if (turns.isBusy(this.#load)) turns.worked(context.clock.monotonic() - startMs);
+  };
+  /** The cost of that work since there was last none left. */
+  #backlogCost = 0;
+  /** The refusals that were sent since the link was last seen to have room. */
+  #unreadRefusals = 0;
+  /** Whether the peer has asked for the status, and so wants to hear when it changes. */
+  #wantsStatus = false;
+
+  constructor(link: KeyspaceLink, server: Server, load: PeerLoad, closed: () => void) {
+    this.#link = link;
+    this.#server = server;
+    this.#load = load;
+    const { gate, clock } = server.context;
+    this.#nextCatchUp = new OncePerTurn(clock, this.#work);
+    this.#rights = new ClientRights(gate, server.registry, link.peer);
+    load.links++;
+    this.#followRate();
+    link.listen({
+      message: (message) => this.#receive(message),
+      drained: () => this.#resume(),
+      closed: () => {
+        for (const id of this.#watches.keys()) this.#unwatch(id);
+        load.reads -= this.#readyReads.splice(0).length;
+        load.writes.closed(this);
+        if (--load.links === 0) {
+          server.turns.left(load);
+          load.readRate.stopWaiting();
+          load.writes.rate.stopWaiting();
+        }
+        closed();
+      },
+    });
+  }
+
+  /** False for the links over which data nodes only compare their clocks. */
+  get isOfClient(): boolean {
+    return this.#wantsStatus;
+  }
+
+  get watchCount(): number {
+    return this.#watches.size;
+  }
+
+  get isFull(): boolean {
+    return this.#link.full;
+  }
+
+  isHeld(token: number): boolean {
+    return this.#server.member.machine.reservations.held.some((one) => one.token === token);
+  }
+
+  /** Tells the peer which of its reservations have begun, and proposes its writes that no longer have to wait. */
+  followReservations(begun: readonly Reservation[]): void {
+    // If the link is full, the client finds out when it repeats its request.
+    for (const { peer, id } of begun)
+      if (peer === this.#link.peer && this.isOfClient && !this.#link.full)
+        this.#link.send({ kind: "reserved", id });
+    this.#server.writeTurns.serve(this.#load);
+  }
+
+  /** Rights and the time are looked up only now, because the writes may have waited for long. */
+  async propose({ frame, queued }: Piece): Promise<CommandResult> {
+    const stamp = this.#server.stamp();
+    if (stamp === undefined) return "refused";
+    const { checked, isOfWriter } = this.#rights.checkFrame(frame);
+    // The client may have shown a new ticket just before this frame. It sends the frame again in a moment.
+    const isLimited = checked.refused !== undefined || checked.withoutOutput !== undefined;
+    if (isLimited && this.#rights.pending !== undefined) return "refused";
+    if (!isOfWriter && !queued.isRenewal) {
+      const { idleBytes } = this.#load;
+      const nowMs = this.#server.context.clock.monotonic();
+      if (idleBytes.available(nowMs) <= 0) return "refused";
+      const refusalBytes = checked.refused?.reduce((sum, one) => sum + numberedBytes(one), 0) ?? 0;
+      idleBytes.spend(nowMs, frame.writes.length + 1_024 + refusalBytes);
+    }
+    try {
+      return await this.#server.member.group.propose(
+        { kind: "frame", ...stamp, peer: this.#link.peer, ...checked },
+        // It could otherwise land behind the frames of other peers each time.
+        { startsEntry: queued.wasDeferred },
+      );
+    } catch (error) {
+      if (isMosaikError(error, "TOO_LARGE")) this.#link.close("protocol-violation", error.message);
+      const hadNoEffect = isMosaikError(error, "NO_QUORUM") || isMosaikError(error, "OVERLOADED");
+      return hadNoEffect ? "refused" : "uncertain";
+    }
+  }
+
+  written(id: number, outcomes: Uint8Array): void {
+    // The changes go first, so that a client's own watches have seen its write when the write resolves.
+    this.#server.watches.flush();
+    this.#link.send({ kind: "written", id, outcomes });
+  }
+
+  notWritten(id: number, failure: FrameFailure): void {
+    this.#sendRefusal({ kind: "not-written", id, failure, version: this.#server.status().version });
+  }
+
+  sendStatus(): void {
+    // The traffic on a full link already shows that this node is alive. The status is sent once the
+    // link has drained.
+    if (!this.#wantsStatus || this.#link.full) return;
+    this.#server.watches.flush();
+    const areWatchesCurrent = this.#starting.size + this.#behind.size === 0;
+    this.#link.send({ kind: "status", status: { ...this.#server.status(), areWatchesCurrent } });
+  }
+
+  /** Ends the watches for which the peer no longer has the right, and follows its rate. */
+  reviewRights(): void {
+    this.#followRate();
+    // A peer may have thousands of watches, but they depend on only a few grants.
+    const verdicts = new Map<string, boolean>();
+    for (const watch of this.#watches.values()) {
+      const { requirement } = watch;
+      if (requirement === undefined || this.#starting.has(watch)) continue;
+      const [grant] = requirement.anyOf;
+      const isMet = verdicts.get(grant) ?? this.#rights.meets(requirement);
+      verdicts.set(grant, isMet);
+      if (!isMet) this.#refused(watch, unmetError(requirement));
+    }
+  }
+
+  close(): void {
+    this.#link.close("going-away");
+  }
+
+  #receive(message: KeyspaceMessage): void {
+    switch (message.kind) {
+      case "write":
+        this.#server.audits.beforeFrameOf(this.#link.peer);
+        return this.#write(message.id, message.frame);
+      case "read":
+        return void this.#read(message.reads);
+      case "watch":
+        return void this.#watch(message);
+      case "unwatch":
+        return this.#unwatch(message.id);
+      case "ping":
+        this.#wantsStatus = true;
+        return this.sendStatus();
+      case "find":
+        return this.#find(message.subjects);
+      case "what-time":
+        if (this.#link.full) return;
+        return void this.#link.send({
+          kind: "time",
+          round: message.round,
+          wallMs: this.#server.context.clock.now(),
+        });
+      default:
+        return this.#link.close("protocol-violation", `a client does not send "${message.kind}"`);
+    }
+  }
+
+  /** Answers from the state that this data node has, if it has any. */
+  #find(subjects: readonly Subject[]): void {
+    const { machine } = this.#server.member;
+    const { epoch, now } = machine.head;
+    const outcomes = (epoch === 0 ? [] : subjects).flatMap((subject) => {
+      const request = encodeRead(call(catalogCollection, findWhereabouts, subject), undefined);
+      return unlessEngineFails(() => machine.read(request, now, this.#rights.reader)) ?? [];
+    });
+    if (outcomes.length === subjects.length) this.#link.send({ kind: "found", outcomes });
+    // One message for each link keeps a client from using these to get around its turns.
+    this.close();
+  }
+
+  #followRate(): void {
+    const perSecond = this.#rights.limits?.requestsPerSecond;
+    this.#load.readRate.limitTo(perSecond);
+    this.#load.writes.rate.limitTo(perSecond);
+  }
+
+  #resume(): void {
+    this.sendStatus();
+    this.#load.writes.drained(this);
+    this.#server.writeTurns.serve(this.#load);
+    this.#work();
+  }
+
+  /**
+   * True if this peer may use processor time now. If not, its work continues in a later time slice.
+   */
+  #admit(isBusy: boolean): boolean {
+    const { turns, readSlices } = this.#server;
+    const load = this.#load;
+    if ((!isBusy || turns.admit(load.resume)) && readSlices.admit(load.resume)) return true;
+    load.waiting.add(this.#work);
+    return false;
+  }
+
+  /** Like `#admit`, but a read also has to be within the rate of the peer's tickets. */
+  #admitRead(): boolean {
+    const load = this.#load;
+    if (load.readRate.available(load.resume) > 0)
+      return this.#admit(this.#server.turns.isBusy(load));
+    load.waiting.add(this.#work);
+    return false;
+  }
+
+  /** Lets lagging watches catch up for as long as the link has room for their changes. */
+  #catchUp(): void {
+    const { readSlices, watches, context } = this.#server;
+    for (const watch of this.#behind) {
+      // A watch that is only a little behind need not wait because its peer also writes a lot.
+      if (this.#link.full || !this.#admit(this.#backlogCost > turnLimits.politeCost)) return;
+      const startMs = context.clock.monotonic();
+      readSlices.run(() => watches.catchUp(watch));
+      // No budget counts this work, but a unit of cost is about a microsecond.
+      this.#backlogCost += 1_000 * (context.clock.monotonic() - startMs);
+      if (watch.feed !== undefined) this.#behind.delete(watch);
+    }
+  }
+
+  #write(id: number, frame: WriteFrame): void {
+    const load = this.#load;
+    this.#followRate();
+    const added = load.writes.add(this, id, frame);
+    if (added === "full") return this.notWritten(id, "refused");
+    // A peer that only holds locks is no reason to slow others down.
+    if (added !== "renewal") this.#server.turns.arrived(load);
+    this.#server.writeTurns.serve(load);
+  }
+
+  /** Refusals are sent even if the link is full, so a peer that never reads them is cut off before they pile up. */
+  #sendRefusal(refusal: Reply): void {
+    this.#unreadRefusals = this.#link.full ? this.#unreadRefusals + 1 : 0;
+    if (this.#unreadRefusals > peerLimits.watches) this.#link.close("overloaded");
+    else this.#link.send(refusal);
+  }
+
+  async #read(reads: readonly Numbered[]): Promise<void> {
+    if (
+      this.#load.reads + reads.length > peerLimits.reads ||
+      reads.some(([, read]) => read.byteLength > readBytesMax)
+    ) {
+      return this.#link.close("overloaded", "too many or too large reads");
+    }
+    if (reads.length === 0) return; // it would wait at the barrier without counting against the limit
+    this.#load.reads += reads.length;
+    this.#server.turns.arrived(this.#load);
+    const readAt = this.#server.stamp()?.now;
+    if (readAt === undefined || !(await this.#barrier())) return this.#notRead(reads);
+    // The client may have shown a new ticket just before these reads.
+    const { pending } = this.#rights;
+    if (pending !== undefined) await pending;
+    this.#makeReady(reads.map((read) => ({ read, readAt })));
+  }
+
+  #makeReady(reads: readonly ReadyRead[]): void {
+    if (this.#link.closed) return this.#notRead(reads.map(({ read }) => read));
+    this.#followRate();
+    this.#readyReads.push(...reads);
+    this.#work();
+  }
+
+  /** Waits until the state has every write that was acknowledged before; false if no majority confirms that. */
+  async #barrier(): Promise<boolean> {
+    PLANTED: if (globalThis.plantedBug === "stale-read") return this.#server.member.hasBegun;
+    try {
+      await this.#server.member.group.readBarrier();
+      return this.#server.member.hasBegun && !this.#link.closed;
+    } catch {
+      return false; // The status tells the client why, and the client tries again until its deadline.
+    }
+  }
+
+  /**
+   * Answers reads while the link has room, so that the large answers for a slow client are never
+   * all in memory.
+   */
+  #answerReads(): void {
+    const link = this.#link;
+    const { readSlices, member } = this.#server;
+    const waiting = this.#readyReads;
+    if (waiting.length === 0) return;
+    this.#readyReads = [];
+    const needTime: ReadyRead[] = [];
+    let answers: Numbered[] = [];
+    let bytes = 0;
+    let at = 0;
+    const send = (): void => {
+      if (answers.length > 0) link.send({ kind: "answers", answers });
+      this.#load.reads -= answers.length;
+      answers = [];
+      bytes = 0;
+    };
+    for (
+      let next = waiting[at];
+      next !== undefined && !link.full && !link.closed && this.#admitRead();
+      next = waiting[++at]
+    ) {
+      const {
+        read: [id, request],
+        readAt,
+      } = next;
+      const outcome = readSlices.run(() =>
+        unlessEngineFails(
+          () => member.machine.read(request, readAt, this.#rights.reader) ?? "needs-time",
+        ),
+      );
+      this.#load.readRate.spend(1);
+      this.#backlogCost += member.machine.lastCost;
+      if (outcome === undefined) this.#notRead([next.read]);
+      else if (outcome === "needs-time") needTime.push(next);
+      else {
+        answers.push([id, outcome]);
+        bytes += outcome.byteLength + 16;
+        if (bytes >= messageBytesTarget) send();
+      }
+    }
+    send();
+    if (link.closed) this.#load.reads -= waiting.length - at;
+    else this.#readyReads = waiting.slice(at);
+    if (needTime.length > 0) void this.#readAfterTick(needTime);
+  }
+
+  /** Commits the present time, because the reads depend on entries that have just expired, and then answers them. */
+  async #readAfterTick(reads: readonly ReadyRead[]): Promise<void> {
+    const stamp = this.#server.stamp();
+    const ticking =
+      stamp && this.#server.member.group.propose({ kind: "tick", ...stamp, writes: [] });
+    // As after a failed barrier, the status tells the client why.
+    const hasTicked = (await ticking?.catch(() => undefined)) !== undefined;
+    if (!hasTicked) return this.#notRead(reads.map(({ read }) => read));
+    this.#makeReady(reads);
+  }
+
+  #notRead(reads: readonly Numbered[]): void {
+    this.#load.reads -= reads.length;
+    this.#sendRefusal({ kind: "not-read", ids: reads.map(([id]) => id) });
+  }
+
+  async #watch(request: WatchRequest): Promise<void> {
+    const { id, collection, prefix, after } = request;
+    const load = this.#load;
+    if (this.#watches.has(id) || sizeOf(request) > 2 * encodedKeyBytesMax) {
+      return this.#link.close("protocol-violation", "a watch is too large, or its id is in use");
+    }
+    let requirement: Requirement | undefined;
+    try {
+      if (load.watches >= peerLimits.watches || load.watchBytes >= peerLimits.watchBytes) {
+        const message = `this node has ${load.watches} watches at a data node, which allows it no more; end some of them first`;
+        throw new MosaikError("OVERLOADED", message);
+      }
+      if (this.#server.context.gate.checksGrants)
+        requirement = this.#rights.needToWatch(collection, prefix);
+    } catch (error) {
+      return this.#notWatched(request, error);
+    }
+    const { version } = this.#server.member.machine.head;
+    const cursor = after ?? version;
+    const watch: ServedWatch = {
+      link: this.#link,
+      id,
+      collection,
+      prefix,
+      requirement,
+      cursor,
+      feed: undefined,
+      fellBehind: this.#fellBehind,
+      refused: this.#refused,
+    };
+    PLANTED: if (globalThis.plantedBug === "resume-skips" && after)
+      watch.cursor = Math.max(after, version);
+    this.#watches.set(id, watch);
+    load.watches++;
+    load.watchBytes += sizeOf(watch) + bookkeepingBytes;
+    this.#starting.add(watch);
+    try {
+      if (cursor > version || request.isReferred) {
+        // The client may come from a data node that is ahead of this node. Only the barrier
+        // distinguishes that from an invalid version.
+        if (!(await this.#barrier())) return this.close();
+      }
+      // The client may have shown a new ticket just before this request.
+      while (requirement !== undefined && !this.#rights.meets(requirement)) {
+        const { pending } = this.#rights;
+        if (this.#watches.get(id) !== watch) return;
+        if (pending === undefined) return this.#refused(watch, unmetError(requirement));
+        await pending;
+      }
+    } finally {
+      this.#starting.delete(watch);
+    }
+    if (this.#watches.get(id) !== watch) return;
+    // A watch from the present version has nothing to search the change log for, so it need not wait for its turn.
+    if (cursor === this.#server.member.machine.head.version) this.#server.watches.catchUp(watch);
+    if (watch.feed !== undefined || this.#watches.get(id) !== watch) return;
+    this.#behind.add(watch);
+    this.#work();
+  }
+
+  #notWatched({ id, collection }: Pick<WatchRequest, "id" | "collection">, error: unknown): void {
+    this.#sendRefusal({ kind: "not-watched", id, outcome: encodeRefusal(collection, error) });
+  }
+
+  #unwatch(id: number): void {
+    const watch = this.#watches.get(id);
+    if (watch === undefined) return;
+    this.#watches.delete(id);
+    this.#behind.delete(watch);
+    this.#load.watches--;
+    this.#load.watchBytes -= sizeOf(watch) + bookkeepingBytes;
+    this.#server.watches.remove(watch);
+  }
+}
+
+type WatchRequest = Extract<Request, { kind: "watch" }>;
+
+function sizeOf({ collection, prefix }: Pick<WatchRequest, "collection" | "prefix">): number {
+  const { name, kind, codec } = collection;
+  return prefix.length + name.length + kind.length + codec.length;
+}

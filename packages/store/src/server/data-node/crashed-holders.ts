@@ -1,0 +1,134 @@
+import { every, isMosaikError, type PeerId } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { wasRefused } from "@mosaik/transport/advanced";
+import { crashCheck } from "../../config.ts";
+import { keyspaceProtocol } from "../../wire.ts";
+import type { LeaseTimers, TimedHolder } from "./lease-timers.ts";
+
+/** The holder of non-exclusive leases, to which the leader has no connection. */
+interface Suspect {
+  /** Its runs that held leases when the connection was lost. A renewal shows that a run is alive. */
+  readonly runs: readonly TimedHolder[];
+  /**
+   * `closed`: the other end has closed the connection. `silent`: it stopped answering. `former-leader`: its connection
+   * was to the former leader.
+   */
+  readonly cause: "closed" | "silent" | "former-leader";
+  /**
+   * What the dials have shown. `occupied` means that a dial was not refused, so something may be
+   * listening there.
+   */
+  address: "unknown" | "none" | "occupied" | "refusing";
+  isDialling: boolean;
+  /** Rounds are counted rather than time, so that a leader which was blocked itself first reads what has arrived. */
+  rounds: number;
+}
+
+/**
+ * Lets the leader end the leases of workers whose processes have died, long before those leases run out.
+ *
+ * The evidence is a closed connection, a refused dial, and no renewal meanwhile: a living client renews its leases as
+ * soon as it has a new link or a new leader. Silence is no evidence, because the machine of a blocked process keeps its
+ * connections and accepts new ones.
+ *
+ * The evidence can mislead, as when a firewall rejects packets. So it is never used for exclusive leases, whose holders
+ * rely on their time. A worker's runs are fenced, so the worst outcome for a worker is a job that runs again.
+ */
+export class CrashedHolders implements Disposable {
+  readonly #context: ServiceContext;
+  readonly #space: string;
+  readonly #leases: LeaseTimers;
+  readonly #found: () => void;
+  readonly #suspects = new Map<PeerId, Suspect>();
+  readonly #disconnects: Disposable;
+  #stopChecking: (() => void) | undefined;
+  #isLeading = false;
+
+  /** @param found - called after the timer of a lease was cut short. */
+  constructor(context: ServiceContext, space: string, leases: LeaseTimers, found: () => void) {
+    this.#space = space;
+    this.#context = context;
+    this.#leases = leases;
+    this.#found = found;
+    this.#disconnects = context.onDisconnect((peer, { name }) => {
+      if (!this.#isLeading) return;
+      if (name === "timeout") this.#suspect(peer, "silent");
+      else if (name === "lost" || name === "going-away") this.#suspect(peer, "closed");
+    });
+  }
+
+  /** Records whether this data node is a leader that serves clients. */
+  setLeading(isLeading: boolean): void {
+    if (isLeading === this.#isLeading) return;
+    this.#isLeading = isLeading;
+    if (!isLeading) return this.#stop();
+    // A worker may have died together with the former leader, which alone had a connection to it.
+    const { peer: me, connections } = this.#context;
+    for (const peer of this.#leases.nonExclusiveHolders()) {
+      if (peer !== me && !connections.value.has(peer)) this.#suspect(peer, "former-leader");
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#disconnects[Symbol.dispose]();
+    this.setLeading(false);
+  }
+
+  #suspect(peer: PeerId, cause: Suspect["cause"]): void {
+    const runs = this.#leases.nonExclusiveOf(peer);
+    if (runs.length === 0) return;
+    const suspect: Suspect = { runs, cause, address: "unknown", isDialling: false, rounds: 0 };
+    this.#suspects.set(peer, suspect);
+    this.#stopChecking ??= every(this.#context.clock, crashCheck.roundMs, () => this.#check());
+  }
+
+  #stop(): void {
+    this.#suspects.clear();
+    this.#stopChecking?.();
+    this.#stopChecking = undefined;
+  }
+
+  #check(): void {
+    for (const [peer, suspect] of this.#suspects) {
+      suspect.rounds++;
+      const runs = suspect.runs.filter((run) => this.#leases.isLatest(run));
+      if (runs.length === 0 || this.#context.connections.value.has(peer)) {
+        this.#suspects.delete(peer);
+      } else if (hasCrashed(suspect)) {
+        this.#suspects.delete(peer);
+        this.#context.log.info("a worker's process has ended, so its jobs run elsewhere", { peer });
+        PLANTED: if (globalThis.plantedBug === "crash-waits") continue;
+        for (const run of runs) this.#leases.cutShort(run);
+        this.#found();
+      } else if (!suspect.isDialling) void this.#dial(peer, suspect);
+    }
+    if (this.#suspects.size === 0) this.#stop();
+  }
+
+  async #dial(peer: PeerId, suspect: Suspect): Promise<void> {
+    suspect.isDialling = true;
+    try {
+      // Only the connection matters. A client does not even serve this protocol.
+      (await this.#context.open(keyspaceProtocol(this.#space), peer)).close();
+    } catch (error) {
+      if (isMosaikError(error, "UNAVAILABLE", "no-address")) suspect.address = "none";
+      else if (!wasRefused(error)) suspect.address = "occupied";
+      else if (suspect.cause !== "silent" || suspect.address === "occupied") {
+        // This may be the end of a partition, after which a living worker needs its time to come back.
+        if (suspect.address === "occupied") suspect.rounds = 0;
+        suspect.address = "refusing";
+      } else if (this.#suspects.get(peer) === suspect) {
+        // Its connection was never closed, so this address may always have refused, as it does behind a NAT.
+        this.#suspects.delete(peer);
+      }
+    }
+    // An address that has refused needs no further dial.
+    suspect.isDialling = suspect.address === "refusing";
+  }
+}
+
+function hasCrashed({ cause, address, rounds }: Suspect): boolean {
+  if (address === "refusing") return rounds >= crashCheck.roundsIfRefused;
+  // A client that does not listen cannot be dialled. It gets more time to come back by itself.
+  return address === "none" && cause === "closed" && rounds >= crashCheck.roundsIfNoAddress;
+}

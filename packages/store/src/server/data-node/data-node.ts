@@ -1,0 +1,489 @@
+import type { Discovery } from "@mosaik/discovery";
+import {
+  defineMachine,
+  type GroupKey,
+  type GroupStatus,
+  type Groups,
+  type GroupTimings,
+  type JoinOptions,
+  type LogStorage,
+  type MachineDefinition,
+  peerOf,
+} from "@mosaik/groups";
+import { type LogFacts, OncePerTurn } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
+import type { ServiceContext } from "@mosaik/transport";
+import type { LocalReader } from "../../client/local-readers.ts";
+import { logMemoryBytes, peerLimits } from "../../config.ts";
+import type { LoggedChange } from "../../engine/change-log.ts";
+import {
+  type CommandResult,
+  commandLayout,
+  type KeyspaceCommand,
+  type ReplacedState,
+  resultLayout,
+  type Stamp,
+} from "../../engine/commands.ts";
+import { type DataEngine, DiskMachine } from "../../engine/disk/disk-machine.ts";
+import { isEngineFailure, memoryEngine, unlessEngineFails } from "../../engine/engine.ts";
+import type { Capacity, ReservationState } from "../../engine/head.ts";
+import { builtInKinds } from "../../engine/kinds.ts";
+import { KeyspaceMachine, type MachineHost } from "../../engine/machine.ts";
+import { Registry } from "../../engine/registry.ts";
+import { keepData } from "../../engine/rights.ts";
+import { keyspaceMachineName } from "../../spaces/machine-names.ts";
+import { defaultSpace } from "../../spaces/names.ts";
+import { dataNodeOffer, nodesOffering, spaceOffer } from "../../spaces/offers.ts";
+import { type DataNodeStatus, keyspaceProtocol } from "../../wire.ts";
+import { ScheduleTimers } from "../../work/jobs/schedule/schedule-timers.ts";
+import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
+import { AgreedClock } from "./agreed-clock.ts";
+import { ClientLink, type Server } from "./client-link.ts";
+import { ClientRights } from "./client-rights.ts";
+import { CrashedHolders } from "./crashed-holders.ts";
+import type { DataNodeOptions, ServedSpace } from "./data-node-api.ts";
+import { FailoverLog } from "./failover-log.ts";
+import { LeaderDuties } from "./leader-duties.ts";
+import { LeaseAudits } from "./lease-audits.ts";
+import { LeaseTimers } from "./lease-timers.ts";
+import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
+import { MissingSpaces } from "./missing-spaces.ts";
+import { OtherKeyspaces } from "./other-keyspaces.ts";
+import { whyFailed, whyOffline } from "./outages.ts";
+import { PeerLoads } from "./peer-loads.ts";
+import { QuotaKeeper } from "./quota-keeper.ts";
+import { ReadSlices } from "./read-slices.ts";
+import { Turns } from "./turns.ts";
+import { Watches } from "./watches.ts";
+import { WriteTurns } from "./write-turns.ts";
+
+/** A change of leader must take well under the four seconds of a lease, or it would cost every holder its lock. */
+const keyspaceTimings: Partial<GroupTimings> = {
+  heartbeatMs: 250,
+  electionMinMs: 1_000,
+  electionMaxMs: 1_500,
+};
+
+/**
+ * The name of the only founder, for `"this-node"` and `"another-node"`. Both must use the same name, because nodes that
+ * disagree about their founders keep each other from starting a group.
+ */
+const loneFounderTag = "mosaik-founder";
+
+/** What a data node is started with. */
+export interface DataNodeInit {
+  readonly context: ServiceContext;
+  readonly discovery: Discovery;
+  readonly groups: Groups;
+  readonly options: DataNodeOptions;
+  readonly storage: LogStorage;
+  // Under tsx in a CommonJS project, this file has second copies of the modules that it imports. The
+  // key must be of the class that `groups` knows, and the readers must be those that the client asks.
+  readonly key: GroupKey;
+  readonly readers: Map<string, LocalReader>;
+}
+
+/** What one space of a data node is started with. */
+interface SpaceInit extends DataNodeInit {
+  readonly space: string;
+  /** What names the space in log lines and problems. */
+  readonly logFacts: LogFacts | undefined;
+  /** Its share of the capacity of the data node. */
+  readonly quotaBytes: number;
+  /** The reporters of the spaces that are running, which it joins. */
+  readonly reporters: Set<Reporter>;
+}
+
+/** A space that a data node serves. */
+export type RunningSpace = ServedSpace & KeyspaceMember & { close(): Promise<void> };
+
+/** Joins the group of a space, and serves it. */
+export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
+  const { discovery, groups, options, storage, key, space, context } = init;
+  // The member starts to apply its log before `join` resolves. The running node then loads what it has missed.
+  let running: RunningDataNode | undefined;
+  const host: MachineHost = {
+    changed: (source, changes) => running?.changed(source, changes),
+    settled: (source) => running?.applied(source),
+    failed: (error) =>
+      context.log.error("an operation of the key space failed; please report this", { error }),
+  };
+  const machine = keyspaceMachine(space, host, options.engine);
+  const { founders, remedy } = options.foundingBySpace?.get(space) ?? options;
+  // The spaces of a node start side by side, and it may be the founder of only some of them.
+  const loneFounder = space === defaultSpace ? loneFounderTag : `${loneFounderTag}-${space}`;
+  const named = typeof founders === "string" ? [loneFounder] : founders;
+  const founderCount = typeof named === "number" ? named : named.length;
+  const hasOneFounder = founderCount === 1;
+  const joining: JoinOptions<KeyspaceCommand, CommandResult, null, KeyspaceMachine> = {
+    key,
+    machine,
+    storage,
+    founders: named,
+    givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
+    logFacts: init.logFacts,
+    preference: "normal",
+    grant: keepData.grant,
+    timings: { ...keyspaceTimings, ...options.timings },
+    tuning: { logMemoryBytes, ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
+  };
+  // The group reads the tags when it is joined, and nobody else needs this tag.
+  if (founders === "this-node") discovery.addTags(loneFounder);
+  const group = await groups.join(joining);
+  if (founders === "this-node") discovery.removeTags(loneFounder);
+  const current = await group.query(null).then(
+    ({ value }) => value,
+    (error: unknown) => {
+      if (!isEngineFailure(error)) throw error;
+      // The engine has failed while the log was replayed. The group repairs that only if this
+      // node keeps running, so an empty machine, which serves nothing, stands in until the
+      // group has a new machine.
+      return new KeyspaceMachine(memoryEngine(), new Registry(builtInKinds), host);
+    },
+  );
+  running = new RunningDataNode({
+    ...init,
+    group,
+    machine: current,
+    isDurable: storage.durable,
+    founderCount,
+    remedy,
+    mayBeSeed: options.mayBeSeed ?? false,
+  });
+  return running;
+}
+
+/** The state machine of a space. Without a host it serves to read a backup. */
+export function keyspaceMachine(
+  space: string,
+  host: MachineHost = { changed: () => {}, settled: () => {}, failed: () => {} },
+  engine?: DataEngine,
+): MachineDefinition<KeyspaceCommand, CommandResult, null, KeyspaceMachine> {
+  const registry = new Registry(builtInKinds);
+  return defineMachine(keyspaceMachineName(space), {
+    commandCodec: layout.codec("keyspace-command/1", commandLayout),
+    resultCodec: layout.codec("keyspace-result/1", resultLayout),
+    authorOf: (command) => (command.kind === "frame" ? command.peer : undefined),
+    create: () => new KeyspaceMachine(memoryEngine(), registry, host),
+    ...(engine && { open: async (files) => DiskMachine.open(await engine(files), registry, host) }),
+  });
+}
+
+interface RunningInit extends SpaceInit {
+  readonly group: KeyspaceGroup;
+  readonly machine: KeyspaceMachine;
+  readonly isDurable: boolean;
+  readonly remedy: string | undefined;
+  readonly mayBeSeed: boolean;
+  readonly founderCount: number;
+}
+
+class RunningDataNode implements RunningSpace, Server, ReportedNode {
+  readonly space: string;
+  readonly context: ServiceContext;
+  readonly group: KeyspaceGroup;
+  readonly clock: AgreedClock;
+  readonly leases: LeaseTimers;
+  readonly audits: LeaseAudits;
+  readonly readSlices: ReadSlices;
+  readonly turns: Turns;
+  readonly writeTurns: WriteTurns;
+  readonly registry = new Registry(builtInKinds);
+  readonly schedules: ScheduleTimers;
+  machine: KeyspaceMachine;
+  watches: Watches;
+  predecessor: ReplacedState = { version: 0, longLocks: [], longestLeaseMs: 0 };
+  readonly capacity: Capacity;
+  readonly isDurable: boolean;
+  readonly #remedy: string | undefined;
+  readonly #founderCount: number;
+  readonly #name: string;
+  readonly #discovery: Discovery;
+  readonly #others: OtherKeyspaces;
+  readonly #missing: MissingSpaces;
+  readonly #duties: LeaderDuties;
+  readonly #crashes: CrashedHolders;
+  readonly #quota: QuotaKeeper;
+  readonly #links = new Set<ClientLink>();
+  readonly #flush: OncePerTurn;
+  readonly #afterWrites: OncePerTurn;
+  readonly #resources: Disposable[];
+  /** The members at the last review. The group keeps the same array while nothing in it changes. */
+  #members: GroupStatus["members"] | undefined;
+  /** The epoch of the machine at the last review. */
+  #epoch: number | undefined;
+  /** The part of the status that clients are notified about, as it was last sent. */
+  #announced = "";
+  /** The reservations when the links were last told, and the tokens of those that were held. */
+  #told: { readonly state?: ReservationState; readonly tokens: readonly number[] } = { tokens: [] };
+  #closing: Promise<void> | undefined;
+
+  constructor(init: RunningInit) {
+    const { context, discovery, group, machine, isDurable, quotaBytes, remedy, mayBeSeed } = init;
+    const { space, readers, reporters } = init;
+    this.space = space;
+    this.context = context;
+    this.group = group;
+    this.machine = machine;
+    this.isDurable = isDurable;
+    this.capacity = { peer: context.peer, bytes: quotaBytes };
+    this.#name = context.names.of(context.peer);
+    this.#remedy = remedy;
+    this.#founderCount = init.founderCount;
+    this.#discovery = discovery;
+    this.watches = new Watches(machine);
+    this.readSlices = new ReadSlices(context.clock);
+    this.turns = new Turns(context.clock);
+    this.writeTurns = new WriteTurns(context.clock, this.turns);
+    this.leases = new LeaseTimers(context.clock);
+    this.schedules = new ScheduleTimers(context);
+    this.#loadTimers();
+    this.#duties = new LeaderDuties(context, this);
+    this.#missing = new MissingSpaces(context, discovery, this, () => this.#quota.review());
+    this.#quota = new QuotaKeeper(context, this, () => this.#missing.known());
+    this.#flush = new OncePerTurn(context.clock, () => this.#review());
+    this.#afterWrites = new OncePerTurn(context.clock, () => this.#followWrites());
+    this.clock = new AgreedClock(context, space, () => this.#flush.schedule());
+    const changed = (): void => this.#flush.schedule();
+    this.#others = new OtherKeyspaces({
+      context,
+      space,
+      discovery,
+      group,
+      isDurable,
+      mayBeSeed,
+      changed,
+    });
+    this.audits = new LeaseAudits(context, this, this.registry);
+    this.#crashes = new CrashedHolders(context, space, this.leases, changed);
+    const loads = new PeerLoads(context.clock);
+    const ownRights = new ClientRights(context.gate, this.registry, context.peer);
+    readers.set(space, {
+      readNow: (request, epoch) => this.#readNow(request, epoch, ownRights),
+    });
+    const reporter = new Reporter(context, this);
+    reporters.add(reporter);
+    this.#resources = [
+      this.#missing,
+      { [Symbol.dispose]: () => void readers.delete(space) },
+      { [Symbol.dispose]: () => void reporters.delete(reporter) },
+      this.#crashes,
+      new FailoverLog(context, group.overview),
+      this.turns,
+      this.audits,
+      reporter,
+      context.serve(keyspaceProtocol(space), (link) => {
+        const load = loads.of(link.peer);
+        if (load.links >= peerLimits.links) return link.close("overloaded", "too many links");
+        const served: ClientLink = new ClientLink(link, this, load, () =>
+          this.#links.delete(served),
+        );
+        this.#links.add(served);
+      }),
+      context.gate.onReview(() => {
+        if (context.gate.checksGrants) for (const link of this.#links) link.reviewRights();
+      }),
+      discovery.offer(dataNodeOffer.kind, dataNodeOffer.id),
+      discovery.offer(spaceOffer(space).kind, spaceOffer(space).id),
+      group.overview.subscribe(
+        () => this.#flush.schedule(),
+        () => this.#stopServing(),
+      ),
+    ];
+    this.#review();
+  }
+
+  get member(): KeyspaceMember {
+    return this;
+  }
+
+  get settled(): boolean {
+    return this.#problem() === undefined && this.group.overview.value.settled;
+  }
+
+  get lacksFounders(): boolean {
+    const { length } = nodesOffering(this.#discovery.catalog.value, spaceOffer(this.space));
+    return this.group.overview.value.instance === "" && length < this.#founderCount;
+  }
+
+  get hasBegun(): boolean {
+    const { instance } = this.group.overview.value;
+    return instance !== "" && instance === this.machine.head.instance;
+  }
+
+  get load(): ReportedNode["load"] {
+    const clients = [...this.#links].filter(({ isOfClient }) => isOfClient);
+    const watches = clients.reduce((sum, { watchCount }) => sum + watchCount, 0);
+    return { clients: clients.length, watches };
+  }
+
+  stamp(): Stamp | undefined {
+    return this.hasBegun ? this.clock.stamp() : undefined;
+  }
+
+  status(): Omit<DataNodeStatus, "areWatchesCurrent"> {
+    const { origin, epoch, version, now } = this.machine.head;
+    const { leader } = this.group.overview.value;
+    return {
+      problem: this.#problem(),
+      hasFailed: whyFailed(this.group.overview.value, this.#name) !== undefined,
+      leader: leader === undefined ? undefined : peerOf(leader),
+      isDurable: this.isDurable,
+      servedSpaces: this.#missing.served,
+      missingSpaces: this.#missing.list(),
+      origin,
+      epoch,
+      version,
+      ...(this.clock.stamp() ?? { now, wallMs: now }),
+    };
+  }
+
+  changed(machine: KeyspaceMachine, changes: readonly LoggedChange[]): void {
+    if (machine !== this.machine) return;
+    for (const change of changes) {
+      this.leases.follow(change);
+      this.schedules.follow(change);
+    }
+  }
+
+  applied(machine: KeyspaceMachine): void {
+    if (machine !== this.machine) this.#replace(machine);
+    this.leases.followEpoch(machine);
+    this.clock.advanceTo(machine.head.now);
+    if (machine.head.epoch === this.#epoch) this.#afterWrites.schedule();
+    else this.#flush.schedule();
+  }
+
+  /** Whether this data node in memory discards its key space for another. It never discards a confirmed write. */
+  givesWay(isOtherOlder: boolean): boolean {
+    PLANTED: if (globalThis.plantedBug === "younger-key-space-is-dropped") return isOtherOlder;
+    return this.hasBegun && !this.machine.hasBeenWritten && this.#others.mayGiveWay(isOtherOlder);
+  }
+
+  close(): Promise<void> {
+    // Clients are served until the group has handed over, and learn of the next leader from the status meanwhile.
+    this.#closing ??= this.group.close().finally(() => {
+      this.#stopServing();
+      this.#others[Symbol.dispose]();
+    });
+    return this.#closing;
+  }
+
+  /**
+   * Switches to a machine that was loaded from a snapshot, which may be a backup with an earlier
+   * state.
+   */
+  #replace(machine: KeyspaceMachine): void {
+    // The files of the old machine may be closed or damaged, so this uses only what is in memory.
+    const { head } = this.machine;
+    this.predecessor = {
+      ...this.leases.addLocksTo(this.predecessor),
+      version: Math.max(this.predecessor.version, head.version),
+    };
+    // The cursors of their watches belong to the old machine. Clients come back and say where they were.
+    for (const link of [...this.#links]) link.close();
+    this.machine = machine;
+    this.#epoch = undefined;
+    this.watches = new Watches(machine);
+    this.#loadTimers();
+  }
+
+  /** Answers a read of this node's own client without the link, unless the read has to wait for something. */
+  #readNow(request: Uint8Array, epoch: number, rights: ClientRights): Uint8Array | undefined {
+    const { group, machine, readSlices } = this;
+    // Other voters would have to confirm the read, and over the link many reads share that round.
+    if (
+      group.overview.value.members.some(({ voting, peer }) => voting && peer !== this.context.peer)
+    )
+      return undefined;
+    const stamp = this.stamp();
+    if (stamp === undefined || epoch !== machine.head.epoch) return undefined;
+    if (!readSlices.hasTime || rights.pending !== undefined) return undefined;
+    const barrier = group.readBarrier();
+    if (barrier !== undefined) {
+      barrier.catch(() => {}); // The read passes a barrier of its own on the link, which reports a failure.
+      return undefined;
+    }
+    return readSlices.run(() =>
+      unlessEngineFails(() => machine.read(request, stamp.now, rights.reader)),
+    );
+  }
+
+  #loadTimers(): void {
+    unlessEngineFails(() => {
+      this.leases.load(this.machine);
+      this.schedules.load(this.machine);
+    });
+  }
+
+  /** Does what cannot wait for the next review after a write. */
+  #followWrites(): void {
+    if (this.#resources.length === 0) return;
+    this.watches.flush();
+    this.#followReservations();
+    this.#duties.review();
+    this.#quota.warn();
+  }
+
+  #followReservations(): void {
+    const state = this.machine.head.reservations;
+    // Comparing the held ones would miss a reservation that has begun, held up a write and ended in one turn.
+    if (state === this.#told.state) return;
+    const { held } = this.machine.reservations;
+    const begun = held.filter(({ token }) => !this.#told.tokens.includes(token));
+    this.#told = { state, tokens: held.map(({ token }) => token) };
+    for (const link of this.#links) link.followReservations(begun);
+  }
+
+  /** Acts on a new machine or epoch, or on a change in the overview of the group. */
+  #review(): void {
+    if (this.#resources.length === 0) return;
+    const { members, leader, role } = this.group.overview.value;
+    if (members !== this.#members) {
+      this.#members = members;
+      const voters = members.filter(({ voting }) => voting).map(({ peer }) => peer);
+      this.clock.setVoters([...new Set(voters)]);
+    }
+    this.#epoch = this.machine.head.epoch;
+    this.#followWrites();
+    this.#quota.review();
+    const problem = this.#problem();
+    if (problem === undefined) this.#others.serving();
+    this.#crashes.setLeading(role === "leader" && problem === undefined);
+    const announced = `${leader} ${this.machine.head.epoch} ${problem}`;
+    if (announced === this.#announced) return;
+    this.#announced = announced;
+    for (const link of this.#links) link.sendStatus();
+  }
+
+  /** The reason why this data node cannot serve requests, or `undefined` if it can. */
+  #problem(): string | undefined {
+    const status = this.group.overview.value;
+    if (status.state === "closed") return "a data node has stopped: it was closed";
+    const failure = whyFailed(status, this.#name);
+    if (failure !== undefined) return this.context.names.inText(failure);
+    if (!status.online) {
+      const remedy = this.#remedy ?? this.#whyNotJoined();
+      return this.#others.refusal ?? this.context.names.inText(whyOffline(status, remedy));
+    }
+    if (this.#others.problem !== undefined) return this.#others.problem;
+    if (this.clock.stamp() === undefined)
+      return "the data nodes have not compared their clocks yet";
+    return this.hasBegun ? undefined : "the key space is starting";
+  }
+
+  /** A node that cannot reach its seeds must not be advised to found a key space, because they may have one. */
+  #whyNotJoined(): string | undefined {
+    const { joined, whyAlone } = this.#discovery;
+    if (joined.value || whyAlone === undefined) return undefined;
+    return `this data node has met no other, because ${whyAlone}`;
+  }
+
+  #stopServing(): void {
+    this.#duties.close();
+    this.#quota.close();
+    this.clock.close();
+    for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
+    for (const link of [...this.#links]) link.close();
+  }
+}

@@ -1,0 +1,191 @@
+import type { Gauge, Metric, Timer } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import {
+  metricsIntervalMs,
+  queueDeclinedMs,
+  queueSurveyPauseMs,
+  queueUnservedMs,
+  retentionUsedWarning,
+} from "../../config.ts";
+import { Budget } from "../../engine/budget.ts";
+import { isEngineFailure, unlessEngineFails } from "../../engine/engine.ts";
+import type { KeyspaceMachine } from "../../engine/machine.ts";
+import type { CollectionRef } from "../../engine/operation.ts";
+import { needsRoom } from "../../work/event-log/operations/feed.ts";
+import { readDeclinedAge } from "../../work/jobs/queue/operations/declining.ts";
+import { jobStates } from "../../work/jobs/queue/operations/job-record.ts";
+import { readQueueHead } from "../../work/jobs/queue/operations/queue-head.ts";
+import { type CollectionReport, reportOf, reportOfRecord } from "../tools/operations.ts";
+import { reportLimits } from "./limits.ts";
+import { logMetrics, queueMetrics } from "./metrics.ts";
+import type { DataNodeReport } from "./sections.ts";
+
+type Trouble = NonNullable<DataNodeReport["troubledQueues"]>[number];
+
+interface SurveyedNode {
+  readonly machine: KeyspaceMachine;
+  status(): { readonly now: number };
+}
+
+/** A gauge, and the value that it is to have. */
+type Reading = readonly [gauge: Gauge, value: number];
+
+/** What one pass over all queues has noted, by name. Both are bounded. */
+class Round {
+  readonly measured = new Map<string, readonly Reading[]>();
+  readonly troubled = new Set<string>();
+}
+
+/**
+ * Goes through the queues, event logs and consumer groups again and again, a page at a time, to update their gauges and
+ * to find those in trouble.
+ */
+export class QueueSurvey implements Disposable {
+  readonly #context: ServiceContext;
+  readonly #node: SurveyedNode;
+  #timer: Timer;
+  #previous = new Round();
+  #current = new Round();
+
+  constructor(context: ServiceContext, node: SurveyedNode) {
+    this.#context = context;
+    this.#node = node;
+    this.#timer = context.clock.after(metricsIntervalMs, () => this.#step(""));
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer.cancel();
+  }
+
+  /** The queues that need attention now. A queue beyond the first page is included once a round has noticed it. */
+  troubled(): Trouble[] {
+    const noticed = new Set([...this.#previous.troubled, ...this.#current.troubled]);
+    const pages = [this.#page(""), ...Array.from(noticed, (name) => this.#page(name, 1))];
+    const queues = pages.flatMap((page) => page.collections);
+    return [...new Map(queues.map((queue) => [queue.name, queue])).values()]
+      .flatMap((queue) => this.#troubleOf(queue) ?? [])
+      .slice(0, reportLimits.troubledQueues);
+  }
+
+  #step(start: string): void {
+    const next = unlessEngineFails(() => this.#examine(start));
+    const pauseMs = next === undefined ? metricsIntervalMs : queueSurveyPauseMs;
+    this.#timer = this.#context.clock.after(pauseMs, () => this.#step(next ?? ""));
+  }
+
+  /** Examines a page, and returns the start of the next page unless the round is over. */
+  #examine(start: string): string | undefined {
+    const { collections, next } = this.#page(start);
+    const { measured, troubled } = this.#current;
+    for (const report of collections) {
+      if (troubled.size < reportLimits.troubledQueues && this.#troubleOf(report))
+        troubled.add(report.name);
+      if (measured.size >= reportLimits.measuredQueues) continue;
+      // The name may have had another kind, with other gauges.
+      reset(this.#previous.measured.get(report.name));
+      const readings = this.#readingsOf(report);
+      for (const [gauge, value] of readings) gauge.set(value);
+      measured.set(report.name, readings);
+    }
+    if (next !== undefined) return next;
+    for (const [name, readings] of this.#previous.measured)
+      if (!measured.has(name)) reset(readings);
+    this.#previous = this.#current;
+    this.#current = new Round();
+    return undefined;
+  }
+
+  #page(start: string, limit: number = reportLimits.surveyedQueues) {
+    const { machine } = this.#node;
+    const context = {
+      now: this.#node.status().now,
+      table: (ref: CollectionRef) => machine.view(ref),
+    };
+    const page = machine.store.list(
+      { start, limit: limit + 1, onlyQueuesAndLogs: true },
+      new Budget(),
+    );
+    const collections = page.slice(0, limit).map((collection) => {
+      try {
+        return reportOf(collection, context);
+      } catch (error) {
+        if (isEngineFailure(error)) throw error;
+        return reportOfRecord(collection); // one damaged queue must not end the survey
+      }
+    });
+    return { collections, next: page[limit]?.name };
+  }
+
+  #troubleOf(report: CollectionReport): Trouble | undefined {
+    const { name, queue, group } = report;
+    if (queue === undefined) return undefined;
+    // Handlers often need a moment to stop, and workers are away during a deployment.
+    const table = this.#node.machine.view({ ...report, kind: "queue" });
+    const head = readQueueHead(table);
+    const stuck = head.longStuck;
+    // Most of the backlog of a group is still in its log.
+    const waitedMs = group?.oldestMs ?? queue.oldestWaitingMs;
+    const isUnserved =
+      queue.workers === 0 && queue.mode !== "paused" && waitedMs >= queueUnservedMs;
+    const unserved = isUnserved ? (group?.lag ?? queue.counts.waiting) : 0;
+    const deadLetters = queue.counts.failed;
+    // During a rolling deployment, jobs are declined for a moment on their way to a new worker.
+    const isDeclining = readDeclinedAge(table, this.#node.status().now) >= queueDeclinedMs;
+    const declined = isDeclining ? queue.counts.declined : 0;
+    const isAtRisk = (group?.retentionUsed ?? 0) >= retentionUsedWarning;
+    const { usedBytes, limitBytes } = this.#node.machine.quota;
+    const isOutOfRoom =
+      group !== undefined &&
+      group.running === 0 &&
+      group.lag > group.pending &&
+      needsRoom(head) &&
+      usedBytes + (head.feed?.heldBytes ?? 0) > limitBytes;
+    const isTroubled =
+      deadLetters + stuck + unserved + declined > 0 ||
+      isAtRisk ||
+      isOutOfRoom ||
+      group?.isOvertaken;
+    if (!isTroubled) return undefined;
+    return {
+      name,
+      deadLetters,
+      stuck,
+      unserved,
+      declined,
+      ...(group && { isAtRisk, isOutOfRoom, group }),
+    };
+  }
+
+  #readingsOf({ name, size, bytes, queue, log, group }: CollectionReport): Reading[] {
+    const gauge = (metric: Metric & { kind: "gauge"; label: string }) =>
+      this.#context.meter.gauge(metric, name);
+    if (log !== undefined) {
+      return [
+        [gauge(logMetrics.events), size],
+        [gauge(logMetrics.bytes), bytes],
+        [gauge(logMetrics.nextOffset), log.nextOffset],
+      ];
+    }
+    if (group !== undefined) {
+      return [
+        [gauge(logMetrics.lag), group.lag],
+        [gauge(logMetrics.oldest), group.oldestMs / 1_000],
+        [gauge(logMetrics.missed), group.missed],
+        [gauge(logMetrics.deadLetters), group.deadLetters],
+        [gauge(logMetrics.workers), group.workers],
+      ];
+    }
+    if (queue === undefined) return [];
+    return [
+      ...jobStates.map((state) => [gauge(queueMetrics[state]), queue.counts[state]] as const),
+      [gauge(queueMetrics.workers), queue.workers],
+      [gauge(queueMetrics.stuck), queue.stuck],
+      [gauge(queueMetrics.oldestWaiting), queue.oldestWaitingMs / 1_000],
+    ];
+  }
+}
+
+/** A gauge cannot be removed, so the gauges of what was dropped are set to zero. */
+function reset(readings: readonly Reading[] = []): void {
+  for (const [gauge] of readings) gauge.set(0);
+}

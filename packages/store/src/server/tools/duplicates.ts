@@ -1,0 +1,74 @@
+import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import { catalogPages } from "../../client/keyspace.ts";
+import { reservedPrefix } from "../../config.ts";
+import { isInSet } from "../../spaces/move.ts";
+import { readMove } from "../../spaces/move-plan.ts";
+import { ownerOf, type Subject } from "../../spaces/names.ts";
+import { listSchedulesIn } from "../../work/jobs/schedule/schedule-records.ts";
+import { listLocks } from "./locks.ts";
+
+/** The most names that are compared for each space. */
+const namesMax = 100_000;
+
+/** A name that several spaces have. */
+export interface DuplicateName extends Subject {
+  readonly spaces: readonly string[];
+}
+
+/**
+ * Finds collections and schedules that exist in several spaces, and locks and elections that are held in several. It
+ * compares the first 100,000 names and 256 locks of each space, and leaves out what is being moved.
+ *
+ * @returns the duplicates, and the error of each space that could not be read.
+ */
+export async function findDuplicates(
+  client: KeyspaceClient,
+  options?: WaitOptions,
+): Promise<{ duplicates: DuplicateName[]; failures: Map<string, unknown> }> {
+  const spaces = client.spaces();
+  const outcomes = await Promise.allSettled(spaces.map((space) => namesIn(client, space, options)));
+  const found = new Map<string, Subject & { spaces: Set<string> }>();
+  const failures = new Map<string, unknown>();
+  for (const [at, outcome] of outcomes.entries()) {
+    const space = spaces[at] as string; // there is one outcome for each
+    if (outcome.status === "rejected") {
+      failures.set(space, outcome.reason);
+      continue;
+    }
+    for (const subject of outcome.value) {
+      const key = `${subject.sort} ${subject.name}`;
+      found.set(key, {
+        ...subject,
+        spaces: (found.get(key)?.spaces ?? new Set<string>()).add(space),
+      });
+    }
+  }
+  const duplicates = [...found.values()]
+    .filter((one) => one.spaces.size > 1)
+    .map((one) => ({ ...one, spaces: [...one.spaces] }));
+  return { duplicates, failures };
+}
+
+async function namesIn(
+  client: KeyspaceClient,
+  space: string,
+  options: WaitOptions | undefined,
+): Promise<Subject[]> {
+  const before = await readMove(client, space, options);
+  const { locks } = await listLocks({ client }, { ...options, space });
+  const subjects: Subject[] = locks.map(({ kind, name }) => ({ sort: kind, name }));
+  for await (const page of catalogPages(client, { ...options, space })) {
+    // Companions follow their owners, and mosaik's own collections exist in every space.
+    const own = page.filter(
+      ({ name }) => name === ownerOf(name) && !name.startsWith(reservedPrefix),
+    );
+    subjects.push(...own.map(({ name }) => ({ sort: "collection", name }) as const));
+    if (subjects.length >= namesMax) break;
+  }
+  for await (const { name, queue } of listSchedulesIn(client, space, options)) {
+    if (subjects.length >= namesMax) break;
+    if (queue === undefined) subjects.push({ sort: "schedule", name });
+  }
+  const moves = [before, await readMove(client, space, options)];
+  return subjects.filter((subject) => !moves.some((move) => move && isInSet(move.set, subject)));
+}

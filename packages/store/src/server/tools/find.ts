@@ -1,0 +1,33 @@
+import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import { checkCollectionName } from "../../client/definition.ts";
+import { searchSpaces } from "../../client/search-spaces.ts";
+import { type CollectionRef, call } from "../../engine/operation.ts";
+import { about, type SpaceOptions, spaceIn } from "../../spaces/names.ts";
+import { moveNoticeOf } from "../../spaces/whereabouts.ts";
+import { findCollection, toolsCollection } from "./operations.ts";
+
+/** Options of the tools that take a name. With `space`, they look only there. */
+export type FindOptions = WaitOptions & SpaceOptions;
+
+/** Finds the collection with a name, in whichever space it is. */
+export async function findByName(
+  client: KeyspaceClient,
+  name: string,
+  options: FindOptions | undefined,
+): Promise<CollectionRef | undefined> {
+  checkCollectionName(name);
+  const space = options?.space ?? (await searchSpaces(client, name, options));
+  if (space === undefined) return undefined;
+  const wait = { signal: options?.signal };
+  // A search follows a move, while a space that was named speaks only for itself.
+  if (options?.space === undefined) {
+    const tools = about(toolsCollection, { name, space });
+    const found = await client.run(call(tools, findCollection, name), wait);
+    return found && { ...found, ...spaceIn({ space: client.spaceOf(tools) }) };
+  }
+  const asking = client.inSpace(space).run(call(toolsCollection, findCollection, name), wait);
+  const found = await asking.catch((error: unknown) =>
+    moveNoticeOf(error) ? undefined : Promise.reject(error),
+  );
+  return found && { ...found, ...spaceIn({ space }) };
+}

@@ -1,0 +1,87 @@
+import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import type { Keyspace } from "../../client/keyspace.ts";
+import { call } from "../../engine/operation.ts";
+import { revokeLease } from "../../lock/ending-operations.ts";
+import { leasesCollection } from "../../lock/lease-operations.ts";
+import {
+  findLeases,
+  type LockListing,
+  type LockReport,
+  lockCollections,
+  readLocks,
+} from "../../lock/listing-operations.ts";
+import { nameKey } from "../../lock/names.ts";
+import { type SpaceOptions, spaceIn } from "../../spaces/names.ts";
+import { findCollection, toolsCollection } from "./operations.ts";
+
+/**
+ * Lists the locks and elections of one space that are held or waited for, with their holders and waiters.
+ *
+ * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `list:data`.
+ */
+export function listLocks(
+  { client }: Pick<Keyspace, "client">,
+  options?: WaitOptions & SpaceOptions,
+): Promise<LockListing> {
+  return client.run(call({ ...toolsCollection, ...spaceIn(options) }, readLocks, null), options);
+}
+
+/** Chooses the lease of the holder of a lock, an election or a schedule, or the leases of the workers of a queue. */
+export interface LeaseChoice extends SpaceOptions {
+  readonly kind: LockReport["kind"] | "worker";
+  /** For workers, this is the name of their queue. */
+  readonly name: string;
+  /** Chooses the leases of the node whose peer id begins like this, even if it only waits for the lock. */
+  readonly peer?: string | undefined;
+  /** Chooses only the holder with this fencing token. */
+  readonly token?: number | undefined;
+  /** Passes the lease on at once. Only fencing tokens then protect against its holder. */
+  readonly force?: boolean | undefined;
+}
+
+/**
+ * Ends up to 256 leases, and returns their number. A lease passes on when its holder has been told, or when its time
+ * is over.
+ *
+ * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `operate:node`.
+ */
+export async function endLeases(
+  { client }: Pick<Keyspace, "client">,
+  choice: LeaseChoice,
+  options?: WaitOptions,
+): Promise<number> {
+  const leases = { ...leasesCollection, ...spaceIn(choice) };
+  const terms = { reason: "an operator has ended it", force: choice.force ?? false };
+  let ended = 0;
+  // Each lease has a write of its own, because the end of a worker gives all its jobs back.
+  for (const id of await findChosen(client, choice, options))
+    if (await client.run(call(leases, revokeLease, { id, ...terms }), options)) ended++;
+  return ended;
+}
+
+/** The number of leases that {@link endLeases} would end. It needs the same grant. */
+export async function countLeases(
+  { client }: Pick<Keyspace, "client">,
+  choice: LeaseChoice,
+  options?: WaitOptions,
+): Promise<number> {
+  return (await findChosen(client, choice, options)).length;
+}
+
+async function findChosen(
+  client: KeyspaceClient,
+  choice: LeaseChoice,
+  options: WaitOptions | undefined,
+): Promise<readonly string[]> {
+  const { kind, name, peer, token } = choice;
+  if (peer !== undefined && !/^[0-9a-f]{1,64}$/.test(peer))
+    throw new RangeError(`expected a peer id or its beginning, got "${peer}"`);
+  const tools = { ...toolsCollection, ...spaceIn(choice) };
+  const isOfQueue = kind === "worker";
+  const collection = isOfQueue
+    ? await client.run(call(tools, findCollection, name), options)
+    : lockCollections[kind];
+  if (collection === undefined) return [];
+  const query = { collection, lock: isOfQueue ? "" : nameKey("a lock", name), peer, token };
+  return client.run(call(tools, findLeases, query), options);
+}

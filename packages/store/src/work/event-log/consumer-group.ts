@@ -1,0 +1,189 @@
+import { checkInteger, checkOptions, checkType, inBatches, waitOptions } from "@mosaik/primitives";
+import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import { collectionNameMax } from "../../config.ts";
+import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
+import type { Key } from "../../engine/table.ts";
+import { checkNoSeparator } from "../../spaces/names.ts";
+import { oneWrite } from "../jobs/queue/batches.ts";
+import { decodeJobId } from "../jobs/queue/job-format.ts";
+import { readJobPage } from "../jobs/queue/operations/listing.ts";
+import { type JobSelection, removeJobs, retryJobs } from "../jobs/queue/operations/managing.ts";
+import type { StoredJob } from "../jobs/queue/operations/reading.ts";
+import type { ConsumerGroupStatus, DeadLetter, EventStart } from "./event-api.ts";
+import { decodeName, type EventFormat, readStart } from "./event-format.ts";
+import { groupRef } from "./group-names.ts";
+import { jobIdOf } from "./operations/feed.ts";
+import {
+  consumerGroupStatus,
+  deleteGroup,
+  getProgress,
+  moveGroup,
+} from "./operations/group-operations.ts";
+import { logLimits } from "./operations/limits.ts";
+import { getLog } from "./operations/log-operations.ts";
+
+/** Options of {@link ConsumerGroup.move}. */
+export interface MoveGroupOptions extends WaitOptions {
+  /** Whether the dead letters of the group may be discarded. Default: false. */
+  readonly discardDeadLetters?: boolean | undefined;
+}
+
+/** Returns the queue of a group. @throws `TypeError` or `RangeError` if a text cannot be the name of a group. */
+export function groupOf(log: CollectionRef, name: string): CollectionRef {
+  const isText = typeof name === "string" && name.isWellFormed();
+  checkType("the name of a consumer group", "a string", name, isText);
+  const lengthMax = collectionNameMax - log.name.length - 1;
+  checkInteger("the length of a consumer group's name", name.length, 1, lengthMax);
+  checkNoSeparator("a consumer group", name);
+  return groupRef(log, name);
+}
+
+/**
+ * A durable consumer group, as returned by {@link EventLog.group}.
+ *
+ * @example
+ * ```ts
+ * const logins = await node.open(defineEventLog("logins", { schema: z.string() }));
+ * const audit = logins.group("audit");
+ * for await (const { offset, error } of audit.deadLetters()) {
+ *   if (error.includes("ECONNREFUSED")) await audit.retry([offset]);
+ * }
+ * ```
+ */
+export class ConsumerGroup<Value> {
+  readonly name: string;
+  readonly #client: KeyspaceClient;
+  readonly #log: CollectionRef;
+  readonly #queue: CollectionRef;
+  readonly #format: EventFormat<Value>;
+
+  /** Use {@link EventLog.group} instead. */
+  constructor(
+    client: KeyspaceClient,
+    log: CollectionRef,
+    name: string,
+    format: EventFormat<Value>,
+  ) {
+    this.name = name;
+    this.#client = client;
+    this.#log = log;
+    this.#queue = groupOf(log, name);
+    this.#format = format;
+  }
+
+  /** Reads how far the group has come. The result is `undefined` if there is no such group. */
+  async status(options?: WaitOptions): Promise<ConsumerGroupStatus | undefined> {
+    checkOptions("status()", options, waitOptions);
+    const [{ head }, progress] = await Promise.all([
+      this.#client.run(call(this.#log, getLog, null), options),
+      this.#client.run(call(this.#queue, getProgress, null), options),
+    ]);
+    return progress && consumerGroupStatus(this.name, progress, head);
+  }
+
+  /** Yields the dead letters that the group has, in the order in which they have failed. */
+  async *deadLetters(options?: WaitOptions): AsyncIterableIterator<DeadLetter<Value>> {
+    checkOptions("deadLetters()", options, waitOptions);
+    // A loop that retries each of them would otherwise meet those again that fail again, and never end.
+    let left = (await this.status(options))?.deadLetters ?? 0;
+    const source = { kind: "state", state: "failed" } as const;
+    for (let after: Key | undefined; left > 0; ) {
+      const limit = Math.min(left, logLimits.batchEvents);
+      const reading = call(this.#queue, readJobPage, { source, after, limit });
+      const { items, next } = await this.#client.run(reading, options);
+      for (const job of items) yield this.#deadLetter(job);
+      if (next === undefined) return;
+      left -= items.length;
+      after = next;
+    }
+  }
+
+  /**
+   * Gives dead letters all their attempts again, and resolves with their number. Other offsets are
+   * ignored. Later events with the same key may have been handled meanwhile.
+   */
+  retry(offsets: Iterable<number>, options?: WaitOptions): Promise<number> {
+    return this.#change("retry()", retryJobs, offsets, options);
+  }
+
+  /**
+   * Gives up dead letters, pending events or running events for good, and resolves with their number.
+   * The signal of a running handler aborts with `JOB_CANCELLED`. The events stay in the log.
+   */
+  discard(offsets: Iterable<number>, options?: WaitOptions): Promise<number> {
+    return this.#change("discard()", removeJobs, offsets, options);
+  }
+
+  /**
+   * Lets the group begin anew at another position, to handle events again or to skip them. Its
+   * pending events are forgotten, and its running handlers are aborted. Its workers go on by themselves.
+   *
+   * @throws `NOT_FOUND` if there is no such group or offset, and `REJECTED` if the group has dead
+   * letters and `discardDeadLetters` is not set.
+   */
+  async move(start: EventStart, options?: MoveGroupOptions): Promise<void> {
+    checkOptions("move()", options, { discardDeadLetters: "boolean", ...waitOptions });
+    const { discardDeadLetters = false, signal } = options ?? {};
+    const moving = call(this.#queue, moveGroup, { start: readStart(start), discardDeadLetters });
+    await this.#client.run(moving, { signal });
+  }
+
+  /**
+   * Deletes the group with its position and its dead letters, and resolves with false if there was
+   * no such group.
+   *
+   * @throws `REJECTED` while the group has workers, because they would create it again.
+   */
+  async delete(options?: WaitOptions): Promise<boolean> {
+    checkOptions("delete()", options, waitOptions);
+    return this.#client.run(call(this.#queue, deleteGroup, null), options);
+  }
+
+  async #change(
+    owner: string,
+    operation: Operation<JobSelection, number>,
+    offsets: Iterable<number>,
+    options: WaitOptions | undefined,
+  ): Promise<number> {
+    checkOptions(owner, options, waitOptions);
+    checkType(`the offsets of ${owner}`, "a list", offsets, typeof offsets === "object");
+    const ids = [...offsets].map((offset) => {
+      checkInteger("an offset", offset, 0);
+      return jobIdOf(offset);
+    });
+    const batches = inBatches(
+      ids,
+      oneWrite((id) => id.length),
+    );
+    let changed = 0;
+    await this.#client.runSeries(
+      [...batches].map((batch) => call(this.#queue, operation, { ids: batch })),
+      (count) => {
+        changed += count;
+      },
+      options,
+    );
+    return changed;
+  }
+
+  #deadLetter({ id: jobId, record, value: bytes }: StoredJob): DeadLetter<Value> {
+    const offset = Number(decodeJobId(jobId));
+    const { atMs = 0, id, key, gapEnd } = record.settings?.event ?? {};
+    let value: Value | undefined;
+    try {
+      if (gapEnd === undefined) value = this.#format.values.decode(bytes, offset);
+    } catch {
+      // One event that this release cannot read must not hide the others.
+    }
+    return {
+      offset,
+      atMs,
+      id: decodeName(id),
+      key: decodeName(key),
+      value,
+      gap: gapEnd === undefined ? undefined : { from: offset, to: gapEnd },
+      attempts: record.attempt,
+      error: record.error,
+    };
+  }
+}

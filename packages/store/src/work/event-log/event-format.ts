@@ -1,0 +1,111 @@
+import {
+  type BatchLimits,
+  type Codec,
+  checkInteger,
+  checkOptions,
+  checkType,
+  MosaikError,
+  messagingSpan,
+  type OptionNames,
+  type Schema,
+  type SpanDescription,
+} from "@mosaik/primitives";
+import { decodeKey } from "../../engine/encoding/key-format.ts";
+import { Values } from "../../engine/encoding/values.ts";
+import type { Key } from "../../engine/table.ts";
+import { encodeName } from "../jobs/queue/job-format.ts";
+import { queueLimits } from "../jobs/queue/operations/limits.ts";
+import type { EventGap, EventOptions, EventStart } from "./event-api.ts";
+import { logLimits } from "./operations/limits.ts";
+import { bytesOfEvent, type Start } from "./operations/log-layout.ts";
+import type { NewEvent } from "./operations/log-operations.ts";
+
+/** The names of {@link EventOptions}. */
+export const eventOptions: OptionNames<EventOptions> = { id: true, key: true };
+
+/** The limits of a batch of events that fits into one write. */
+export const oneAppend: BatchLimits<NewEvent> = {
+  itemsMax: logLimits.batchEvents,
+  bytesMax: 256 * 1_024,
+  bytesOf: bytesOfEvent,
+};
+
+/** A time before this one, in 1973, is surely a duration or a number of seconds. */
+const sinceMsMin = 1e11;
+
+/** Checks, encodes and decodes the events of one log. */
+export class EventFormat<Value> {
+  readonly values: Values<Value>;
+  readonly appendSpan: SpanDescription;
+  /** An event that is appended in a transaction is only sent with the commit. */
+  readonly transactionSpan: SpanDescription;
+  readonly #log: string;
+  readonly #duplicateWindowMs: number;
+
+  constructor(log: string, schema: Schema<Value>, codec: Codec | undefined, windowMs: number) {
+    const names = { destination: log, operation: "append" };
+    this.values = new Values(log, schema, codec, "event");
+    this.appendSpan = { ...messagingSpan("send", names), cycle: `log ${log}` };
+    this.transactionSpan = { ...messagingSpan("create", names), cycle: `log ${log}` };
+    this.#log = log;
+    this.#duplicateWindowMs = windowMs;
+  }
+
+  /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
+  newEvent(input: unknown, options: EventOptions | undefined): NewEvent {
+    const { id, key } = options ?? {};
+    const { idLength, keyLength, valueBytes } = queueLimits;
+    const value = this.values.encode(input);
+    if (value.length > valueBytes) {
+      const message =
+        `an event of "${this.#log}" has ${value.length} bytes, but at most ${valueBytes} are allowed; ` +
+        "store it elsewhere and pass a reference";
+      const data = { collection: this.#log, bytes: value.length };
+      throw new MosaikError("TOO_LARGE", message, { data });
+    }
+    return {
+      id: id === undefined ? undefined : encodeName("the id of an event", id, idLength),
+      key: key === undefined ? undefined : encodeName("the key of an event", key, keyLength),
+      trace: undefined,
+      value,
+      duplicateWindowMs: id === undefined ? undefined : this.#duplicateWindowMs,
+    };
+  }
+}
+
+/** Decodes the id or the key of an event. */
+export function decodeName(name: Key | undefined): string | undefined {
+  return name === undefined ? undefined : String(decodeKey(name));
+}
+
+/** @throws `TypeError` or `RangeError` if a value is not a start. */
+export function readStart(start: EventStart): Start {
+  if (start === "first" || start === "latest") return { kind: start };
+  const expected = '"first", "latest", { offset }, { sinceMs } or { after }';
+  const isObject = typeof start === "object" && start !== null;
+  checkType("start", expected, start, isObject && Object.keys(start).length === 1);
+  checkOptions("start", start, { offset: true, sinceMs: true, after: true });
+  if ("offset" in start) {
+    checkInteger("start.offset", start.offset, 0);
+    return { kind: "offset", offset: start.offset };
+  }
+  if ("after" in start) {
+    checkInteger("start.after.offset", start.after?.offset, 0);
+    checkInteger("start.after.version", start.after.version, 0);
+    return { kind: "resume", offset: start.after.offset + 1, version: start.after.version };
+  }
+  checkInteger("start.sinceMs", start.sinceMs, 0);
+  if (start.sinceMs === 0 || start.sinceMs >= sinceMsMin)
+    return { kind: "time", sinceMs: start.sinceMs };
+  throw new RangeError(
+    `start.sinceMs is a time in milliseconds since 1970, got ${start.sinceMs}; for a duration, pass Date.now() - ${start.sinceMs}`,
+  );
+}
+
+/** The error for a gap that nobody has asked to be told about. */
+export function eventsMissed(log: string, { from, to }: EventGap): MosaikError {
+  const message =
+    `the retention of "${log}" has removed the events from offset ${from} to ${to - 1} before they were reached; ` +
+    "keep events longer, or pass onGap if you can do without them";
+  return new MosaikError("EVENTS_MISSED", message, { data: { collection: log, from, to } });
+}

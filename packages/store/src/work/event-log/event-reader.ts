@@ -1,0 +1,176 @@
+import {
+  checkOptions,
+  checkType,
+  condition,
+  isMosaikError,
+  type MosaikError,
+  onAbort,
+  WatchSource,
+  waitOptions,
+} from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
+import type { KeyspaceClient } from "../../client/client.ts";
+import { type CollectionRef, call } from "../../engine/operation.ts";
+import type { ReadResult } from "../../engine/requests.ts";
+import { readPatiently } from "../jobs/queue/patient-read.ts";
+import type { LoggedEvent, ReadEventsOptions } from "./event-api.ts";
+import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
+import { blockLayout, logKeys, type Start } from "./operations/log-layout.ts";
+import { type EventPage, readEvents } from "./operations/log-operations.ts";
+
+/** What a subscription has told a reader about the head of its log. */
+interface News {
+  /** The version after which the subscription has begun. */
+  readonly since?: number;
+  /** How often the head may have changed since. */
+  readonly changes: number;
+  readonly failure?: MosaikError;
+}
+
+/**
+ * Reads a log a page at a time, when its loop asks for more. At the end of the log it waits until the head changes. So
+ * nothing is buffered for a slow reader, and the past and the present take the same path.
+ */
+export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Value>> {
+  readonly #client: KeyspaceClient;
+  readonly #log: CollectionRef;
+  readonly #format: EventFormat<Value>;
+  readonly #ended = new AbortController();
+  readonly #news = new WatchSource<News>({ changes: 0 });
+  readonly #events: AsyncGenerator<LoggedEvent<Value>>;
+
+  constructor(
+    client: KeyspaceClient,
+    log: CollectionRef,
+    format: EventFormat<Value>,
+    options: ReadEventsOptions = {},
+  ) {
+    checkOptions("read()", options, {
+      start: true,
+      follow: "boolean",
+      onGap: true,
+      ...waitOptions,
+    });
+    const { follow = true, onGap, signal } = options;
+    checkType("onGap", "a function", onGap, onGap === undefined || typeof onGap === "function");
+    const start = readStart(options.start ?? "first");
+    this.#client = client;
+    this.#log = log;
+    this.#format = format;
+    // The subscription reaches the data node before any later write of this node, which a read would not.
+    const subscription = follow ? this.#subscribe() : undefined;
+    const aborting = onAbort(signal, () => this.#ended.abort());
+    onAbort(this.#ended.signal, () => {
+      subscription?.[Symbol.dispose]();
+      aborting[Symbol.dispose]();
+    });
+    const first = start.kind === "latest" && follow ? this.#findLatest() : Promise.resolve(start);
+    first.catch(() => {}); // the iteration reports it, if it is ever begun
+    this.#events = this.#iterate(first, follow, onGap, signal);
+  }
+
+  next(): Promise<IteratorResult<LoggedEvent<Value>>> {
+    return this.#events.next();
+  }
+
+  /** A generator alone could not be ended while it waits for the next event. */
+  return(): Promise<IteratorResult<LoggedEvent<Value>>> {
+    this.#ended.abort();
+    return this.#events.return(undefined);
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  #subscribe(): Disposable {
+    const news = this.#news;
+    const changed = (version: number): void =>
+      news.set({ since: news.value.since ?? version, changes: news.value.changes + 1 });
+    return this.#client.subscribe(
+      this.#log,
+      { prefix: logKeys.head },
+      {
+        changes: ([first], version) => changed(first === undefined ? version : first.version - 1),
+        resync: changed,
+        failed: (failure) => news.set({ ...news.value, failure }),
+      },
+    );
+  }
+
+  /** It does not wait for the loop, because the place can no longer be found once the retention has passed it. */
+  async #findLatest(): Promise<Start> {
+    const { since: version = 0 } = await this.#untilNews(0);
+    const { output, point } = await this.#read({ kind: "version", version }, true);
+    return { kind: "resume", offset: output.offset, version: point.version };
+  }
+
+  async *#iterate(
+    first: Promise<Start>,
+    follows: boolean,
+    onGap: ReadEventsOptions["onGap"],
+    callerSignal: AbortSignal | undefined,
+  ): AsyncGenerator<LoggedEvent<Value>> {
+    const { signal } = this.#ended;
+    try {
+      let start = await first;
+      for (let end = Number.POSITIVE_INFINITY; ; ) {
+        const { changes } = this.#news.value;
+        const { output: page, point } = await this.#read(start, follows);
+        if (!follows) end = Math.min(end, page.next);
+        let { offset } = page;
+        if (offset < page.first) {
+          const gap = { from: offset, to: Math.min(page.first, end) };
+          if (onGap === undefined) throw eventsMissed(this.#log.name, gap);
+          await onGap(gap);
+          offset = page.first;
+        }
+        const usage = this.#client.usage.of(this.#log);
+        for (const event of this.#eventsOf(page, offset, end)) {
+          signal.throwIfAborted();
+          usage.taken += 1;
+          yield event;
+          offset++;
+        }
+        if (offset >= end) return;
+        start = { kind: "resume", offset, version: point.version };
+        if (offset >= page.next) await this.#untilNews(changes);
+      }
+    } catch (error) {
+      // A reader that was to reach the end must not take a part of the log for all of it.
+      if (!follows && signal.aborted) callerSignal?.throwIfAborted();
+      if (!signal.aborted && !(follows && isMosaikError(error, "CLOSED"))) throw error;
+    } finally {
+      this.#ended.abort();
+    }
+  }
+
+  *#eventsOf({ blocks }: EventPage, from: number, end: number): Generator<LoggedEvent<Value>> {
+    for (const [, { value: bytes, version }] of blocks.entries) {
+      const { atMs, firstOffset, events } = layout.decode(blockLayout, bytes);
+      for (const [at, { id, key, value: encoded }] of events.entries()) {
+        const offset = firstOffset + at;
+        if (offset < from || offset >= end) continue;
+        const value = this.#format.values.decode(encoded, offset);
+        yield { offset, version, atMs, id: decodeName(id), key: decodeName(key), value };
+      }
+    }
+  }
+
+  #read(start: Start, isPatient: boolean): Promise<ReadResult<EventPage>> {
+    const { signal } = this.#ended;
+    const read = call(this.#log, readEvents, start);
+    return isPatient
+      ? readPatiently(this.#client, read, signal)
+      : this.#client.read(read, { signal });
+  }
+
+  /** Waits until the head has changed more often than this. */
+  async #untilNews(changes: number): Promise<News> {
+    const hasNews = (news: News): boolean => news.changes > changes || news.failure !== undefined;
+    await condition(this.#news, hasNews, { signal: this.#ended.signal });
+    const news = this.#news.value;
+    if (news.failure !== undefined) throw news.failure;
+    return news;
+  }
+}

@@ -1,0 +1,143 @@
+import {
+  checkOptions,
+  checkType,
+  inspectable,
+  invariant,
+  messagingSpan,
+  type OptionNames,
+} from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../client/client.ts";
+import { type CollectionRef, call } from "../../engine/operation.ts";
+import { runTransaction } from "../../transaction/transaction.ts";
+import { PermanentError } from "../jobs/failure.ts";
+import { idempotencyKeyOf } from "../jobs/idempotency-key.ts";
+import { encodeJobId } from "../jobs/queue/job-format.ts";
+import { defaultQueueRules } from "../jobs/queue/operations/limits.ts";
+import { readSettings } from "../jobs/queue/settings.ts";
+import { type RunFormat, unlessAborted } from "../jobs/worker/run.ts";
+import { readWorkOptions, Worker } from "../jobs/worker/worker.ts";
+import type { JobRun, JobWorker } from "../jobs/worker/worker-api.ts";
+import type { EventHandler, EventRun, WorkEventsOptions } from "./event-api.ts";
+import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
+import type { EventFacts } from "./operations/feed-record.ts";
+import { acknowledgeEvent, createGroup } from "./operations/group-operations.ts";
+
+/** The names of a log and of one of its groups, and the queue of that group. */
+interface GroupNames {
+  readonly log: string;
+  readonly group: string;
+  readonly queue: CollectionRef;
+}
+
+/** The job of an event, as its run has read it. A gap has no value. */
+interface EventJob<Value> {
+  readonly facts: EventFacts;
+  readonly value: Value;
+}
+
+const workOptions: OptionNames<WorkEventsOptions> = {
+  concurrency: true,
+  leaseMs: true,
+  start: true,
+  retry: true,
+  timeoutMs: true,
+  onGap: true,
+};
+
+/** Starts the worker of a job queue for a consumer group. */
+export function startEventWorker<Value>(
+  client: KeyspaceClient,
+  names: GroupNames,
+  format: EventFormat<Value>,
+  handler: EventHandler<Value>,
+  options: WorkEventsOptions = {},
+): JobWorker {
+  checkType("the handler of work()", "a function", handler, typeof handler === "function");
+  checkOptions("work()", options, workOptions);
+  const { concurrency, leaseMs } = readWorkOptions(options);
+  const { onGap } = options;
+  checkType("onGap", "a function", onGap, onGap === undefined || typeof onGap === "function");
+  const settings = readSettings(options) ?? {};
+  const start = readStart(options.start ?? "first");
+  // The registration takes several steps, which the next append of this node would overtake. It reports any failure.
+  if (start.kind === "latest") client.run(call(names.queue, createGroup, start)).catch(() => {});
+  return new Worker<EventJob<Value>>({
+    client,
+    queue: names.queue,
+    format: runFormat(names, format),
+    handler: (job, run) => {
+      const { gapEnd } = job.facts;
+      if (gapEnd === undefined) return handle(client, names, handler, job, run);
+      const gap = { from: Number(run.id), to: gapEnd };
+      if (onGap !== undefined) return onGap(gap);
+      throw new PermanentError(eventsMissed(names.log, gap).message);
+    },
+    settings,
+    rules: defaultQueueRules, // a group has its own
+    concurrency,
+    leaseMs,
+    start,
+    replaysEveryStep: false,
+    threads: undefined,
+  });
+}
+
+function runFormat<Value>(
+  { log, group }: GroupNames,
+  { values }: EventFormat<Value>,
+): RunFormat<EventJob<Value>> {
+  return {
+    spans: {
+      process: { ...messagingSpan("process", { destination: log, group }), cycle: `log ${log}` },
+    },
+    decodeValue: (bytes, id, settings) => {
+      const facts = settings?.event;
+      invariant(facts !== undefined, "the jobs of a consumer group are events");
+      const value = facts.gapEnd === undefined ? values.decode(bytes, Number(id)) : undefined;
+      return { facts, value: value as Value }; // only a gap has none, and no handler is called for it
+    },
+    // A group stores neither.
+    encodeResult: () => null,
+    encodeProgress: () => new Uint8Array(),
+  };
+}
+
+async function handle<Value>(
+  client: KeyspaceClient,
+  { log, group, queue }: GroupNames,
+  handler: EventHandler<Value>,
+  { facts, value }: EventJob<Value>,
+  { id, attempt, token, signal }: JobRun,
+): Promise<void> {
+  let isAcknowledged = false;
+  const run: EventRun = {
+    offset: Number(id),
+    atMs: facts.atMs,
+    id: decodeName(facts.id),
+    key: decodeName(facts.key),
+    // An offset is used again after a restore, or after the log was dropped, but then at a later time.
+    idempotencyKey: idempotencyKeyOf([log, group, id, facts.atMs]),
+    attempt,
+    token,
+    signal,
+    acknowledge: async (callback, options) => {
+      const isFunction = typeof callback === "function";
+      checkType("the callback of acknowledge()", "a function", callback, isFunction);
+      const fence = call(queue, acknowledgeEvent, { id: encodeJobId(id), token });
+      const result = await runTransaction(client, unlessAborted(signal, callback), options, [
+        fence,
+      ]);
+      isAcknowledged = true;
+      return result;
+    },
+  };
+  try {
+    await handler(value, run);
+  } catch (error) {
+    if (!isAcknowledged) throw error;
+    client.context.log.error(
+      "a handler has failed after it had acknowledged its event, so the event will not run again",
+      { queue: queue.name, id, error: inspectable(error) },
+    );
+  }
+}

@@ -1,0 +1,208 @@
+import { MosaikError } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { encodeKey } from "../../../engine/encoding/key-format.ts";
+import {
+  type AnyOperation,
+  type CollectionRef,
+  defineRead,
+  defineWrite,
+  noInput,
+  type ReadOperation,
+  type WriteContext,
+  type WriteOperation,
+} from "../../../engine/operation.ts";
+import type { Key, ReadonlyTable } from "../../../engine/table.ts";
+import { change } from "../../jobs/queue/operations/change.ts";
+import { counterLayout, runFields } from "../../jobs/queue/operations/fields.ts";
+import { setMode } from "../../jobs/queue/operations/managing.ts";
+import { readQueueHead, readQueueStatus } from "../../jobs/queue/operations/queue-head.ts";
+import { heldJob } from "../../jobs/queue/operations/workers.ts";
+import type { ConsumerGroupStatus } from "../event-api.ts";
+import { parseGroupName } from "../group-names.ts";
+import { amendGroup, attachGroup, feedOf } from "./feed.ts";
+import {
+  type LogHead,
+  logKeys,
+  readLogHead,
+  type Start,
+  startLayout,
+  storeLogHead,
+} from "./log-layout.ts";
+
+/** How far a consumer group has come, as far as that can be told without its log. */
+export interface GroupProgress {
+  readonly cursor: number;
+  readonly missed: number;
+  readonly running: number;
+  readonly pending: number;
+  readonly deadLetters: number;
+  readonly workers: number;
+}
+
+const progressLayout: Layout<GroupProgress> = layout.struct({
+  cursor: counterLayout,
+  missed: counterLayout,
+  running: counterLayout,
+  pending: counterLayout,
+  deadLetters: counterLayout,
+  workers: counterLayout,
+});
+
+/** Reads the progress of a group, or returns `undefined` if there is no such group. */
+export function readProgress(table: ReadonlyTable): GroupProgress | undefined {
+  const { feed, counts, workers } = readQueueHead(table);
+  if (feed === null) return undefined;
+  const { waiting, delayed, declined, running, failed } = counts;
+  const { cursor, missed } = feed;
+  const pending = waiting + delayed + declined;
+  return { cursor, missed, running, pending, deadLetters: failed, workers };
+}
+
+/** The status of a group. The head of its log may be a little older than its progress. */
+export function consumerGroupStatus(
+  name: string,
+  progress: GroupProgress,
+  log: LogHead,
+): ConsumerGroupStatus {
+  const { cursor, missed, running, pending, deadLetters, workers } = progress;
+  const nextOffset = Math.max(cursor, log.first);
+  // A gap counts like an event, also before it has become a job.
+  const lag = Math.max(0, log.next - nextOffset) + running + pending + Number(cursor < log.first);
+  return {
+    name,
+    nextOffset,
+    lag,
+    running,
+    pending,
+    deadLetters,
+    missed: missed + nextOffset - cursor,
+    workers,
+  };
+}
+
+/** Reads the progress of a group. */
+export const getProgress: ReadOperation<null, GroupProgress | undefined> = defineRead({
+  name: "group.progress",
+  needs: "read",
+  input: noInput,
+  output: layout.optional(progressLayout),
+  run: readProgress,
+});
+
+/** Creates a group, unless it exists. The registration of a worker does that too. */
+export const createGroup: WriteOperation<Start, void> = defineWrite({
+  name: "group.create",
+  needs: "work",
+  allowance: "reserve",
+  input: startLayout,
+  output: layout.nothing,
+  run: (table, start, context, group) =>
+    change(table, context, (queue) => attachGroup(queue, group, start)),
+});
+
+/**
+ * Lets a group begin anew at another place. Its workers find their mailboxes gone, abort their runs and register again.
+ *
+ * @throws `NOT_FOUND` if there is no such group, and `REJECTED` if it has dead letters that are not to be discarded.
+ */
+export const moveGroup: WriteOperation<
+  { readonly start: Start; readonly discardDeadLetters: boolean },
+  void
+> = defineWrite({
+  name: "group.move",
+  needs: "manage",
+  allowance: "always",
+  input: layout.struct({ start: startLayout, discardDeadLetters: layout.flag }),
+  output: layout.nothing,
+  run: (table, { start, discardDeadLetters }, context, group) => {
+    const progress = readProgress(table);
+    if (progress === undefined)
+      throw new MosaikError("NOT_FOUND", "the event log has no consumer group with this name");
+    if (progress.deadLetters > 0 && !discardDeadLetters) {
+      const message =
+        `moving the group would discard its ${progress.deadLetters} dead letters; ` +
+        "retry or discard them first, or pass discardDeadLetters: true";
+      throw new MosaikError("REJECTED", message, { data: { reason: "dead-letters" } });
+    }
+    const { mode } = readQueueStatus(table, context.now);
+    table.clear();
+    change(table, context, (queue) => {
+      setMode(queue, mode);
+      attachGroup(queue, group, start);
+    });
+  },
+});
+
+/** Deletes a group, and returns false if there is none. @throws `REJECTED` while it has workers. */
+export const deleteGroup: WriteOperation<null, boolean> = defineWrite({
+  name: "group.delete",
+  needs: "manage",
+  input: noInput,
+  output: layout.flag,
+  run: (table, _input, context, group) => {
+    if (readProgress(table) === undefined) return false;
+    context.drop(group);
+    return true;
+  },
+});
+
+/**
+ * Notes that a run has done its work, so that its event never runs again. As a part of a write, it fences that write.
+ *
+ * @throws `LEASE_LOST` if the run no longer holds its event, and `ALREADY_EXISTS` if it has acknowledged it before.
+ */
+export const acknowledgeEvent: WriteOperation<{ readonly id: Key; readonly token: number }, void> =
+  defineWrite({
+    name: "group.acknowledge",
+    needs: "work",
+    allowance: "always",
+    input: layout.struct(runFields),
+    output: layout.nothing,
+    run: (table, run, context) => {
+      amendGroup(table, context, (queue) =>
+        feedOf(queue)?.recall(({ token }) => token === run.token),
+      );
+      const job = heldJob(table, run, context.peer);
+      const event = job.settings?.event;
+      if (event === undefined || event.isAcknowledged) {
+        const message = "this run has acknowledged its event already, so nothing was written";
+        throw new MosaikError("ALREADY_EXISTS", message);
+      }
+      PLANTED: if (globalThis.plantedBug === "acknowledged-runs-again") return;
+      const settings = { event: { ...event, isAcknowledged: true } };
+      amendGroup(table, context, (queue) => queue.change(run.id, { ...job, settings }));
+    },
+  });
+
+/** The operations that a queue has for being a consumer group. */
+export const groupOperations: readonly AnyOperation[] = [
+  getProgress,
+  createGroup,
+  moveGroup,
+  deleteGroup,
+  acknowledgeEvent,
+];
+
+/**
+ * Takes a queue that is being dropped off the list of its log, if it is a consumer group.
+ *
+ * @throws `REJECTED` if it has workers, which would create it again and handle all events once more.
+ */
+export function detachGroup(
+  table: ReadonlyTable,
+  context: WriteContext,
+  queue: CollectionRef,
+): void {
+  const { feed, workers } = readQueueHead(table);
+  const names = parseGroupName(queue.name);
+  if (feed === null || names === undefined) return;
+  if (workers > 0) {
+    const message = `the consumer group "${names.group}" has ${workers} workers, which would create it again; close them first`;
+    throw new MosaikError("REJECTED", message, { data: { reason: "workers" } });
+  }
+  const log = context.table(feed.log);
+  log.delete(logKeys.group + encodeKey(names.group));
+  const head = readLogHead(log);
+  head.groups--;
+  storeLogHead(log, head);
+}

@@ -1,0 +1,249 @@
+/**
+ * How an event log is stored in its table. The events of one write share blocks, so a write costs what its bytes cost.
+ *
+ * | key | value |
+ * |---|---|
+ * | `h` | the {@link LogHead}; readers follow it to learn of new events |
+ * | `b` last offset | a {@link Block} |
+ * | `i` id | the offset of the event with that id; it expires when the duplicate window ends |
+ * | `s` run | how far a run of a stream's producer is recorded; it expires long after its last item |
+ * | `g` name | nothing: a consumer group |
+ * | `t` | nothing: it expires when the retention next has something to do |
+ *
+ * @module
+ */
+
+import { invariant, MosaikError, traceBytesMax } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { decodeKey } from "../../../engine/encoding/key-format.ts";
+import {
+  counterKey,
+  type Entry,
+  type Key,
+  leadingNumber,
+  prefixRange,
+  type Range,
+  type ReadonlyTable,
+  readCounter,
+  type Table,
+  take,
+} from "../../../engine/table.ts";
+import { counterLayout, durationLayout } from "../../jobs/queue/operations/fields.ts";
+import { logLimits } from "./limits.ts";
+
+/** The keys and key prefixes of a log. */
+export const logKeys = {
+  head: "h",
+  block: "b",
+  id: "i",
+  source: "s",
+  group: "g",
+  timer: "t",
+} as const;
+
+/** How much a log keeps. It keeps everything unless a limit is set. */
+export interface LogRetention {
+  /** How long an event is kept after it was appended, in milliseconds. It is removed about a second later. */
+  readonly forMs?: number | undefined;
+  /** How many bytes of the newest events are kept. Older events are removed, in blocks of up to 32 KiB. */
+  readonly bytes?: number | undefined;
+}
+
+/** The counters and rules of a log. */
+export interface LogHead {
+  /** The offsets of the oldest event that is kept, and of the next event. */
+  first: number;
+  next: number;
+  /** The size of the blocks. */
+  bytes: number;
+  groups: number;
+  /** The version of the first append; 0 before it. */
+  createdIn: number;
+  /** The time and the version of the newest block that was removed; 0 if none was. */
+  trimmedAtMs: number;
+  trimmedVersion: number;
+  /** When the timer expires; 0 if it is not set. */
+  wakeAt: number;
+  /** `null` until a definition has stored its retention. */
+  retain: LogRetention | null;
+}
+
+/** An event as it is stored. Its id and its key are encoded like those of a job. */
+export interface StoredEvent {
+  readonly id?: Key | undefined;
+  readonly key?: Key | undefined;
+  readonly trace?: Uint8Array | undefined;
+  readonly value: Uint8Array;
+}
+
+/** Successive events that one write has appended. */
+export interface Block {
+  readonly atMs: number;
+  readonly firstOffset: number;
+  readonly events: readonly StoredEvent[];
+}
+
+/** Where a reader or a group begins. */
+export type Start =
+  | { readonly kind: "first" | "latest" }
+  | { readonly kind: "offset"; readonly offset: number }
+  | { readonly kind: "time"; readonly sinceMs: number }
+  /** The first event that was appended after this version of the key space. */
+  | { readonly kind: "version"; readonly version: number }
+  /** This offset, provided that the events before it are still those that the log had at this version. */
+  | { readonly kind: "resume"; readonly offset: number; readonly version: number };
+
+/** The layout of a {@link LogRetention}. */
+export const retentionLayout: Layout<LogRetention> = layout.struct({
+  forMs: layout.optional(durationLayout),
+  bytes: layout.optional(layout.uint(1)),
+});
+
+/** The layout of a {@link LogHead}. */
+export const logHeadLayout: Layout<LogHead> = layout.struct({
+  first: counterLayout,
+  next: counterLayout,
+  bytes: counterLayout,
+  groups: counterLayout,
+  createdIn: counterLayout,
+  trimmedAtMs: counterLayout,
+  trimmedVersion: counterLayout,
+  wakeAt: counterLayout,
+  retain: layout.nullable(retentionLayout),
+});
+
+/** The layout of a {@link Block}. The time comes first, so that it can be read without loading the block. */
+export const blockLayout: Layout<Block> = layout.struct({
+  atMs: layout.float,
+  firstOffset: counterLayout,
+  events: layout.list(
+    layout.struct({
+      id: layout.optional(layout.latin1()),
+      key: layout.optional(layout.latin1()),
+      trace: layout.optional(layout.bytes(traceBytesMax)),
+      value: layout.bytes(),
+    }),
+  ),
+});
+
+/** The layout of a {@link Start}. */
+export const startLayout: Layout<Start> = layout.variant("kind", {
+  first: {},
+  latest: {},
+  offset: { offset: counterLayout },
+  time: { sinceMs: counterLayout },
+  version: { version: counterLayout },
+  resume: { offset: counterLayout, version: counterLayout },
+});
+
+/** Reads the head of a log. The result is a copy that the caller may change. */
+export function readLogHead(table: ReadonlyTable): LogHead {
+  const entry = table.get(logKeys.head);
+  if (entry !== undefined) return layout.decode(logHeadLayout, entry.value);
+  return {
+    first: 0,
+    next: 0,
+    bytes: 0,
+    groups: 0,
+    createdIn: 0,
+    trimmedAtMs: 0,
+    trimmedVersion: 0,
+    wakeAt: 0,
+    retain: null,
+  };
+}
+
+/** Stores the head of a log. */
+export function storeLogHead(table: Table, head: LogHead): void {
+  table.put(logKeys.head, layout.encode(logHeadLayout, head));
+}
+
+/** The names of the consumer groups of a log. */
+export function readGroupNames(table: ReadonlyTable): string[] {
+  return take(table, prefixRange(logKeys.group), logLimits.groups).map(([key]) =>
+    String(decodeKey(key.slice(1))),
+  );
+}
+
+/** The bytes that an event adds to a write or a block, roughly. */
+export function bytesOfEvent({ id, key, trace, value }: StoredEvent): number {
+  return 8 + (id?.length ?? 0) + (key?.length ?? 0) + (trace?.length ?? 0) + value.length;
+}
+
+/** The range of the block that holds an offset, and of all later blocks. */
+export function blocksFrom(offset: number): Range {
+  return { ...prefixRange(logKeys.block), start: logKeys.block + counterKey(offset) };
+}
+
+/** The offset that follows the last event of the block with this key. */
+export function endOfBlock(key: Key): number {
+  return readCounter(key, 1) + 1;
+}
+
+/** The entry of the block that holds an offset which the log has. Its value is loaded only when it is read. */
+export function findBlock(table: ReadonlyTable, offset: number): Entry {
+  const [found] = table.scan(blocksFrom(offset));
+  invariant(found !== undefined, "a log has a block for each offset that it keeps");
+  return found[1];
+}
+
+/** When the events of a block were appended. */
+export function timeOfBlock(block: Entry): number {
+  return leadingNumber(block);
+}
+
+/**
+ * Returns the offset at which to begin. It lies before `head.first` if the retention has removed events that were asked for.
+ *
+ * @throws `NOT_FOUND` for an offset beyond the end, and `DATA_LOST` if the log is no longer the log of a position.
+ */
+export function offsetOf(table: ReadonlyTable, head: LogHead, start: Start): number {
+  switch (start.kind) {
+    case "first":
+      return head.first;
+    case "latest":
+      return head.next;
+    // Nothing tells which of the removed events were too old anyway, so all of them count as missed.
+    case "time":
+      if (head.first > 0 && head.trimmedAtMs >= start.sinceMs) return 0;
+      return search(table, head, (block) => timeOfBlock(block) >= start.sinceMs);
+    case "version":
+      if (head.trimmedVersion > start.version) return 0;
+      return search(table, head, (block) => block.version > start.version);
+    case "offset": {
+      if (start.offset <= head.next) return start.offset;
+      const message = `there is no offset ${start.offset}: the next event gets the offset ${head.next}`;
+      throw new MosaikError("NOT_FOUND", message, { data: { nextOffset: head.next } });
+    }
+    case "resume": {
+      if (isUnchangedBefore(table, head, start)) return start.offset;
+      const message =
+        `the events before the offset ${start.offset} are no longer those that were read, because the log was ` +
+        "dropped or an older backup was restored; read it again from the beginning";
+      throw new MosaikError("DATA_LOST", message, { data: { offset: start.offset } });
+    }
+  }
+}
+
+/** Versions rise even across a restore, so a block that has taken the place of another is newer than the position. */
+function isUnchangedBefore(
+  table: ReadonlyTable,
+  head: LogHead,
+  { offset, version }: { readonly offset: number; readonly version: number },
+): boolean {
+  PLANTED: if (globalThis.plantedBug === "position-unchecked") return offset <= head.next;
+  if (offset > head.next || (offset > 0 && head.createdIn > version)) return false;
+  if (offset > head.first) return findBlock(table, offset - 1).version <= version;
+  return offset < head.first || head.trimmedVersion <= version;
+}
+
+/** The first offset whose block passes a test that all later blocks pass too. */
+function search(table: ReadonlyTable, head: LogHead, passes: (block: Entry) => boolean): number {
+  let [low, high] = [head.first, head.next];
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    if (passes(findBlock(table, middle))) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

@@ -1,0 +1,285 @@
+import { inBatches, traceBytesMax } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { pageEntriesMax } from "../../../config.ts";
+import { type Page, pageLayout, pageOf } from "../../../engine/common-operations.ts";
+import {
+  type CollectionRef,
+  defineRead,
+  defineWrite,
+  type Kind,
+  noInput,
+  type ReadOperation,
+  type WriteContext,
+  type WriteOperation,
+} from "../../../engine/operation.ts";
+import { need } from "../../../engine/rights.ts";
+import { counterKey, type Key, prefixRange, type Table, take } from "../../../engine/table.ts";
+import { change } from "../../jobs/queue/operations/change.ts";
+import {
+  counterLayout,
+  durationLayout,
+  encodedText,
+  jobValueLayout,
+} from "../../jobs/queue/operations/fields.ts";
+import { queueLimits } from "../../jobs/queue/operations/limits.ts";
+import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
+import { groupRef } from "../group-names.ts";
+import { amendGroup } from "./feed.ts";
+import { logLimits } from "./limits.ts";
+import {
+  blockLayout,
+  blocksFrom,
+  bytesOfEvent,
+  type LogHead,
+  type LogRetention,
+  logHeadLayout,
+  logKeys,
+  offsetOf,
+  readGroupNames,
+  readLogHead,
+  retentionLayout,
+  type Start,
+  type StoredEvent,
+  startLayout,
+  storeLogHead,
+} from "./log-layout.ts";
+import { applyRetention, needsRetention } from "./retention.ts";
+
+/** An event to append. */
+export interface NewEvent extends StoredEvent {
+  /** How long its id stays taken. */
+  readonly duplicateWindowMs?: number | undefined;
+}
+
+/** What an append has done with an event. */
+export interface Appended {
+  /** The offset of the event. For a duplicate, it is the offset of the event that was there first. */
+  readonly offset: number;
+  /** False if the event was a duplicate, so that nothing was appended. */
+  readonly isNew: boolean;
+}
+
+/** The layout of a {@link NewEvent}. An event must fit into a job, which it becomes if its first run does not complete. */
+export const newEventLayout: Layout<NewEvent> = layout.struct({
+  id: layout.optional(encodedText(queueLimits.idLength)),
+  key: layout.optional(encodedText(queueLimits.keyLength)),
+  trace: layout.optional(layout.bytes(traceBytesMax)),
+  value: jobValueLayout,
+  duplicateWindowMs: layout.optional(durationLayout),
+});
+
+const appendedLayout = layout.struct({ offset: counterLayout, isNew: layout.flag });
+
+const blockLimits = {
+  itemsMax: logLimits.batchEvents,
+  bytesMax: logLimits.blockBytes,
+  bytesOf: bytesOfEvent,
+};
+
+/** Appends events in order, except for the duplicates among them. */
+export const appendEvents: WriteOperation<readonly NewEvent[], readonly Appended[]> = defineWrite({
+  name: "log.append",
+  countAdded: (events) => events.length,
+  needs: "add",
+  input: layout.list(newEventLayout, logLimits.batchEvents),
+  output: layout.list(appendedLayout),
+  run: (table, events, context, log) => {
+    const head = readLogHead(table);
+    const fresh: NewEvent[] = [];
+    const outcomes = events.map((event) => {
+      const offset = head.next + fresh.length;
+      const original = takeId(table, event, offset, context.now);
+      if (original === undefined) fresh.push(event);
+      return { offset: original ?? offset, isNew: original === undefined };
+    });
+    if (fresh.length === 0) return outcomes;
+    const bytesBefore = head.bytes;
+    head.createdIn ||= context.version;
+    for (const batch of inBatches(fresh, blockLimits)) {
+      const block = { atMs: context.now, firstOffset: head.next, events: batch };
+      const bytes = layout.encode(blockLayout, block);
+      head.next += batch.length;
+      head.bytes += bytes.length;
+      table.put(logKeys.block + counterKey(head.next - 1), bytes);
+    }
+    storeLogHead(table, head);
+    if (head.groups > 0) offerToGroups(table, context, log, head.bytes - bytesBefore);
+    if (needsRetention(head)) applyRetention(table, head, context, log);
+    return outcomes;
+  },
+});
+
+/** Opens the duplicate window of an event's id. If it is open already, the result is the offset of the original. */
+function takeId(table: Table, event: NewEvent, offset: number, now: number): number | undefined {
+  const { id, duplicateWindowMs = 0 } = event;
+  if (id === undefined) return undefined;
+  const entry = table.get(logKeys.id + id);
+  PLANTED: if (globalThis.plantedBug === "duplicate-event" && entry !== undefined) return undefined;
+  if (entry !== undefined) return layout.decode(counterLayout, entry.value);
+  if (duplicateWindowMs > 0)
+    table.put(logKeys.id + id, layout.encode(counterLayout, offset), now + duplicateWindowMs);
+  return undefined;
+}
+
+/** Tells the groups with a free slot about new events. Any other group looks for events when it gets a slot. */
+function offerToGroups(
+  table: Table,
+  context: WriteContext,
+  log: CollectionRef,
+  bytes: number,
+): void {
+  // Dealing copies the events for each group. If a quota could refuse the append for that, it is left to their timers.
+  const names = readGroupNames(table);
+  const dealsNow = context.payer === undefined && context.hasRoom(3 * bytes * names.length);
+  for (const name of names) {
+    const group = context.table(groupRef(log, name));
+    if (take(group, prefixRange(queueKeys.freeWorker), 1).length === 0) continue;
+    if (dealsNow) change(group, context, () => {});
+    else amendGroup(group, context, (queue) => queue.wakeBy(context.now));
+  }
+}
+
+/** Successive items of one run of a producer. */
+export interface RecordedItems {
+  /** Names the run. */
+  readonly source: Key;
+  /** The number of the first item in that run. */
+  readonly sequence: number;
+  readonly events: readonly NewEvent[];
+}
+
+/** What a write of a recorder has done. */
+interface Recorded {
+  /** How many items are missing right before its first item, and whether this write has found that gap. */
+  readonly missed: number;
+  readonly isNewGap: boolean;
+  /** The first event that it has appended, if any. */
+  readonly first?: Appended | undefined;
+}
+
+/** How far a run is recorded, and its latest gap: the `missed` items before the item `gapEnd`. */
+const markLayout = layout.struct({
+  next: counterLayout,
+  gapEnd: counterLayout,
+  missed: counterLayout,
+});
+
+/**
+ * Appends those items that come after all recorded items of their run. Unlike ids, one mark for each run also keeps the
+ * order, and does not end with the duplicate window.
+ */
+export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite({
+  name: "log.record",
+  countAdded: ({ events }) => events.length,
+  needs: "add",
+  input: layout.struct({
+    source: encodedText(queueLimits.idLength),
+    sequence: counterLayout,
+    events: appendEvents.input,
+  }),
+  output: layout.struct({
+    missed: counterLayout,
+    isNewGap: layout.flag,
+    first: layout.optional(appendedLayout),
+  }),
+  run: (table, { source, sequence, events }, context, log) => {
+    let stored = table.get(logKeys.source + source)?.value;
+    PLANTED: if (globalThis.plantedBug === "recorded-twice") stored = undefined;
+    const mark = stored ? layout.decode(markLayout, stored) : { next: 0, gapEnd: 0, missed: 0 };
+    const gap = sequence > mark.next ? { gapEnd: sequence, missed: sequence - mark.next } : mark;
+    const next = sequence + events.length;
+    const fresh = events.slice(Math.max(0, mark.next - sequence));
+    const [first] = appendEvents.run(table, fresh, context, log);
+    if (next > mark.next) {
+      const value = layout.encode(markLayout, { ...gap, next });
+      table.put(logKeys.source + source, value, context.now + logLimits.sourceMs);
+    }
+    // The gap is stored, so that a recorder which repeats a write after an unknown outcome still learns of it.
+    return {
+      missed: gap.gapEnd === sequence ? gap.missed : 0,
+      isNewGap: sequence > mark.next,
+      first,
+    };
+  },
+});
+
+/** Stores the retention of a log. Unless it `replaces`, a retention that the log has already stays. */
+export const setRetention: WriteOperation<
+  { readonly retain: LogRetention; readonly replaces: boolean },
+  void
+> = defineWrite({
+  name: "log.set-retention",
+  // A node that may only append could otherwise erase the log.
+  needs: ({ replaces }, { collection }) => [need(collection, replaces ? "manage" : "add")],
+  allowance: "reserve",
+  input: layout.struct({ retain: retentionLayout, replaces: layout.flag }),
+  output: layout.nothing,
+  run: (table, { retain, replaces }, context, log) => {
+    const head = readLogHead(table);
+    if (replaces || head.retain === null) applyRetention(table, { ...head, retain }, context, log);
+  },
+});
+
+/** Reads the retention of a log; `null` if it has none yet. It needs no right, because every user of the log asks for it. */
+export const getRetention: ReadOperation<null, LogRetention | null> = defineRead({
+  name: "log.retention",
+  needs: () => [],
+  input: noInput,
+  output: layout.nullable(retentionLayout),
+  run: (table) => readLogHead(table).retain,
+});
+
+/** Reads the head of a log, and the names of its groups. */
+export const getLog: ReadOperation<
+  null,
+  { readonly head: LogHead; readonly groups: readonly string[] }
+> = defineRead({
+  name: "log.status",
+  needs: "read",
+  input: noInput,
+  output: layout.struct({ head: logHeadLayout, groups: layout.list(layout.text()) }),
+  run: (table) => ({ head: readLogHead(table), groups: readGroupNames(table) }),
+});
+
+/** The blocks from a place on. */
+export interface EventPage {
+  /** The offset that was asked for. The first block may begin before it, and after it if events were removed. */
+  readonly offset: number;
+  /** The offsets of the oldest event that the log keeps, and of its next event. */
+  readonly first: number;
+  readonly next: number;
+  readonly blocks: Page;
+}
+
+/** Reads a page of blocks. */
+export const readEvents: ReadOperation<Start, EventPage> = defineRead({
+  name: "log.read",
+  needs: "read",
+  input: startLayout,
+  output: layout.struct({
+    offset: counterLayout,
+    first: counterLayout,
+    next: counterLayout,
+    blocks: pageLayout,
+  }),
+  run: (table, start) => {
+    const head = readLogHead(table);
+    const offset = offsetOf(table, head, start);
+    const blocks = pageOf(table.scan(blocksFrom(offset)), pageEntriesMax);
+    return { offset, first: head.first, next: head.next, blocks };
+  },
+});
+
+/** An event log. It has no plain writes, because its entries only make sense together. */
+export const eventLogKind: Kind = {
+  name: "event-log",
+  // The cost of an append depends on the groups and the retention of the log, which its client cannot influence.
+  boundsOwnWork: true,
+  operations: [appendEvents, recordEvents, setRetention, getRetention, getLog, readEvents],
+  isTimer: (key) => key === logKeys.timer,
+  expired: (table, _key, _entry, context, log) =>
+    applyRetention(table, { ...readLogHead(table), wakeAt: 0 }, context, log),
+  dropping: (table, context, log) => {
+    for (const name of readGroupNames(table)) context.drop(groupRef(log, name));
+  },
+};

@@ -1,0 +1,96 @@
+import { budgets, costs } from "../../../config.ts";
+import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
+import { type Entry, type Key, type Table, valueLength } from "../../../engine/table.ts";
+import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
+import { noValue } from "../../jobs/queue/operations/queue-keys.ts";
+import { groupRef } from "../group-names.ts";
+import { amendGroup, feedOf } from "./feed.ts";
+import { logLimits } from "./limits.ts";
+import {
+  blocksFrom,
+  endOfBlock,
+  type LogHead,
+  logKeys,
+  readGroupNames,
+  storeLogHead,
+  timeOfBlock,
+} from "./log-layout.ts";
+
+/** One write removes blocks until it has this many, or this many bytes of them, which is more than it can append. */
+const trimLimits = { blocks: 1_024, bytes: (budgets.optionalWork * costs.bytesPerUnit) / 2 };
+
+/** Whether an append has to apply the retention. Blocks that are merely too old are left to the timer, if that is set. */
+export function needsRetention({ retain, bytes, wakeAt }: LogHead): boolean {
+  return bytes > (retain?.bytes ?? bytes) || (retain?.forMs !== undefined && wakeAt === 0);
+}
+
+/** Removes a batch of the blocks that the retention no longer covers, sets the timer for the next, and stores the head. */
+export function applyRetention(
+  table: Table,
+  head: LogHead,
+  context: WriteContext,
+  log: CollectionRef,
+): void {
+  const { due, nextAt } = findDueBlocks(table, head, context.now);
+  const last = due.at(-1);
+  const mayRemove = last === undefined || recallLoans(table, context, log, endOfBlock(last[0]));
+  if (mayRemove) for (const block of due) removeBlock(table, head, block);
+  const wakeAt = mayRemove ? nextAt : context.now + 1;
+  if (wakeAt !== undefined && (head.wakeAt === 0 || wakeAt < head.wakeAt)) {
+    head.wakeAt = wakeAt;
+    table.put(logKeys.timer, noValue, wakeAt);
+  }
+  storeLogHead(table, head);
+}
+
+/** The oldest blocks that have to go, and the time at which to look again. */
+function findDueBlocks(
+  table: Table,
+  head: LogHead,
+  now: number,
+): { readonly due: (readonly [Key, Entry])[]; readonly nextAt: number | undefined } {
+  const { forMs, bytes: keptBytes = Number.POSITIVE_INFINITY } = head.retain ?? {};
+  const due: (readonly [Key, Entry])[] = [];
+  let bytes = 0;
+  for (const block of table.scan(blocksFrom(head.first))) {
+    if (due.length >= trimLimits.blocks || bytes >= trimLimits.bytes)
+      return { due, nextAt: now + 1 };
+    bytes += valueLength(block[1]);
+    const expiresAt = forMs === undefined ? undefined : timeOfBlock(block[1]) + forMs;
+    const isKept = head.bytes - bytes < keptBytes && (expiresAt === undefined || expiresAt > now);
+    PLANTED: if (globalThis.plantedBug === "retention-too-early" && isKept && due.length > 0)
+      due.push(block);
+    if (isKept) return { due, nextAt: expiresAt && Math.max(expiresAt, now + logLimits.trimMs) };
+    due.push(block);
+  }
+  return { due, nextAt: undefined };
+}
+
+/** Lets all groups copy the events before an offset that they have lent. Returns false if this write could not finish that. */
+function recallLoans(
+  table: Table,
+  context: WriteContext,
+  log: CollectionRef,
+  end: number,
+): boolean {
+  PLANTED: if (globalThis.plantedBug === "retention-takes-loans") return true;
+  let hasRecalled = false;
+  for (const name of readGroupNames(table)) {
+    const group = context.table(groupRef(log, name));
+    const [oldest] = readQueueHead(group).feed?.loans ?? [];
+    if (oldest === undefined || oldest.offset >= end) continue;
+    if (hasRecalled && context.isBudgetLow()) return false;
+    // Dealing would lend more of the events that are about to go.
+    amendGroup(group, context, (queue) => feedOf(queue)?.recall(({ offset }) => offset < end));
+    hasRecalled = true;
+  }
+  return true;
+}
+
+function removeBlock(table: Table, head: LogHead, [key, block]: readonly [Key, Entry]): void {
+  head.first = endOfBlock(key);
+  head.bytes -= valueLength(block);
+  head.trimmedAtMs = timeOfBlock(block);
+  head.trimmedVersion = block.version;
+  table.delete(key);
+}

@@ -1,0 +1,263 @@
+import {
+  type Codec,
+  checkInteger,
+  checkType,
+  MosaikError,
+  type OptionNames,
+  type Schema,
+} from "@mosaik/primitives";
+import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
+import { Values } from "../../../engine/encoding/values.ts";
+import type { Key } from "../../../engine/table.ts";
+import { thrownMessage } from "../failure.ts";
+import { type QueueSpans, queueSpans } from "../spans.ts";
+import { isCompensating, mustRestart } from "../workflow/operations/compensation.ts";
+import type { AddedJob, Job, JobOptions, JobStatus } from "./job.ts";
+import { type IdSources, newJobId } from "./job-ids.ts";
+import type { AddReceipt, NewJob } from "./operations/adding.ts";
+import { queueLimits } from "./operations/limits.ts";
+import type { StoredJob } from "./operations/reading.ts";
+import { checkDueTime, readDeadlineMs, readSettings } from "./settings.ts";
+
+/** The names of the {@link JobOptions} that every way of adding a job accepts. */
+export const commonJobOptions: OptionNames<
+  Omit<JobOptions, "id" | "replace" | "maxDelayMs" | "unique">
+> = {
+  key: true,
+  priority: true,
+  delayMs: true,
+  at: true,
+  retry: true,
+  timeoutMs: true,
+  deadlineMs: true,
+};
+
+/** The names of {@link JobOptions}. */
+export const jobOptions: OptionNames<JobOptions> = {
+  id: true,
+  ...commonJobOptions,
+  replace: "boolean",
+  maxDelayMs: true,
+  unique: true,
+};
+
+/** The format of each definition that `defineQueue` has made. */
+export const queueFormats: WeakMap<object, JobFormat<unknown, unknown>> = new WeakMap();
+
+/** The checked options of a definition that apply to its jobs. */
+interface JobFormatInit<Value, Result> {
+  readonly schema: Schema<Value>;
+  readonly result: Schema<Result> | undefined;
+  readonly codec: Codec | undefined;
+  readonly capacity: number | undefined;
+  readonly deadlineMs: number | undefined;
+  readonly duplicateWindowMs: number;
+}
+
+/** Checks, encodes and decodes what the jobs of one queue carry. */
+export class JobFormat<Value, Result> {
+  readonly codecId: string;
+  /** The `capacity` of the definition, which travels with each new job. */
+  readonly capacity: number | undefined;
+  /** The `deadlineMs` of the definition, which does too. */
+  readonly deadlineMs: number | undefined;
+  readonly spans: QueueSpans;
+  readonly #duplicateWindowMs: number;
+  readonly #queue: string;
+  readonly #values: Values<Value>;
+  readonly #results: Values<Result>;
+  readonly #progress: Values<unknown>;
+
+  constructor(queue: string, init: JobFormatInit<Value, Result>) {
+    const { schema, result, codec, capacity, deadlineMs, duplicateWindowMs } = init;
+    this.#duplicateWindowMs = duplicateWindowMs;
+    this.capacity = capacity;
+    this.deadlineMs = deadlineMs;
+    this.spans = queueSpans(queue);
+    this.#queue = queue;
+    this.#values = new Values(queue, schema, codec);
+    this.#results = new Values(queue, result, codec, "result");
+    // Progress has no schema, so it does not use the queue's codec, which may know only the queue's types.
+    this.#progress = new Values(queue, undefined, undefined, "progress");
+    this.codecId = this.#values.codecId;
+  }
+
+  /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
+  newJob(value: unknown, options: JobOptions | undefined, context: IdSources): NewJob {
+    const { id, key, priority, delayMs, at, replace, maxDelayMs, unique } = options ?? {};
+    const encodedId = encodeJobId(id === undefined ? newJobId(context) : id);
+    if (priority !== undefined) checkPriority(priority);
+    checkDueTime({ delayMs, at });
+    if (replace === true && id === undefined)
+      throw new TypeError("replace needs the id of the job to replace");
+    if (replace === true && unique !== undefined)
+      throw new TypeError("a job takes replace or unique, but not both");
+    if (maxDelayMs !== undefined) {
+      if (replace !== true)
+        throw new TypeError("maxDelayMs limits a debounce, so it needs replace: true");
+      checkInteger("maxDelayMs", maxDelayMs, 0, queueLimits.durationMs);
+    }
+    const settings = options && readSettings(options);
+    return {
+      id: encodedId,
+      value: this.encodeValue(value, id),
+      key:
+        key === undefined ? undefined : encodeName("the key of a job", key, queueLimits.keyLength),
+      priority,
+      // A delay that was computed from a point in time may be negative or fractional.
+      delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
+      atMs: at?.getTime(),
+      settings,
+      deadlineMs: readDeadlineMs(options?.deadlineMs ?? this.deadlineMs),
+      replace,
+      maxDelayMs,
+      unique:
+        unique === undefined
+          ? undefined
+          : encodeName("the unique name of a job", unique, queueLimits.idLength),
+      // Nobody can repeat an id that was generated for this call.
+      duplicateWindowMs: id === undefined ? undefined : this.#duplicateWindowMs,
+      capacity: this.capacity,
+    };
+  }
+
+  encodeValue(value: unknown, id: string | undefined): Uint8Array {
+    return this.#limited("value", this.#values.encode(value, id), queueLimits.valueBytes);
+  }
+
+  /** Returns `null` for the result `undefined`. */
+  encodeResult(result: unknown, id: string): Uint8Array | null {
+    const bytes = this.#results.encodeOptional(result, id);
+    return bytes === undefined ? null : this.#limited("result", bytes, queueLimits.outputBytes);
+  }
+
+  encodeProgress(progress: unknown, id: string): Uint8Array {
+    return this.#limited("progress", this.#progress.encode(progress, id), queueLimits.outputBytes);
+  }
+
+  /** @throws `UNREADABLE_VALUE`. */
+  decodeValue(bytes: Uint8Array, id: string): Value {
+    return this.#values.decode(bytes, id);
+  }
+
+  /** @throws `UNREADABLE_VALUE`. */
+  decodeResult(bytes: Uint8Array | null, id: string): Result {
+    return bytes === null ? (undefined as Result) : this.#results.decode(bytes, id); // the handler returned nothing
+  }
+
+  /** Never fails for a result that cannot be read. */
+  status({ id: encodedId, record: job, version }: Omit<StoredJob, "value">): JobStatus<Result> {
+    const id = decodeJobId(encodedId);
+    const { state, key, priority, attempt, failures, losses, error, output, atMs, flow } = job;
+    const status = {
+      id,
+      state,
+      compensating: isCompensating(job),
+      ...(isCompensating(job) && flow?.ending && { endingAs: flow.ending }),
+      ...(flow !== null && flow.generation > 0 && { restarts: flow.generation }),
+      ...(key !== null && { key: String(decodeKey(key)) }),
+      ...(flow !== null && flow.signals > 0 && { unreceivedSignals: flow.signals }),
+      ...(mustRestart(job) && { mustRestart: true as const }),
+      ...(job.successorIn > 0 && { hasSuccessor: true as const }),
+      priority,
+      attempt,
+      failures,
+      losses,
+      postponements: job.postponements,
+      error: error === "" ? undefined : error,
+      ...(state === "declined" && job.decline !== null && { declineReason: job.decline.reason }),
+      progress: undefined,
+      result: undefined,
+      atMs,
+      version,
+    };
+    if (output === null) return status;
+    try {
+      return state === "completed"
+        ? { ...status, result: this.#results.decode(output, id) }
+        : { ...status, progress: this.#progress.decode(output, id) };
+    } catch (cause) {
+      return { ...status, unreadable: thrownMessage(cause) };
+    }
+  }
+
+  /** @throws `UNREADABLE_VALUE` if the value of the job cannot be read. */
+  job(stored: StoredJob): Job<Value, Result> {
+    const status = this.status(stored);
+    return { ...status, ...parentOf(stored), value: this.decodeValue(stored.value, status.id) };
+  }
+
+  /** The snapshot of a job that has just been added. */
+  added(job: NewJob, { state, atMs, version }: AddReceipt): AddedJob<Value, Result> {
+    const id = decodeJobId(job.id);
+    const added = {
+      id,
+      state,
+      compensating: false,
+      priority: job.priority ?? 0,
+      attempt: state === "running" ? 1 : 0,
+      failures: 0,
+      losses: 0,
+      postponements: 0,
+      error: undefined,
+      progress: undefined,
+      result: undefined,
+      atMs,
+      version,
+      value: this.decodeValue(job.value, id),
+      isNew: true,
+    };
+    return job.key === undefined
+      ? added
+      : Object.assign(added, { key: String(decodeKey(job.key)) });
+  }
+
+  /** Never fails for a value that cannot be read, so that one job cannot hide the others in a listing. */
+  listedJob(stored: StoredJob): Job<Value | undefined, Result> {
+    try {
+      return this.job(stored);
+    } catch (cause) {
+      return {
+        ...this.status(stored),
+        ...parentOf(stored),
+        value: undefined,
+        unreadable: thrownMessage(cause),
+      };
+    }
+  }
+
+  #limited(field: string, bytes: Uint8Array, bytesMax: number): Uint8Array {
+    if (bytes.byteLength <= bytesMax) return bytes;
+    const message =
+      `the ${field} of a job in "${this.#queue}" has ${bytes.byteLength} bytes, but at most ${bytesMax} are allowed; ` +
+      "store it elsewhere and pass a reference";
+    const data = { collection: this.#queue, field, bytes: bytes.byteLength };
+    throw new MosaikError("TOO_LARGE", message, { data });
+  }
+}
+
+function parentOf({ parent }: StoredJob): Pick<Job<unknown>, "parent"> | undefined {
+  return parent && { parent: { queue: parent.queue, id: decodeJobId(parent.id) } };
+}
+
+/** @throws `RangeError` if a number cannot be a priority. */
+export function checkPriority(priority: number): void {
+  checkInteger("priority", priority, -queueLimits.priority, queueLimits.priority);
+}
+
+/** @throws `TypeError` or `RangeError` if a value cannot be the id of a job. */
+export function encodeJobId(id: string): Key {
+  return encodeName("the id of a job", id, queueLimits.idLength);
+}
+
+/** @throws `TypeError` or `RangeError` if a value cannot be a name, such as the key of a job. */
+export function encodeName(what: string, name: string, lengthMax: number): Key {
+  checkType(what, "a string", name, typeof name === "string");
+  if (name.length > 0 && name.length <= lengthMax) return encodeKey(name);
+  throw new RangeError(`${what} must have 1 to ${lengthMax} characters, got ${name.length}`);
+}
+
+/** Decodes the id of a job. */
+export function decodeJobId(key: Key): string {
+  return decodeKey(key) as string; // data nodes accept no other ids
+}

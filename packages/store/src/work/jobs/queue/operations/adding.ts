@@ -1,0 +1,287 @@
+import { invariant, MosaikError, traceBytesMax } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { decodeKey } from "../../../../engine/encoding/key-format.ts";
+import {
+  type CollectionRef,
+  defineWrite,
+  keyLayout,
+  type Requirement,
+  type WriteContext,
+  type WriteOperation,
+} from "../../../../engine/operation.ts";
+import { need } from "../../../../engine/rights.ts";
+import type { Key, Table } from "../../../../engine/table.ts";
+import { findSchedule, scheduleId, schedulesCollection } from "../../schedule/record-operations.ts";
+import { change } from "./change.ts";
+import { holderOfName, openWindow, readWindow } from "./duplicates.ts";
+import {
+  batchOf,
+  counterLayout,
+  deadlineMsLayout,
+  durationLayout,
+  encodedText,
+  jobValueLayout,
+  priorityLayout,
+  signedUpTo,
+} from "./fields.ts";
+import { hasEnded, type JobRecord, jobSettingsLayout, jobStateLayout } from "./job-record.ts";
+import { queueLimits } from "./limits.ts";
+import { type JobContent, type JobPlace, newRecord } from "./new-record.ts";
+import { valueKey } from "./queue-keys.ts";
+import type { QueueWrite } from "./queue-write.ts";
+import { readJob, type StoredJob, storedJobLayout } from "./reading.ts";
+import { deleteSuccessor, isUnderWay, readSuccessor, storeSuccessor } from "./successors.ts";
+
+/** A job to add. */
+export interface NewJob extends JobContent {
+  readonly id: Key;
+  readonly delayMs?: number | undefined;
+  /** The calendar time at which it may start, in milliseconds since 1970. It takes the place of `delayMs`. */
+  readonly atMs?: number | undefined;
+  /** Whether it takes the place of a job with the same id. */
+  readonly replace?: boolean | undefined;
+  /** A series of replacements delays the start by at most this time. */
+  readonly maxDelayMs?: number | undefined;
+  /** How long its id stays taken at least. Without it, the windows of earlier jobs are ignored too. */
+  readonly duplicateWindowMs?: number | undefined;
+  /** The job is refused if the queue has this many unfinished jobs. */
+  readonly capacity?: number | undefined;
+}
+
+/** The layout of a {@link NewJob}. */
+export const newJobLayout: Layout<NewJob> = layout.struct({
+  id: encodedText(queueLimits.idLength),
+  value: jobValueLayout,
+  key: layout.optional(encodedText(queueLimits.keyLength)),
+  priority: layout.optional(priorityLayout),
+  delayMs: layout.optional(durationLayout),
+  atMs: layout.optional(signedUpTo(8.64e15)), // the range of a `Date`
+  settings: layout.optional(
+    layout.checked(
+      jobSettingsLayout,
+      ({ scheduledMs, event }) => (scheduledMs ?? event) === undefined,
+    ),
+  ),
+  deadlineMs: layout.optional(deadlineMsLayout),
+  trace: layout.optional(layout.bytes(traceBytesMax)),
+  replace: layout.optional(layout.flag),
+  maxDelayMs: layout.optional(durationLayout),
+  unique: layout.optional(encodedText(queueLimits.idLength)),
+  duplicateWindowMs: layout.optional(durationLayout),
+  capacity: layout.optional(counterLayout),
+});
+
+/** What the producer of a new job does not know about it yet. */
+export interface AddReceipt extends Pick<JobRecord, "state" | "atMs"> {
+  readonly version: number;
+}
+
+const receiptLayout: Layout<AddReceipt> = layout.struct({
+  state: jobStateLayout,
+  atMs: layout.uint64,
+  version: layout.uint64,
+});
+
+/** What the producer of a duplicate is told: the id of the job that was there first. */
+export interface Duplicate {
+  readonly original: Key;
+}
+
+/** Adds a job. For a duplicate, the output is the job that was there first. */
+export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrite({
+  name: "queue.add",
+  countAdded: () => 1,
+  needs: (job, { collection }) => [
+    ...needsToAdd([job], collection),
+    { ...need(collection, "read"), isOnlyForOutput: true },
+  ],
+  input: newJobLayout,
+  output: layout.either(storedJobLayout, receiptLayout, (output) => "record" in output),
+  run: (table, job, context, collection) => {
+    const [outcome] = enqueueAll(table, [job], context, collection);
+    invariant(outcome !== undefined, "each job has an outcome");
+    if (!("original" in outcome)) return outcome;
+    const existing = readJob(table, outcome.original) ?? removedJob(table, job);
+    // The retention has removed the original at the end of this very write, so its id is free now.
+    if (existing === undefined) return addJob.run(table, job, context, collection);
+    if (context.mayRead) return existing;
+    // A node that may only add could otherwise read any job by adding one with the same id.
+    const record = {
+      ...existing.record,
+      error: "",
+      output: null,
+      trace: null,
+      key: null,
+      unique: null,
+      decline: null,
+    };
+    return { ...existing, record, value: job.value };
+  },
+});
+
+/** Stands for a job of which only the duplicate window is left, if that has not ended. */
+function removedJob(table: Table, job: NewJob): StoredJob | undefined {
+  const left = readWindow(table, job.id);
+  if (left === undefined) return undefined;
+  const record = {
+    ...newRecord(job, { ...left, order: 0, dueByMs: 0 }),
+    output: null,
+    value: null,
+  };
+  return { id: job.id, record, version: left.addedIn, value: job.value };
+}
+
+/** Adds jobs in order, and returns the outcome of each. */
+export const addJobs: WriteOperation<readonly NewJob[], readonly (AddReceipt | Duplicate)[]> =
+  defineWrite({
+    name: "queue.add-many",
+    countAdded: (jobs) => jobs.length,
+    needs: (jobs, { collection }) => needsToAdd(jobs, collection),
+    input: batchOf(newJobLayout),
+    output: batchOf(
+      layout.either(
+        layout.struct({ original: keyLayout }),
+        receiptLayout,
+        (output) => "original" in output,
+      ),
+    ),
+    run: enqueueAll,
+  });
+
+/** Replacing a job removes it, and it may be the job of another node, so that takes more than the right to add. */
+function needsToAdd(jobs: readonly NewJob[], queue: CollectionRef): Requirement[] {
+  return [need(queue, jobs.some(({ replace }) => replace) ? "manage" : "add")];
+}
+
+function enqueueAll(
+  table: Table,
+  jobs: readonly NewJob[],
+  context: WriteContext,
+  collection: CollectionRef,
+): (AddReceipt | Duplicate)[] {
+  for (const job of jobs) checkIdOwner(job, collection, context);
+  const { queue, originals } = change(table, context, (queue) => ({
+    queue,
+    originals: jobs.map((job) => enqueue(queue, job)),
+  }));
+  // The states are read only now, because the end of the write may have started the jobs.
+  return jobs.map(({ id }, at) => {
+    const original = originals[at];
+    if (original !== undefined) return { original };
+    const job = queue.indexedJob(id);
+    const { state, atMs } = job.successorIn > 0 ? readSuccessor(table, id) : job;
+    return { state, atMs, version: context.version };
+  });
+}
+
+/** @throws `INVALID_VALUE` if a client has chosen an id that belongs to a schedule of the queue. */
+export function checkIdOwner(job: NewJob, queue: CollectionRef, context: WriteContext): void {
+  if (!job.id.includes("@") || job.settings?.scheduledMs !== undefined) return;
+  const id = String(decodeKey(job.id));
+  const name = /^(.*)@[\d-]{10}T[\d:.]{12}Z$/s.exec(id)?.[1];
+  if (name === undefined) return;
+  if (!findSchedule(context.table(schedulesCollection), scheduleId(queue.name, name))) return;
+  const message = `the id "${id}" belongs to the schedule "${name}", so nothing was added; choose another id`;
+  throw new MosaikError("INVALID_VALUE", message, { data: { field: "id" } });
+}
+
+/**
+ * Adds a job. If the job is a duplicate, it adds nothing and returns the id of the original.
+ *
+ * @throws `REJECTED` while the queue is draining or full, or if the job to replace could not undo its steps.
+ */
+export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
+  const { table, context } = queue;
+  const { id, duplicateWindowMs } = job;
+  if (queue.head.feed !== null) {
+    const message = "it is a consumer group, which gets its events from its log; append to the log";
+    throw new MosaikError("REJECTED", message, { data: { reason: "consumer-group" } });
+  }
+  const existing = queue.job(id);
+  if (job.replace !== true) {
+    if (existing !== undefined) return id;
+    if (duplicateWindowMs !== undefined && readWindow(table, id) !== undefined) return id;
+    const holder = holderOfName(table, job.unique);
+    if (holder !== undefined) return holder;
+  }
+  if (queue.mode === "draining") {
+    const message = "the queue is draining, and accepts no jobs until resume() is called";
+    throw new MosaikError("REJECTED", message, { data: { reason: "draining" } });
+  }
+  if (existing === undefined || hasEnded(existing.state)) checkRoom(queue, job.capacity);
+  let record: JobRecord;
+  if (existing === undefined) {
+    record = newRecord(job, placeOf(queue, job, undefined));
+    queue.move(id, undefined, record);
+  } else if (isUnderWay(existing)) {
+    record = addSuccessor(queue, job, existing);
+  } else {
+    const isPending = existing.attempt === 0 && !hasEnded(existing.state);
+    record = newRecord(job, placeOf(queue, job, isPending ? existing : undefined));
+    queue.replace(id, existing, record);
+  }
+  // This comes last, because the job may have the order of the one that it replaces, whose value has just been deleted.
+  if (record.value === null) table.put(valueKey(record), job.value);
+  if (duplicateWindowMs !== undefined)
+    openWindow(table, id, { addedIn: context.version, atMs: context.now }, duplicateWindowMs);
+  return undefined;
+}
+
+/** Makes a job the successor of a job that is under way, in place of any earlier successor. Returns its record. */
+function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): JobRecord {
+  const { table, context } = queue;
+  const { id } = job;
+  if (hasEnded(predecessor.state)) {
+    const message =
+      "the job with this id is a dead letter whose steps or children are still in effect, so it was not replaced; " +
+      "retry or remove it first";
+    throw new MosaikError("REJECTED", message, { data: { reason: "compensating" } });
+  }
+  const earlier = predecessor.successorIn > 0 ? readSuccessor(table, id) : undefined;
+  if (earlier === undefined) queue.change(id, { ...predecessor, successorIn: context.version });
+  else deleteSuccessor(table, id);
+  const place = placeOf(queue, job, earlier);
+  // Those who wait for an earlier successor get the result of this one.
+  const successor = newRecord(job, { ...place, addedIn: earlier?.addedIn ?? place.addedIn });
+  storeSuccessor(table, id, successor);
+  return successor;
+}
+
+/** @param pending - the job that it replaces, if that job has not started. Their delays count together. */
+function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined): JobPlace {
+  const { context } = queue;
+  const { atMs, maxDelayMs } = job;
+  let delayMs = atMs === undefined ? (job.delayMs ?? 0) : Math.ceil(atMs - context.wallMs);
+  let dueByMs = 0;
+  if (maxDelayMs !== undefined) {
+    dueByMs = Math.min(context.now + maxDelayMs, pending?.dueByMs || Number.POSITIVE_INFINITY);
+    PLANTED: if (globalThis.plantedBug === "endless-debounce") dueByMs = context.now + maxDelayMs;
+    delayMs = Math.min(delayMs, dueByMs - context.now);
+    // An overdue job keeps its place, or steady replacements would keep it at the end of a backlog for ever. The order
+    // of a job with signals cannot be used again, because it names a journal that is being deleted.
+    if (pending?.flow === null && dueByMs <= context.now) {
+      const atMs = Math.min(pending.atMs, context.now);
+      const { order } = pending;
+      // The time for which the earlier job has waited does not count against the deadline of this one.
+      const countsFromMs = context.now;
+      return { state: "waiting", atMs, order, addedIn: context.version, dueByMs, countsFromMs };
+    }
+  }
+  const due = queue.dueIn(delayMs);
+  return {
+    state: due.state,
+    atMs: due.atMs,
+    order: context.nextToken(),
+    addedIn: context.version,
+    dueByMs,
+  };
+}
+
+/** @throws `REJECTED` if the queue has `capacity` unfinished jobs. */
+export function checkRoom(queue: QueueWrite, capacity: number = Number.POSITIVE_INFINITY): void {
+  const { waiting, delayed, running, sleeping, declined } = queue.head.counts;
+  if (waiting + delayed + running + sleeping + declined < capacity) return;
+  PLANTED: if (globalThis.plantedBug === "no-capacity" && waiting + running < capacity) return;
+  const message = `the queue is full: its capacity is ${capacity} unfinished jobs; try again later, or start more workers`;
+  throw new MosaikError("REJECTED", message, { data: { reason: "full", capacity } });
+}

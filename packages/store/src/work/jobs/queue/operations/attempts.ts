@@ -1,0 +1,110 @@
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { counterKey, type Key, type ReadonlyTable, type Table } from "../../../../engine/table.ts";
+import { counterLayout, errorTextLayout } from "./fields.ts";
+import type { JobRecord } from "./job-record.ts";
+import { queueLimits } from "./limits.ts";
+import type { QueueHead } from "./queue-head.ts";
+import { queueKeys } from "./queue-keys.ts";
+import { readProfile } from "./worker-profiles.ts";
+
+/** An attempt of a job, as {@link Queue.attempts} lists it. Times are in milliseconds since 1970. */
+export interface JobAttempt {
+  /** Its number, from 1. If the job has failed between two attempts, this is the number of the earlier one, or 0. */
+  readonly attempt: number;
+  /**
+   * `unfinished`: it is running, or waits to continue, as a sleeping workflow does. `lost`: its worker has crashed or was
+   * cut off.
+   */
+  readonly outcome: "unfinished" | "completed" | "failed" | "lost" | "cancelled";
+  /** The name of the node that has run it last. It is missing if the job has failed without a run, such as at its deadline. */
+  readonly worker?: string | undefined;
+  /** When it was first given to a worker. It is missing in the same case. */
+  readonly startedAtMs?: number | undefined;
+  /** It is missing while the attempt is unfinished. */
+  readonly endedAtMs?: number | undefined;
+  /** What was thrown, with its stack, its causes and the members of an `AggregateError`, cut to 4,096 characters. */
+  readonly error?: string | undefined;
+}
+
+/** The layout of a {@link JobAttempt}. */
+export const jobAttemptLayout: Layout<JobAttempt> = layout.struct({
+  attempt: counterLayout,
+  outcome: layout.oneOf(["unfinished", "completed", "failed", "lost", "cancelled"]),
+  worker: layout.optional(layout.text()),
+  startedAtMs: layout.optional(counterLayout),
+  endedAtMs: layout.optional(counterLayout),
+  error: layout.optional(errorTextLayout),
+});
+
+/** Ends the present attempt of a job with an error, and returns the job with that error. */
+export function failAttempt(
+  { table, head }: { readonly table: Table; readonly head: QueueHead },
+  job: JobRecord,
+  end: { readonly outcome: "failed" | "lost"; readonly error: string; readonly endedAtMs: number },
+): JobRecord {
+  head.totals.failedAttempts++;
+  return { ...storeAttempt(table, job, end), error: end.error };
+}
+
+/** Moves the present attempt of a job from its record into an entry of its own, and returns the job without it. */
+export function storeAttempt(
+  table: Table,
+  job: JobRecord,
+  end: Pick<JobAttempt, "outcome" | "error" | "endedAtMs">,
+): JobRecord {
+  // A consumer group may have thousands of events that fail together, and shows only the last error of each.
+  if (job.settings?.event !== undefined) return { ...job, startedMs: 0 };
+  const { storedAttempts } = job;
+  const attempt = { ...presentAttempt(table, job), ...end };
+  table.put(attemptKey(job, storedAttempts), layout.encode(jobAttemptLayout, attempt));
+  const oldest = storedAttempts - queueLimits.attemptsKept;
+  if (oldest >= 0) table.delete(attemptKey(job, oldest));
+  return { ...job, startedMs: 0, storedAttempts: storedAttempts + 1 };
+}
+
+/** Reads the attempts of a job, oldest first. The last may lie in its record, so a job that succeeds at once needs no entry. */
+export function readAttempts(table: ReadonlyTable, job: JobRecord): JobAttempt[] {
+  const stored = attemptKeys(job).flatMap((key) => {
+    const entry = table.get(key);
+    return entry ? [layout.decode(jobAttemptLayout, entry.value)] : [];
+  });
+  const { state, atMs: endedAtMs } = job;
+  if (job.startedMs === 0) {
+    const lost = stored.at(-1);
+    if (state !== "completed" || lost === undefined) return stored;
+    // The result of a run that was taken for lost has arrived after all.
+    const { error: _, ...facts } = lost;
+    return stored.with(-1, { ...facts, outcome: "completed", endedAtMs });
+  }
+  // The attempt that has failed is stored. The run since then has only undone its steps.
+  if (state === "failed") return stored;
+  const end =
+    state === "completed" || state === "cancelled"
+      ? { outcome: state, endedAtMs }
+      : { outcome: "unfinished" as const };
+  return [...stored, { ...presentAttempt(table, job), ...end }];
+}
+
+/** Deletes the attempts that a job keeps. */
+export function deleteAttempts(table: Table, job: JobRecord): void {
+  if (job.storedAttempts > 0) for (const key of attemptKeys(job)) table.delete(key);
+}
+
+function presentAttempt(
+  table: ReadonlyTable,
+  { attempt, startedMs, ranOn }: JobRecord,
+): Pick<JobAttempt, "attempt" | "worker" | "startedAtMs"> {
+  if (startedMs === 0) return { attempt };
+  return { attempt, worker: readProfile(table, ranOn)?.name, startedAtMs: startedMs };
+}
+
+/** The key of a stored attempt. They are numbered from 0. */
+function attemptKey({ order }: JobRecord, number: number): Key {
+  return queueKeys.attempt + counterKey(order) + counterKey(number);
+}
+
+/** The keys of the attempts that a job keeps, oldest first. */
+function attemptKeys(job: JobRecord): Key[] {
+  const kept = Math.min(job.storedAttempts, queueLimits.attemptsKept);
+  return Array.from({ length: kept }, (_, at) => attemptKey(job, job.storedAttempts - kept + at));
+}

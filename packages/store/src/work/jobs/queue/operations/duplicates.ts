@@ -1,0 +1,125 @@
+/**
+ * What makes a new job a duplicate. An id is taken while the queue has a job with that id, and during the duplicate
+ * window of the call that has added the job. A `unique` name is taken while a job with that name is unfinished.
+ *
+ * @module
+ */
+import { MosaikError } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { defineRead, keyLayout, type ReadOperation } from "../../../../engine/operation.ts";
+import {
+  counterKey,
+  type Key,
+  prefixRange,
+  type ReadonlyTable,
+  type Table,
+  take,
+} from "../../../../engine/table.ts";
+import { batchOf } from "./fields.ts";
+import { findJob, hasEnded, type JobRecord, jobStateLayout } from "./job-record.ts";
+import { queueKeys } from "./queue-keys.ts";
+
+/** What is left of a job that the retention has removed before the end of its duplicate window. */
+export type WindowRecord = Pick<JobRecord, "state" | "addedIn" | "atMs">;
+
+const windowLayout: Layout<WindowRecord> = layout.struct({
+  state: jobStateLayout,
+  addedIn: layout.uint64,
+  atMs: layout.uint64,
+});
+
+/**
+ * Begins the duplicate window of an id. The record is stored when the job is added, so that it counts against the quota
+ * of the producer. It predicts that the job completes, so that most jobs never have to change it.
+ */
+export function openWindow(
+  table: Table,
+  id: Key,
+  added: Omit<WindowRecord, "state">,
+  forMs: number,
+): void {
+  if (forMs === 0) return;
+  const record = layout.encode(windowLayout, { ...added, state: "completed" });
+  table.put(queueKeys.window + id, record, added.atMs + forMs);
+}
+
+/** Notes how a job has ended that the retention is about to remove. */
+export function noteEndInWindow(table: Table, id: Key, job: JobRecord): void {
+  if (job.state === "completed") return;
+  const entry = table.get(queueKeys.window + id);
+  if (entry === undefined) return;
+  const record = { ...layout.decode(windowLayout, entry.value), state: job.state };
+  table.put(queueKeys.window + id, layout.encode(windowLayout, record), entry.expiresAt);
+}
+
+/** Ends the duplicate window of an id early. */
+export function closeWindow(table: Table, id: Key): void {
+  table.delete(queueKeys.window + id);
+}
+
+/** Reads the record of an id, unless its duplicate window is over. */
+export function readWindow(table: ReadonlyTable, id: Key): WindowRecord | undefined {
+  PLANTED: if (globalThis.plantedBug === "no-window") return undefined;
+  const entry = table.get(queueKeys.window + id);
+  return entry && layout.decode(windowLayout, entry.value);
+}
+
+/** Lists a job that has entered its state under its `unique` name, unless the job has ended. */
+export function takeName(table: Table, name: Key, id: Key, job: JobRecord): void {
+  PLANTED: if (globalThis.plantedBug === "running-not-unique" && job.state === "running") return;
+  if (!hasEnded(job.state)) table.put(nameKey(name, job), layout.encode(keyLayout, id));
+}
+
+/** Takes a job that is leaving its state off the list of its `unique` name. */
+export function releaseName(table: Table, name: Key, job: JobRecord): void {
+  table.delete(nameKey(name, job));
+}
+
+/** The id of the oldest unfinished job with a `unique` name. After a retry there may be several such jobs. */
+export function holderOfName(table: ReadonlyTable, name: Key | undefined): Key | undefined {
+  if (name === undefined) return undefined;
+  const [first] = take(table, prefixRange(queueKeys.unique + name), 1);
+  return first && layout.decode(keyLayout, first[1].value);
+}
+
+function nameKey(name: Key, { order }: JobRecord): Key {
+  return queueKeys.unique + name + counterKey(order);
+}
+
+/** The names under which a job is to be added. */
+interface JobNames {
+  readonly id: Key;
+  readonly unique?: Key | undefined;
+}
+
+const nameFields = { id: keyLayout, unique: layout.optional(keyLayout) };
+
+/** Returns the id of the job that a new job would be a duplicate of, if there is one. */
+export const findOriginal: ReadOperation<JobNames, Key | undefined> = defineRead({
+  name: "queue.find-original",
+  needs: "add",
+  input: layout.struct(nameFields),
+  output: layout.optional(keyLayout),
+  run: originalOf,
+});
+
+/** Refuses the commit of a transaction with `CONFLICT` if {@link findOriginal} would now give another answer. */
+export const checkOriginals: ReadOperation<
+  readonly (JobNames & { readonly original?: Key | undefined })[],
+  void
+> = defineRead({
+  name: "queue.check-originals",
+  needs: "add",
+  input: batchOf(layout.struct({ ...nameFields, original: layout.optional(keyLayout) })),
+  output: layout.nothing,
+  run: (table, jobs) => {
+    if (jobs.every((job) => originalOf(table, job) === job.original)) return;
+    const message = "the id or the unique name of a job was taken or freed during the transaction";
+    throw new MosaikError("CONFLICT", message);
+  },
+});
+
+function originalOf(table: ReadonlyTable, { id, unique }: JobNames): Key | undefined {
+  const isTaken = findJob(table, id) !== undefined || readWindow(table, id) !== undefined;
+  return isTaken ? id : holderOfName(table, unique);
+}

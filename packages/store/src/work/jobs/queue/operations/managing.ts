@@ -1,0 +1,231 @@
+import { MosaikError } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { defineWrite, keyLayout, type WriteOperation } from "../../../../engine/operation.ts";
+import type { Key } from "../../../../engine/table.ts";
+import { feedOf } from "../../../event-log/operations/feed.ts";
+import { mustRestart, wasUndone } from "../../workflow/operations/compensation.ts";
+import { checkRoom } from "./adding.ts";
+import { storeAttempt } from "./attempts.ts";
+import { change } from "./change.ts";
+import { deadlineFrom } from "./deadlines.ts";
+import { closeWindow } from "./duplicates.ts";
+import { batchOf, counterLayout } from "./fields.ts";
+import { hasEnded, type JobState, jobStateLayout, withoutRun } from "./job-record.ts";
+import { type QueueMode, queueModeLayout } from "./queue-head.ts";
+import { queueKeys } from "./queue-keys.ts";
+import type { QueueWrite } from "./queue-write.ts";
+import { deleteSuccessor } from "./successors.ts";
+
+/** The jobs to change. A change that adds to the unfinished jobs is refused if there would be more than `capacity`. */
+export interface JobSelection {
+  readonly ids: readonly Key[];
+  readonly capacity?: number | undefined;
+  /** Whether cancelling or removing leaves out the jobs whose end would let other jobs start. */
+  readonly sparesBlocking?: boolean | undefined;
+  /** The state in which the jobs were listed. Those that have left it since are left out. */
+  readonly state?: JobState | undefined;
+  /** Whether a retry fails, instead of leaving out a job that cannot continue. */
+  readonly isStrict?: boolean | undefined;
+  /** Whether a retry also runs the failed steps again that the handler has caught and moved on from. */
+  readonly includeCaught?: boolean | undefined;
+}
+
+const selectionLayout: Layout<JobSelection> = layout.struct({
+  ids: batchOf(keyLayout),
+  capacity: layout.optional(counterLayout),
+  sparesBlocking: layout.optional(layout.flag),
+  state: layout.optional(jobStateLayout),
+  isStrict: layout.optional(layout.flag),
+  includeCaught: layout.optional(layout.flag),
+});
+
+/**
+ * Lets dead letters and cancelled jobs wait again, and returns their number. A job that cannot continue is left out, so
+ * that it does not keep the others from being retried.
+ */
+export const retryJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.retry",
+  needs: "manage",
+  allowance: "always",
+  input: selectionLayout,
+  output: counterLayout,
+  run: (table, { ids, state, capacity, isStrict, includeCaught }: JobSelection, context) =>
+    change(
+      table,
+      context,
+      (queue) =>
+        ids.filter(
+          (id) =>
+            isStillIn(queue, id, state) &&
+            (isStrict || !mustRestart(queue.job(id))) &&
+            retryJob(queue, id, capacity, includeCaught),
+        ).length,
+    ),
+});
+
+/** Ends the delay of jobs, and returns the number of those that were delayed. */
+export const promoteJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.promote",
+  needs: "manage",
+  allowance: "always",
+  input: selectionLayout,
+  output: counterLayout,
+  run: (table, { ids }: JobSelection, context) =>
+    change(table, context, (queue) => ids.filter((id) => promote(queue, id)).length),
+});
+
+/** Cancels jobs, and returns the number of those that had not ended. */
+export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.cancel",
+  needs: "manage",
+  allowance: "always",
+  input: selectionLayout,
+  output: counterLayout,
+  run: (table, jobs: JobSelection, context) =>
+    change(
+      table,
+      context,
+      (queue) => idsToEnd(queue, jobs).filter((id) => cancel(queue, id)).length,
+    ),
+});
+
+/** Removes jobs, and returns the number of those that existed. */
+export const removeJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.remove",
+  needs: "manage",
+  allowance: "always",
+  input: selectionLayout,
+  output: counterLayout,
+  run: (table, jobs: JobSelection, context) =>
+    change(
+      table,
+      context,
+      (queue) => idsToEnd(queue, jobs).filter((id) => remove(queue, id)).length,
+    ),
+});
+
+/** Changes the mode, and returns false if that has had no effect. `running` also ends a pause that a job has asked for. */
+export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite({
+  name: "queue.set-mode",
+  needs: "manage",
+  allowance: "always",
+  input: queueModeLayout,
+  output: layout.flag,
+  run: (table, mode, context) =>
+    change(table, context, (queue) => {
+      const hasEndedPause = mode === "running" && queue.endPause();
+      return setMode(queue, mode) || hasEndedPause;
+    }),
+});
+
+/**
+ * Lets a dead letter or a cancelled job wait again, and returns false for any other job.
+ *
+ * @throws `REJECTED` if the queue is full, or if the job cannot continue.
+ */
+export function retryJob(
+  queue: QueueWrite,
+  id: Key,
+  capacity: number | undefined,
+  includeCaught = false,
+): boolean {
+  const job = queue.job(id);
+  if (job?.state !== "failed" && job?.state !== "cancelled") return false;
+  if (mustRestart(job)) {
+    const why = wasUndone(job)
+      ? "its steps were undone by their compensations"
+      : "a restart of it was interrupted";
+    const message = `the job cannot continue, because ${why}; call restart() to start it over`;
+    throw new MosaikError("REJECTED", message, { data: { reason: "undone" } });
+  }
+  checkRoom(queue, capacity);
+  const flow = job.flow && {
+    ...job.flow,
+    isShelved: false,
+    retriedAfter: job.flow.sequence,
+    ...(includeCaught && { movedOnAfter: 0 }),
+  };
+  if (job.key !== null) feedOf(queue)?.recallKey(job.key);
+  if (flow?.ending === null) queue.family.keepChildren(job);
+  const wasInterrupted = job.state === "cancelled" && job.startedMs > 0;
+  const end = { outcome: "cancelled", endedAtMs: job.atMs } as const;
+  queue.move(id, job, {
+    ...(wasInterrupted ? storeAttempt(queue.table, job, end) : job),
+    ...withoutRun,
+    ...queue.dueIn(0),
+    startedMs: 0,
+    isResuming: false,
+    failures: 0,
+    losses: 0,
+    postponements: 0,
+    deadline: deadlineFrom(queue.context.now, job.deadline?.ms),
+    holdsKey: false,
+    flow,
+  });
+  return true;
+}
+
+/** Ends the delay of a job or the backoff of its steps, and resumes it if it sleeps or is declined. Returns false if none applies. */
+function promote(queue: QueueWrite, id: Key): boolean {
+  const job = queue.job(id);
+  if (job === undefined || hasEnded(job.state)) return false;
+  if (job.state === "sleeping") {
+    // A new release may no longer have the wait in which the job sleeps, and only a run can find that out.
+    if (!queue.journals.endBackoffs(id)) queue.journals.wake(id);
+    return true;
+  }
+  if (job.state !== "delayed" && job.state !== "declined") return queue.journals.endBackoffs(id);
+  // The deadline counts from when a job is first due, which is now if the job has never run.
+  const deadline =
+    job.attempt === 0 && job.state === "delayed"
+      ? deadlineFrom(queue.context.now, job.deadline?.ms)
+      : job.deadline;
+  queue.move(id, job, { ...job, ...queue.dueIn(0), deadline });
+  return true;
+}
+
+/** Cancels a job and its successor, and returns false if there was nothing to cancel. */
+function cancel(queue: QueueWrite, id: Key): boolean {
+  const job = queue.job(id);
+  if (job === undefined) return false;
+  if (job.successorIn === 0) return queue.cancel(id, job);
+  queue.dropSuccessor(id, job);
+  queue.cancel(id);
+  return true;
+}
+
+/** Removes a job and its successor, and frees the id. Returns whether there was a job. */
+function remove(queue: QueueWrite, id: Key): boolean {
+  closeWindow(queue.table, id);
+  const job = queue.job(id);
+  if (job === undefined) return false;
+  if (job.successorIn > 0) deleteSuccessor(queue.table, id);
+  queue.remove(id, job);
+  return true;
+}
+
+function idsToEnd(queue: QueueWrite, selection: JobSelection): readonly Key[] {
+  const { state, sparesBlocking } = selection;
+  feedOf(queue)?.recallJobs(selection.ids);
+  const ids = selection.ids.filter((id) => isStillIn(queue, id, state));
+  return sparesBlocking ? ids.filter((id) => !blocksOthers(queue, id)) : ids;
+}
+
+function isStillIn(queue: QueueWrite, id: Key, state: JobState | undefined): boolean {
+  return state === undefined || queue.job(id)?.state === state;
+}
+
+/** Whether a job has a slot or a key, so that its end may let another job start. */
+function blocksOthers(queue: QueueWrite, id: Key): boolean {
+  const job = queue.job(id);
+  return job !== undefined && !hasEnded(job.state) && (job.state === "running" || job.holdsKey);
+}
+
+/** Changes the mode, and returns false if the queue was in it already. */
+export function setMode(queue: QueueWrite, mode: QueueMode): boolean {
+  if (mode === queue.mode) return false;
+  queue.mode = mode;
+  if (mode === "running") queue.table.delete(queueKeys.mode);
+  else queue.table.put(queueKeys.mode, layout.encode(queueModeLayout, mode));
+  return true;
+}

@@ -1,0 +1,129 @@
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import {
+  defineRead,
+  keyLayout,
+  noInput,
+  type ReadOperation,
+} from "../../../../engine/operation.ts";
+import type { Key, ReadonlyTable } from "../../../../engine/table.ts";
+import { readLink } from "../../workflow/operations/family-layout.ts";
+import { type JobAttempt, jobAttemptLayout, readAttempts } from "./attempts.ts";
+import { type FailureGroup, failureGroupLayout, readFailureGroups } from "./failure-groups.ts";
+import { counterLayout, jobValueLayout } from "./fields.ts";
+import { type QueueMinute, queueMinuteLayout, readHistory } from "./history.ts";
+import { type JobLog, jobLogLayout, readLog } from "./job-log.ts";
+import { readOutput } from "./job-output.ts";
+import {
+  decodeJob,
+  findJob,
+  type JobWithOutput,
+  jobWithOutputLayout,
+  readJobRecord,
+  readJobValue,
+} from "./job-record.ts";
+import { queueLimits } from "./limits.ts";
+import { type QueueStatus, queueStatusLayout, readQueueStatus } from "./queue-head.ts";
+import { profileFields } from "./worker-profiles.ts";
+import { readWorkers, type WorkerInfo } from "./workers.ts";
+
+/** A job as it travels to a client. */
+export interface StoredJob {
+  readonly id: Key;
+  /** Its record without the value, and the version at which that last changed. */
+  readonly record: JobWithOutput;
+  readonly version: number;
+  readonly value: Uint8Array;
+  readonly parent?: { readonly queue: string; readonly id: Key } | undefined;
+}
+
+/** The layout of a {@link StoredJob}. */
+export const storedJobLayout: Layout<StoredJob> = layout.struct({
+  id: keyLayout,
+  record: jobWithOutputLayout,
+  version: counterLayout,
+  value: jobValueLayout,
+  parent: layout.optional(layout.struct({ queue: layout.text(), id: keyLayout })),
+});
+
+/** Reads one job. */
+export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead({
+  name: "queue.get",
+  needs: "read",
+  input: keyLayout,
+  output: layout.optional(storedJobLayout),
+  run: readJob,
+});
+
+/** Reads the attempts of a job, oldest first. A job that does not exist has none. */
+export const getJobAttempts: ReadOperation<Key, readonly JobAttempt[]> = defineRead({
+  name: "queue.attempts",
+  needs: "read",
+  input: keyLayout,
+  output: layout.list(jobAttemptLayout),
+  run: (table, id) => {
+    const job = readJobRecord(table, id);
+    return job === undefined ? [] : readAttempts(table, job);
+  },
+});
+
+/** Reads the log of a job. That of a job that does not exist is empty. */
+export const getJobLog: ReadOperation<Key, JobLog> = defineRead({
+  name: "queue.log",
+  needs: "read",
+  input: keyLayout,
+  output: jobLogLayout,
+  run: (table, id) => {
+    const job = readJobRecord(table, id);
+    return job === undefined ? { lines: [], dropped: 0 } : readLog(table, job);
+  },
+});
+
+/** Reads the mode and the counts. */
+export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead({
+  name: "queue.status",
+  needs: "read",
+  input: noInput,
+  output: queueStatusLayout,
+  run: (table, _input, { now }) => readQueueStatus(table, now),
+});
+
+/** Reads the latest minutes of the history. */
+export const getQueueHistory: ReadOperation<number, readonly QueueMinute[]> = defineRead({
+  name: "queue.history",
+  needs: "read",
+  input: layout.uint(1, queueLimits.historyMinutes),
+  output: layout.list(queueMinuteLayout),
+  run: (table, minutes, { now }) => readHistory(table, minutes, now),
+});
+
+/** Reads the groups of dead letters. */
+export const getFailureGroups: ReadOperation<null, readonly FailureGroup[]> = defineRead({
+  name: "queue.failures",
+  needs: "read",
+  input: noInput,
+  output: layout.list(failureGroupLayout),
+  run: readFailureGroups,
+});
+
+/** Reads the registered workers. */
+export const getQueueWorkers: ReadOperation<null, readonly WorkerInfo[]> = defineRead({
+  name: "queue.workers",
+  needs: "read",
+  input: noInput,
+  output: layout.list(
+    layout.struct({ ...profileFields, running: counterLayout, stuck: counterLayout }),
+  ),
+  run: readWorkers,
+});
+
+/** Reads a job with its value and its output. */
+export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
+  const entry = findJob(table, id);
+  if (entry === undefined) return undefined;
+  const job = decodeJob(entry.value);
+  const value = readJobValue(table, job);
+  const record = { ...job, output: readOutput(table, id, job), value: null };
+  const link = readLink(table, job);
+  const parent = link && { queue: link.parent.queue.name, id: link.parent.id };
+  return { id, record, version: entry.version, value, parent };
+}

@@ -1,0 +1,21 @@
+import { isMosaikError, sleep } from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../../client/client.ts";
+import type { Call } from "../../../engine/operation.ts";
+import type { ReadResult } from "../../../engine/requests.ts";
+import { workerBackoff } from "../config.ts";
+
+/** Repeats a read for as long as the data nodes are unavailable. @throws any other error, or the reason of the signal. */
+export async function readPatiently<Output>(
+  client: KeyspaceClient,
+  read: Call<Output>,
+  signal: AbortSignal | undefined,
+): Promise<ReadResult<Output>> {
+  for (;;) {
+    try {
+      return await client.read(read, { signal });
+    } catch (error) {
+      if (!isMosaikError(error) || !error.retryable) throw error;
+      await sleep(client.context.clock, workerBackoff.longestMs, signal);
+    }
+  }
+}

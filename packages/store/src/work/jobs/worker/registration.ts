@@ -1,0 +1,145 @@
+import { invariant, MosaikError, sleep } from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../../client/client.ts";
+import { readPage } from "../../../engine/common-operations.ts";
+import { type CollectionRef, call } from "../../../engine/operation.ts";
+import { type Entry, keyAfter, prefixRange } from "../../../engine/table.ts";
+import { workerBackoff } from "../config.ts";
+import { decodeMail, type JobDelivery, mailboxPrefix } from "../queue/operations/mailbox.ts";
+import type { WorkerLease } from "./worker-lease.ts";
+
+/** What a {@link Registration} tells its worker. */
+export interface RegistrationListener {
+  /** Jobs were assigned. It is called once for each delivery. */
+  delivered(delivery: JobDelivery): void;
+  /** The job of an earlier assignment was cancelled, replaced or removed, or has reached its deadline. */
+  revoked(token: number, reason: MosaikError): void;
+  /** The job of a parked run has ended, or has gone on without that run. */
+  dismissed(token: number): void;
+  /** The journal of the job of an earlier assignment has a new outcome. */
+  touched(token: number): void;
+  /** Changes were missed, and they may include the end of the registration. */
+  missed(): void;
+}
+
+/** A worker's place in its queue under one lease. It follows the worker's mailbox until the lease ends. */
+export class Registration {
+  /** The number of the worker in the queue. */
+  readonly number: number;
+  readonly lease: WorkerLease;
+  /** Whether it ends because its queue is being moved to another space. */
+  isMoving = false;
+  readonly #client: KeyspaceClient;
+  readonly #queue: CollectionRef;
+  readonly #listener: RegistrationListener;
+  #subscription: Disposable | undefined;
+  /** Tokens rise, so an assignment up to this token has been seen before. */
+  #lastToken = 0;
+
+  constructor(
+    client: KeyspaceClient,
+    queue: CollectionRef,
+    lease: WorkerLease,
+    number: number,
+    listener: RegistrationListener,
+  ) {
+    this.#client = client;
+    this.#queue = queue;
+    this.lease = lease;
+    this.number = number;
+    this.#listener = listener;
+    const usage = client.usage.of(queue);
+    if (!lease.signal.aborted) usage.workers += 1;
+    lease.signal.addEventListener("abort", () => {
+      usage.workers -= 1;
+      this.#subscription?.[Symbol.dispose]();
+    });
+    // The number is the version of the write that registered the worker, which may have assigned jobs already.
+    this.#follow(number - 1);
+  }
+
+  #follow(after: number): void {
+    if (this.lease.signal.aborted) return;
+    const lose = (error: unknown): void => this.lease.lose(String(error), error);
+    try {
+      this.#subscription = this.#client.subscribe(
+        this.#queue,
+        { prefix: mailboxPrefix(this.number), after },
+        {
+          changes: (changes) => {
+            for (const change of changes) {
+              if (change.kind === "cleared")
+                this.lease.lose("its queue was dropped, or its consumer group was moved");
+              else if (change.kind === "put") this.#see(change.entry);
+              else if (change.key === mailboxPrefix(this.number))
+                this.lease.lose("the data nodes have ended it");
+            }
+          },
+          resync: () => void this.#resync(),
+          failed: lose,
+        },
+      );
+    } catch (error) {
+      lose(error);
+    }
+  }
+
+  /** Reads the mailbox as it is, and then follows the changes since the first page. */
+  async #resync(): Promise<void> {
+    this.#subscription?.[Symbol.dispose]();
+    const { signal } = this.lease;
+    let range = prefixRange(mailboxPrefix(this.number));
+    let after: number | undefined;
+    const mails: Entry[] = [];
+    while (!signal.aborted) {
+      try {
+        const reading = call(this.#queue, readPage, range);
+        const { output, point } = await this.#client.read(reading, { signal });
+        after ??= point.version;
+        for (const [key, entry] of output.entries) {
+          mails.push(entry);
+          range = { ...range, start: keyAfter(key) };
+        }
+        if (!output.isLast) continue;
+        // Revocations sort after deliveries, so a job must not start before the last page is read.
+        for (const mail of mails) this.#see(mail);
+        this.#listener.missed();
+        return this.#follow(after);
+      } catch {
+        // If the data nodes stay unavailable, the lease ends, which also ends this loop.
+        await sleep(this.#client.context.clock, workerBackoff.firstMs);
+      }
+    }
+  }
+
+  #see({ value }: Entry): void {
+    if (this.lease.signal.aborted) return;
+    const mail = decodeMail(value);
+    switch (mail.kind) {
+      case "registered":
+        return;
+      case "moving":
+        this.isMoving = true;
+        return;
+      case "revoked": {
+        const message = "the job was cancelled, replaced or removed";
+        return this.#listener.revoked(mail.token, new MosaikError("JOB_CANCELLED", message));
+      }
+      case "overdue": {
+        const message = "the job did not end within its deadlineMs, and has failed";
+        return this.#listener.revoked(mail.token, new MosaikError("TIMEOUT", message));
+      }
+      case "dismissed":
+        return this.#listener.dismissed(mail.token);
+      case "touched":
+        return this.#listener.touched(mail.token);
+      case "delivery": {
+        const last = mail.assignments.at(-1);
+        invariant(last !== undefined, "a delivery has an assignment");
+        if (last.token <= this.#lastToken) return;
+        this.#lastToken = last.token;
+        this.#client.usage.of(this.#queue).taken += mail.assignments.length;
+        return this.#listener.delivered(mail);
+      }
+    }
+  }
+}

@@ -1,0 +1,646 @@
+import {
+  checkType,
+  detached,
+  inspectable,
+  MosaikError,
+  type Span,
+  type Timer,
+} from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../../client/client.ts";
+import { callAs, currentCaller, RunScope } from "../../../client/run-scope.ts";
+import { type CollectionRef, call } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
+import { queueMetrics } from "../../../server/diagnostics/metrics.ts";
+import { runTransaction, type Transaction } from "../../../transaction/transaction.ts";
+import {
+  compensationAttemptsMin,
+  lullMs,
+  recheck,
+  replayWaitMs,
+  retryDefaults,
+} from "../config.ts";
+import {
+  describeFailure,
+  isPermanent,
+  type Postponement,
+  postponementsMax,
+  requestedPostponement,
+} from "../failure.ts";
+import { decodeJobId, type JobFormat } from "../queue/job-format.ts";
+import { checkRun, type Report } from "../queue/operations/completing.ts";
+import type { JobSettings } from "../queue/operations/job-record.ts";
+import { queueLimits } from "../queue/operations/limits.ts";
+import type { JobAssignment } from "../queue/operations/mailbox.ts";
+import { mergeSettings, retryDelayMs } from "../queue/settings.ts";
+import { jobIdAttribute, type QueueSpans } from "../spans.ts";
+import { Children } from "../workflow/children.ts";
+import { Compensations } from "../workflow/compensations.ts";
+import { Journal, type Pause } from "../workflow/journal.ts";
+import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
+import { handlerEnded, Steps } from "../workflow/steps.ts";
+import { Waits } from "../workflow/waits.ts";
+import { formatLine, RunLog } from "./run-log.ts";
+import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
+
+const handedOver = new MosaikError(
+  "CLOSED",
+  "the job was handed over, and another run will continue it",
+);
+
+const cutShortMessage =
+  "not all steps of the job were undone; retrying it continues its compensations";
+
+/** The parts of a run that only a job with steps needs. */
+interface Workflow {
+  readonly journal: Journal;
+  readonly steps: Steps;
+  readonly waits: Waits;
+  readonly children: Children;
+}
+
+/** How the runs of a worker read their jobs, and encode what they report. */
+export interface RunFormat<Value>
+  extends Pick<JobFormat<Value, unknown>, "encodeResult" | "encodeProgress"> {
+  readonly spans: Pick<QueueSpans, "process">;
+  /** @throws `UNREADABLE_VALUE`. */
+  decodeValue(bytes: Uint8Array, id: string, settings: JobSettings | null): Value;
+}
+
+/** What all runs of a worker share. */
+export interface RunInit<Value> {
+  readonly client: KeyspaceClient;
+  readonly queue: CollectionRef;
+  readonly format: RunFormat<Value>;
+  readonly handler: JobHandler<Value, unknown>;
+  /** The settings of the definition. */
+  readonly settings: JobSettings;
+  readonly replaysEveryStep: boolean;
+}
+
+/** What a {@link Run} tells its worker. */
+export interface JobRunListener<Value> {
+  /** Stands for the worker in the {@link RunScope}. */
+  readonly worker: object;
+  /** Whether the worker can keep another handler in memory for a pause. */
+  mayPark(pause: Pause): boolean;
+  /** The run has given up its slot, or says anew how its job sleeps. The worker parks it if the report says so. */
+  suspended(
+    run: Run<Value> | undefined,
+    report: Report & { readonly kind: "suspended" },
+    pause: Pause,
+  ): void;
+  /** The run has made progress, or has ended by itself. */
+  report(report: Report): void;
+  /** Sends a report about a step with the next write. */
+  step(report: StepReport, confirmed: (receipt: StepReceipt) => void): void;
+  /** The log has lines, which have to be sent no later than the next report of the run. */
+  logged(log: RunLog): void;
+  emit(event: WorkerEvent): void;
+  /** The run has ended, although its handler has not returned. */
+  outlived(token: number): void;
+  /** The handler has returned, thrown or been suspended, which may be long after the run has ended. */
+  returned(token: number, tookMs: number): void;
+}
+
+/**
+ * One call of the handler. It ends once: with the outcome of the handler, with its timeout, or when it is aborted.
+ *
+ * While it is suspended, it has no slot, and its job sleeps. If its worker has parked it, it continues under a new
+ * assignment. Otherwise nothing refers to it any more, unless its handler is still busy, and it is collected as garbage.
+ */
+export class Run<Value> {
+  readonly #init: RunInit<Value>;
+  readonly #listener: JobRunListener<Value>;
+  readonly #key: Key;
+  readonly #id: string;
+  readonly #scope = new RunScope();
+  #assignment: JobAssignment;
+  /** What the handler was given. Its token is kept current, because a getter in each of them would burden the garbage collector. */
+  #jobRun: { token: number } | undefined;
+  readonly #settings: JobSettings;
+  readonly #controller = new AbortController();
+  /** The timer of `timeoutMs`, or that of a lull while the run is suspended. */
+  #timeout: Timer | undefined;
+  #isSuspended = false;
+  /** Whether its job has woken, so that the suspended run only waits for a slot. */
+  #isWoken = false;
+  #isLeaving = false;
+  /** The span ends with the run, even if the handler continues. */
+  #span: Span | undefined;
+  #hasEnded = false;
+  /** Why the run has ended, unless it was completed. */
+  #failure: { readonly error: unknown } | undefined;
+  /** It is created when it is first needed, because most jobs have no steps. */
+  #workflow: Workflow | undefined;
+  /** When the handler took its slot; `undefined` once the slot is free again. */
+  #startedMs: number | undefined;
+  /** It is created with the first line. */
+  #log: RunLog | undefined;
+  /** The number of lines that the handler has logged outside its steps, and how many of them a replay can leave out. */
+  #plainLines = 0;
+  #settledLines: number;
+
+  constructor(init: RunInit<Value>, listener: JobRunListener<Value>, assignment: JobAssignment) {
+    this.#init = init;
+    this.#listener = listener;
+    this.#key = assignment.id;
+    this.#id = decodeJobId(assignment.id);
+    this.#assignment = assignment;
+    this.#settledLines = assignment.loggedLines;
+    this.#settings = mergeSettings(init.settings, assignment.settings);
+  }
+
+  get #token(): number {
+    return this.#assignment.token;
+  }
+
+  /** Whether its handler holds a lock outside its steps. */
+  get holdsLock(): boolean {
+    return this.#scope.lock !== undefined;
+  }
+
+  /** A replay gets only half of the timeout, so that there is time left for what it finds. */
+  get #replayWaitMs(): number {
+    return Math.min(replayWaitMs, (this.#settings.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
+  }
+
+  /** Reads the value of the job. If that fails, it declines the job and returns `undefined`. */
+  read(startBy: number): { readonly value: Value } | undefined {
+    try {
+      const { value, settings } = this.#assignment;
+      return { value: this.#init.format.decodeValue(value, this.#id, settings) };
+    } catch (error) {
+      this.#decline(error as Error, startBy); // it is an UNREADABLE_VALUE
+      return undefined;
+    }
+  }
+
+  /** Calls the handler. It never rejects. */
+  async execute(value: Value): Promise<void> {
+    const { handler } = this.#init;
+    this.#takeSlot();
+    const span = this.#span;
+    const handleWith = (run: JobRun) => callAs({ scope: this.#scope }, () => handler(value, run));
+    const handle = () => this.#compensate(handleWith) ?? handleWith(this.#forHandler());
+    try {
+      if (this.#assignment.hasRecords) await this.#openWorkflow().journal.load();
+      const result = await detached(span === undefined ? handle : () => span.run(handle));
+      // A step that is under way would otherwise run again, or have an effect that is never recorded.
+      if (this.#workflow !== undefined) await this.#workflow.steps.finish("returned");
+      this.#complete(result);
+    } catch (thrown) {
+      const { steps } = this.#workflow ?? {};
+      const isFinal = isPermanent(thrown) || steps?.isStepFailure(thrown) === true;
+      if (steps !== undefined) {
+        await steps.finish("threw");
+        const attempts = this.#settings.attempts ?? retryDefaults.attempts;
+        if (isFinal || this.#assignment.failures + 1 >= attempts) await steps.storeThrown(thrown);
+      }
+      this.#fail(thrown, isFinal);
+    }
+    this.#release();
+  }
+
+  /** Notes that the job of a parked run has been assigned to its worker again. */
+  markWoken(): void {
+    this.#isWoken = true;
+  }
+
+  /** Continues a parked run, now that there is a slot for it. */
+  resume(assignment: JobAssignment): void {
+    this.#assignment = assignment;
+    if (this.#jobRun !== undefined) this.#jobRun.token = assignment.token;
+    this.#isSuspended = false;
+    this.#isWoken = false;
+    this.#timeout?.cancel();
+    if (this.#log !== undefined) this.#log.token = assignment.token;
+    if (this.#log?.bytes) this.#listener.logged(this.#log);
+    this.#takeSlot();
+    this.#workflow?.journal.resume();
+  }
+
+  /** Makes a workflow hand its job over at the next boundary between its steps. */
+  leave(): void {
+    this.#isLeaving = true;
+    this.#workflow?.journal.leave();
+    // A parked handler may have been busy, so its job is replayed at once.
+    if (this.#isSuspended && !this.#hasEnded) this.#reportPause("hand-over", 0);
+  }
+
+  #takeSlot(): void {
+    const { client, queue, format } = this.#init;
+    const { clock, meter, tracer } = client.context;
+    const { attempt, waitedMs, trace } = this.#assignment;
+    const { timeoutMs } = this.#settings;
+    if (timeoutMs !== undefined)
+      this.#timeout = clock.after(timeoutMs, () => this.#timedOut(timeoutMs));
+    PLANTED: if (globalThis.plantedBug === "no-timeout") this.#timeout?.cancel();
+    meter.histogram(queueMetrics.waitTime, queue.name).observe(waitedMs / 1_000);
+    this.#listener.emit({ kind: "started", id: this.#id, attempt });
+    this.#span = tracer?.resume(format.spans.process, trace ?? undefined);
+    this.#span?.set(jobIdAttribute, this.#id);
+    this.#span?.set("mosaik.job.attempt", attempt);
+    this.#scope.worker = this.#listener.worker;
+    this.#startedMs = clock.monotonic();
+  }
+
+  /** Frees the slot of the handler. Only the first call counts. */
+  #release(): void {
+    if (this.#startedMs === undefined) return;
+    const { client, queue } = this.#init;
+    const tookMs = client.context.clock.monotonic() - this.#startedMs;
+    this.#startedMs = undefined;
+    this.#scope.worker = undefined;
+    this.#listener.returned(this.#token, tookMs);
+    client.context.meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
+  }
+
+  /** Reads what has happened to the job's journal, because a signal has arrived or a child has ended. */
+  refresh(): void {
+    void this.#workflow?.journal.refresh();
+  }
+
+  /**
+   * Undoes the steps of a job that has failed permanently or was cancelled. Returns `undefined` for
+   * any other job.
+   */
+  #compensate(handle: (run: JobRun) => unknown): Promise<void> | undefined {
+    const ending = this.#workflow?.journal.ending;
+    if (ending === undefined) return undefined;
+    const { clock } = this.#init.client.context;
+    const waitMs = this.#replayWaitMs;
+    const compensations = new Compensations({ ...this.#openWorkflow(), clock, ending, waitMs });
+    return compensations.run(handle, this.#forHandler());
+  }
+
+  get #isCompensating(): boolean {
+    return this.#workflow?.journal.ending !== undefined;
+  }
+
+  #openWorkflow(): Workflow {
+    if (this.#workflow !== undefined) return this.#workflow;
+    const { client, queue, replaysEveryStep } = this.#init;
+    const id = this.#key;
+    const scope = this.#scope;
+    const shared = { client, queue, id, scope, token: () => this.#token, span: () => this.#span };
+    const journal = new Journal({
+      ...shared,
+      replayWaitMs: this.#replayWaitMs,
+      send: (change, confirmed) =>
+        this.#listener.step({ id, token: this.#token, change }, confirmed),
+      suspend: (pause) => this.#suspend(pause),
+      // Like a step in its backoff, the handler has something to do, and has to continue here.
+      wake: () => this.#reportPause("backoff", 0),
+      fail: (error) => this.#failAndAbort(error, true),
+      decline: (reason) => this.#decline(reason),
+    });
+    const steps = new Steps({
+      ...shared,
+      journal,
+      id: this.#id,
+      key: id,
+      journalNumber: this.#assignment.journal,
+      settings: this.#settings,
+      replaysEveryStep,
+    });
+    const waits = new Waits(queue, journal, steps);
+    this.#workflow = {
+      journal,
+      steps,
+      waits,
+      children: new Children({ ...shared, journal, steps }),
+    };
+    if (this.#isLeaving) journal.leave();
+    if (this.#hasEnded) this.#closeWorkflow();
+    return this.#workflow;
+  }
+
+  #closeWorkflow(): void {
+    if (this.#workflow === undefined) return;
+    const reason = this.#failure === undefined ? handlerEnded : this.#failure.error;
+    // A handler that keeps its slot has to be woken from its waits, or it would be stuck.
+    this.#workflow.journal.close(reason, this.#isSuspended || this.#workflow.steps.hasHandlerEnded);
+    this.#workflow.steps.abort(reason);
+  }
+
+  #suspend(pause: Pause): void {
+    const { clock } = this.#init.client.context;
+    this.#isSuspended = true;
+    this.#settledLines = Math.max(this.#settledLines, this.#plainLines);
+    this.#timeout?.cancel();
+    this.#span?.end();
+    this.#span = undefined;
+    this.#listener.emit({ kind: "suspended", id: this.#id, attempt: this.#assignment.attempt });
+    if (pause === "lull" && this.#listener.mayPark(pause)) {
+      const forMs = lullMs.least + lullMs.perRecord * (this.#workflow?.journal.records().size ?? 0);
+      // If the worker is lost during the lull, nobody knows whether the handler was waiting, so the job wakes after it.
+      this.#reportPause(pause, 2 * forMs);
+      this.#timeout = clock.after(forMs, () => this.#drop());
+    } else if (pause === "lull" && this.#isLeaving) {
+      // The handler may be busy, and cannot ask for its job back once its worker has closed.
+      this.#reportPause("hand-over", 0);
+    } else if (pause === "lull" || pause === "wait") this.#drop();
+    else this.#reportPause(pause, pause === "hand-over" ? 0 : null);
+    this.#release();
+  }
+
+  /** Lets the job sleep without its handler. */
+  #drop(): void {
+    const unsureForMs = this.#workflow?.journal.unsureForMs;
+    const recheckInMs = Math.max(recheck.leastMs, recheck.factor * (unsureForMs ?? 0));
+    const isSure = unsureForMs === undefined || recheckInMs > queueLimits.durationMs;
+    this.#reportPause("wait", isSure ? null : recheckInMs);
+  }
+
+  /** Tells the data nodes how the job sleeps. */
+  #reportPause(pause: Pause, wakeInMs: number | null): void {
+    if (this.#isWoken) return;
+    const isParked = (pause === "backoff" || pause === "lull") && this.#listener.mayPark(pause);
+    const sequence = this.#workflow?.journal.sequence ?? 0;
+    const run = { id: this.#key, token: this.#token, loggedLines: this.#settledLines };
+    this.#timeout?.cancel();
+    this.#listener.suspended(
+      this,
+      { kind: "suspended", ...run, sequence, isParked, holdsLock: this.holdsLock, wakeInMs },
+      pause,
+    );
+    // A handler that awaits a step may hold something around it, so it is not dropped in silence.
+    if (!isParked && (pause === "backoff" || pause === "hand-over")) this.abort(handedOver);
+  }
+
+  /** Takes the job from the run, unless the run has ended. Nothing is reported. */
+  abort(reason: unknown): void {
+    if (!this.#end({ error: reason })) return;
+    if (this.#isSuspended) return detached(() => this.#controller.abort(reason));
+    this.#listener.emit({
+      kind: "aborted",
+      id: this.#id,
+      attempt: this.#assignment.attempt,
+      reason,
+    });
+    this.#abortHandler(reason);
+  }
+
+  /**
+   * Ends the run, because this release cannot run the job. The job waits for another worker, and
+   * loses nothing. Steps that were reported before this call are recorded.
+   *
+   * @param startBy - the deadline of the assignment, if the handler was never called.
+   */
+  #decline(reason: Error, startBy?: number): void {
+    if (!this.#end({ error: reason })) return;
+    const { attempt } = this.#assignment;
+    this.#listener.emit({ kind: "declined", id: this.#id, attempt, reason });
+    this.#listener.report({
+      kind: "declined",
+      id: this.#key,
+      token: this.#token,
+      reason: reason.message.slice(0, queueLimits.reasonLength).toWellFormed(),
+      startBy,
+    });
+    if (this.#startedMs !== undefined) this.#abortHandler(reason);
+  }
+
+  #abortHandler(reason: unknown): void {
+    this.#listener.outlived(this.#token);
+    detached(() => this.#controller.abort(reason));
+  }
+
+  #forHandler(): JobRun {
+    const { client, queue, format } = this.#init;
+    const id = this.#key;
+    const { signal } = this.#controller;
+    const scheduledMs = this.#assignment.settings?.scheduledMs;
+    const jobRun: JobRun = {
+      id: this.#id,
+      scheduledAt: scheduledMs === undefined ? undefined : new Date(scheduledMs),
+      attempt: this.#assignment.attempt,
+      token: this.#token,
+      signal,
+      progress: (value) => {
+        const output = format.encodeProgress(value, this.#id);
+        if (!this.#hasEnded && !this.#isSuspended)
+          this.#listener.report({ kind: "progress", id, token: this.#token, output });
+      },
+      log: (...values) => this.#addLine(values),
+      step: (name, run, options) => this.#openWorkflow().steps.step(name, run, options),
+      sleep: (name, ms) => this.#openWorkflow().waits.sleep(name, ms),
+      waitForSignal: (awaited, options) =>
+        this.#openWorkflow().waits.waitForSignal(awaited, options),
+      race: (name, signals, options) => this.#openWorkflow().waits.race(name, signals, options),
+      startChild: (name, queue, value, options) =>
+        this.#openWorkflow().children.start(name, queue, value, options),
+      waitForChild: (child) => this.#openWorkflow().children.waitFor(child),
+      transaction: async (callback, options) => {
+        if (this.#workflow?.steps.isInStep) {
+          throw new TypeError(
+            "run.transaction() cannot be used while a step is running, because it would not commit together with " +
+              "the step; write run.step(name, (step) => step.transaction(…))",
+          );
+        }
+        checkType(
+          "the callback of transaction()",
+          "a function",
+          callback,
+          typeof callback === "function",
+        );
+        if (this.#isSuspended) await this.#workflow?.journal.awake();
+        const fence = call(queue, checkRun, { id, token: this.#token });
+        const committing = runTransaction(client, unlessAborted(signal, callback), options, [
+          fence,
+        ]);
+        return this.#workflow?.journal.busy(committing) ?? committing;
+      },
+    };
+    this.#jobRun = jobRun;
+    return jobRun;
+  }
+
+  #addLine(values: readonly unknown[]): void {
+    if (this.#hasEnded || this.#isRepeatedLine()) return;
+    const { attempt } = this.#assignment;
+    this.#log ??= new RunLog(this.#key, this.#token);
+    this.#log.add({
+      atMs: this.#init.client.at(this.#init.queue).time().now,
+      attempt,
+      text: formatLine(values),
+    });
+    // A suspended run may have lost its token already. Its lines wait until it resumes, or else a replay logs them.
+    if (!this.#isSuspended) this.#listener.logged(this.#log);
+  }
+
+  /**
+   * Counts a line that is being logged, and returns true if an earlier run has logged it. A replay takes the same course
+   * as that run, so it begins with the same lines, except for those of its steps, whose functions it does not call.
+   */
+  #isRepeatedLine(): boolean {
+    const caller = currentCaller();
+    const isOfStep =
+      caller?.scope === this.#scope ? caller.step !== undefined : this.#workflow?.steps.isInStep;
+    if (isOfStep) return false;
+    return ++this.#plainLines <= this.#settledLines || this.#isCompensating;
+  }
+
+  #complete(result: unknown): void {
+    if (this.#hasEnded) return;
+    let output: Uint8Array | null;
+    try {
+      output = this.#isCompensating ? null : this.#init.format.encodeResult(result, this.#id);
+    } catch (cause) {
+      // The work has been done, so another attempt would repeat it and then fail in the same way.
+      const message = "the handler has succeeded, but its result cannot be stored";
+      return this.#fail(new Error(message, { cause }), true);
+    }
+    if (this.#workflow !== undefined) this.#warnOfLeftovers(this.#workflow);
+    this.#end();
+    // The worker emits the event, once it knows whether the outcome was stored.
+    this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
+  }
+
+  #warnOfLeftovers({ journal, steps }: Workflow): void {
+    const { client, queue } = this.#init;
+    const warn = (message: string, names: readonly string[]): void => {
+      if (names.length > 0)
+        client.context.log.warn(message, { queue: queue.name, id: this.#id, names });
+    };
+    warn("a job has ended with signals that it has not received", journal.signals.unreceived());
+    warn(
+      "a job has ended without reacting to signals, which may have gone to the loser of a Promise.race; use run.race",
+      journal.signals.unheard(),
+    );
+    warn(
+      "a job has completed without its steps that were waiting for another attempt, because they lost a race or their function was not awaited",
+      steps.leftBehind(),
+    );
+  }
+
+  #timedOut(timeoutMs: number): void {
+    const error = new MosaikError(
+      "TIMEOUT",
+      `the job ran for longer than its timeoutMs of ${timeoutMs} ms`,
+    );
+    this.#failAndAbort(error, false);
+  }
+
+  #failAndAbort(error: Error, isFinal: boolean): void {
+    if (this.#hasEnded) return;
+    this.#fail(error, isFinal);
+    this.#abortHandler(error);
+  }
+
+  #fail(thrown: unknown, isFinal: boolean): void {
+    if (!this.#end({ error: thrown })) return;
+    const { client, queue } = this.#init;
+    const { log, meter, random } = client.context;
+    const { attempt, failures, postponements } = this.#assignment;
+    const later = isFinal
+      ? undefined
+      : requestedPostponement(thrown, client.at(queue).time().wallMs);
+    if (later !== undefined && postponements < postponementsMax)
+      return this.#postpone(thrown, later);
+    const attempts = Math.max(
+      this.#settings.attempts ?? retryDefaults.attempts,
+      compensationAttemptsMin,
+    );
+    const settings = this.#isCompensating ? { ...this.#settings, attempts } : this.#settings;
+    const backoffMs = isFinal ? undefined : retryDelayMs(settings, failures + 1, random);
+    const retryInMs = backoffMs === undefined ? undefined : (later?.delayMs ?? backoffMs);
+    // Compensations that have run to their end report their failures themselves.
+    const isCutShort =
+      this.#isCompensating &&
+      retryInMs === undefined &&
+      !this.#workflow?.steps.isStepFailure(thrown);
+    const reported = isCutShort ? new Error(cutShortMessage, { cause: thrown }) : thrown;
+    const error =
+      retryInMs === undefined ? this.#describeDeadLetter(reported) : describeFailure(reported);
+    this.#listener.report({
+      kind: "failed",
+      id: this.#key,
+      token: this.#token,
+      error,
+      retryInMs: retryInMs ?? null,
+      pauseMs: later?.pausesQueue ? later.delayMs : undefined,
+    });
+    this.#listener.emit({ kind: "failed", id: this.#id, attempt, error: thrown, retryInMs });
+    meter.counter(queueMetrics.failures, queue.name).add();
+    const traceId = this.#span?.traceId;
+    const facts = {
+      queue: queue.name,
+      id: this.#id,
+      attempt,
+      error: inspectable(thrown),
+      ...(traceId !== undefined && { traceId }),
+    };
+    if (retryInMs === undefined && this.#hasStepsToUndo())
+      log.warn("a job has failed for good, and will undo its steps", facts);
+    else if (retryInMs === undefined) log.warn("a job has failed, and is a dead letter now", facts);
+    else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });
+  }
+
+  /** An operator whose retry fails in the same way has to learn that it has kept some failures. */
+  #describeDeadLetter(thrown: unknown): string {
+    const error = describeFailure(thrown);
+    const [name, ...others] = this.#workflow?.steps.caughtFailures(thrown) ?? [];
+    if (name === undefined || this.#isCompensating) return error;
+    const more = others.length > 0 ? ` and ${others.length} more` : "";
+    const hint = `\nThe handler has caught the failure of "${name}"${more} and gone on, so only a retry with includeCaught runs that again.`;
+    return error.slice(0, queueLimits.errorLength - hint.length).toWellFormed() + hint;
+  }
+
+  #postpone(thrown: unknown, later: Postponement): void {
+    const { client, queue } = this.#init;
+    const { attempt } = this.#assignment;
+    const id = this.#id;
+    const error = describeFailure(thrown);
+    this.#listener.report({
+      kind: "postponed",
+      id: this.#key,
+      token: this.#token,
+      error,
+      ...later,
+    });
+    this.#listener.emit({
+      kind: "postponed",
+      id,
+      attempt,
+      error: thrown,
+      retryInMs: later.delayMs,
+    });
+    const facts = { queue: queue.name, id, ...later, error: inspectable(thrown) };
+    client.context.log.info("a job was postponed", facts);
+  }
+
+  #hasStepsToUndo(): boolean {
+    const records = [...(this.#workflow?.journal.records().values() ?? [])];
+    const isOwed = records.some(
+      (step) => step.hasCompensation && (step.state !== "failed" || step.isInDoubt),
+    );
+    return isOwed && !this.#isCompensating;
+  }
+
+  /** Ends the run. Returns false if it had already ended. */
+  #end(failure?: { readonly error: unknown }): boolean {
+    if (this.#hasEnded) return false;
+    this.#hasEnded = true;
+    this.#failure = failure;
+    this.#timeout?.cancel();
+    this.#closeWorkflow();
+    if (failure !== undefined) this.#span?.fail(failure.error);
+    this.#span?.end();
+    return true;
+  }
+}
+
+/** Wraps the callback of a transaction, so that nothing is committed once the signal of its run has aborted. */
+export function unlessAborted<Value>(
+  signal: AbortSignal,
+  callback: (tx: Transaction) => Value | PromiseLike<Value>,
+): (tx: Transaction) => Promise<Value> {
+  return async (tx) => {
+    signal.throwIfAborted();
+    const value = await callback(tx);
+    // After a timeout the fence still passes, until the data nodes have heard of the failure.
+    signal.throwIfAborted();
+    return value;
+  };
+}

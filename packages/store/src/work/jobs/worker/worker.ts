@@ -1,0 +1,742 @@
+import {
+  backoffMs,
+  checkInteger,
+  checkOptions,
+  condition,
+  detached,
+  EventStream,
+  inBatches,
+  isMosaikError,
+  MosaikError,
+  microtasks,
+  OncePerTurn,
+  onAbort,
+  type Timer,
+  WatchSource,
+  waitAtMost,
+  waitOptions,
+} from "@mosaik/primitives";
+import type { WaitOptions } from "../../../client/client.ts";
+import { currentCaller } from "../../../client/run-scope.ts";
+import { call } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
+import type { Start } from "../../event-log/operations/log-layout.ts";
+import {
+  closeReleaseMs,
+  closeReportsMs,
+  closeTimeoutMsDefault,
+  jobBatchBytes,
+  latestRunWeight,
+  longStuckMs,
+  prefetchMax,
+  turnMs,
+  workerBackoff,
+  workerEventsMax,
+  workerLeaseMsDefault,
+  workerLeaseMsMax,
+  workerLeaseMsMin,
+} from "../config.ts";
+import { oneWrite } from "../queue/batches.ts";
+import { deferredRuns, type Report, reportRuns } from "../queue/operations/completing.ts";
+import { queueLimits } from "../queue/operations/limits.ts";
+import type { JobAssignment, JobDelivery } from "../queue/operations/mailbox.ts";
+import type { QueueRules } from "../queue/operations/queue-head.ts";
+import type { StartedRun } from "../queue/operations/rate-limit.ts";
+import { registerWorker } from "../queue/operations/registering.ts";
+import type { WorkerState } from "../queue/operations/workers.ts";
+import { orEndless } from "../queue/settings.ts";
+import type { ThreadPool } from "../thread/thread-pool.ts";
+import type { StepChange, StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
+import { answeredEvent, type PendingReport, unconfirmedEvent } from "./completion-events.ts";
+import { DeclineLog } from "./decline-log.ts";
+import { Prefetch } from "./prefetch.ts";
+import { Registration } from "./registration.ts";
+import { type JobRunListener, Run, type RunInit } from "./run.ts";
+import type { RunLog } from "./run-log.ts";
+import { StartDeadline } from "./start-deadline.ts";
+import type { CloseWorkerOptions, JobWorker, WorkerEvent, WorkOptions } from "./worker-api.ts";
+import { WorkerLease } from "./worker-lease.ts";
+
+/** The settings of a {@link Worker}. */
+export interface WorkerInit<Value> extends RunInit<Value> {
+  readonly rules: QueueRules;
+  readonly concurrency: number;
+  readonly leaseMs: number;
+  /** The threads in which the handler runs, if it is a module. The worker starts and closes them. */
+  readonly threads: ThreadPool | undefined;
+  /** Set if the queue is a consumer group: where that begins if it is new. Such a worker prefetches events. */
+  readonly start?: Start;
+}
+
+/** Checks the options that all workers have, and fills in their defaults. @throws `RangeError`. */
+export function readWorkOptions({
+  concurrency = 1,
+  leaseMs = workerLeaseMsDefault,
+}: WorkOptions): Pick<WorkerInit<unknown>, "concurrency" | "leaseMs"> {
+  checkInteger("concurrency", concurrency, 1, queueLimits.concurrency);
+  checkInteger("leaseMs", leaseMs, workerLeaseMsMin, workerLeaseMsMax);
+  return { concurrency, leaseMs };
+}
+
+/** A job that the worker holds, and whose end it has not reported yet. */
+interface Held<Value> {
+  readonly registration: Registration;
+  readonly key: Key;
+  readonly attempt: number;
+  /** The latest time at which its handler may start. */
+  readonly startBy: number;
+  /** Undefined until the handler starts. */
+  run: Run<Value> | undefined;
+  /** The parked run that is to continue, until it does. */
+  parked: Run<Value> | undefined;
+}
+
+/** A report about a step that the data nodes have not confirmed. */
+interface PendingStep {
+  readonly worker: number;
+  readonly step: StepReport;
+  confirmed(receipt: StepReceipt): void;
+}
+
+/**
+ * A worker. The data nodes push assignments to it, and it reports how each run has ended.
+ *
+ * 1. A handler starts only while the lease is held under which its job was assigned, and only soon after that.
+ * 2. A handler keeps its slot until it returns. If it has outlived its run, it is stuck, and the worker asks for one job
+ *    less.
+ * 3. One request is under way at a time. Reports that arise meanwhile share the next one, and are sent until they are
+ *    confirmed; the queue counts each of them once.
+ * 4. A parked handler has no slot. When its job wakes, it gets the next free slot before any new job does. If none
+ *    comes soon, the handlers in the slots may be waiting for something that it holds, so it is unwound and its job
+ *    given back. If it holds a lock, it continues without a slot instead.
+ */
+export class Worker<Value> implements JobWorker {
+  readonly #init: WorkerInit<Value>;
+  readonly #held = new Map<number, Held<Value>>();
+  /** The tokens of the runs whose handlers have not returned. */
+  readonly #handlers = new Set<number>();
+  /** The parked runs that must continue here, and those that are only kept for a while, by their tokens. */
+  readonly #parked = new Map<number, Run<Value>>();
+  readonly #lulled = new Map<number, Run<Value>>();
+  /** Starts the jobs that have woken while all slots were taken, in the order of their assignments. */
+  readonly #woken = new Set<{ readonly timer: Timer; start(): void }>();
+  /** For each stuck handler, the timer after which its token counts among those that have been stuck for long. */
+  readonly #stuckTimers = new Map<number, Timer>();
+  readonly #longStuck = new Set<number>();
+  /** The latest report of each run, by its token. */
+  readonly #reports = new Map<number, PendingReport>();
+  /** The reports about steps, in the order in which they have arisen. */
+  readonly #steps = new Set<PendingStep>();
+  /** The logs with lines that the data nodes have not confirmed, and the numbers under which their runs were assigned. */
+  readonly #logs = new Map<RunLog, number>();
+  /** The starts that have not been reported to the rate limiter yet. */
+  readonly #started: StartedRun[] = [];
+  readonly #prefetch: Prefetch | undefined;
+  readonly #startDeadline: StartDeadline;
+  readonly #declineLog: DeclineLog;
+  readonly #streams = new Set<EventStream<WorkerEvent>>();
+  /** Changes whenever `close()` may be able to continue. */
+  readonly #progress = new WatchSource(0);
+  readonly #sending: OncePerTurn;
+  /** Makes a closing node wait for this worker. */
+  readonly #work: Disposable;
+  #registration: Registration | undefined;
+  /** The latest attempt to register. */
+  #joining: Promise<void> | undefined;
+  /** What the queue is known to have stored about this worker; `undefined` if that has to be confirmed. */
+  #confirmed: WorkerState | undefined;
+  /** The average duration of recent handlers. A new worker assumes that its handlers are slow. */
+  #averageRunMs = turnMs;
+  /** The token of the latest assignment that has asked for a receipt. */
+  #receivedToken = 0;
+  /** Defined while the worker has too many parked handlers to take new jobs. */
+  #fullProblem: Disposable | undefined;
+  #hasJoined = false;
+  #isBusy = false;
+  #isTurnOfSteps = false;
+  #failures = 0;
+  #pause: Timer | undefined;
+  #state: "working" | "stopping" | "closed" = "working";
+  #closing: Promise<void> | undefined;
+
+  constructor(init: WorkerInit<Value>) {
+    const { clock, lifecycle } = init.client.context;
+    this.#init = init;
+    this.#startDeadline = new StartDeadline(clock, init.leaseMs);
+    this.#prefetch =
+      init.start &&
+      new Prefetch(clock, {
+        isReady: () => this.#state !== "working" || this.#handlers.size < this.#slots,
+        stalled: () => {
+          this.#averageRunMs = turnMs;
+        },
+      });
+    this.#declineLog = new DeclineLog(init.client.context, init.queue.name);
+    this.#sending = new OncePerTurn(clock, () => void this.#send());
+    this.#sending.schedule();
+    init.threads?.start(() => this.#changed());
+    this.#work = lifecycle.addWork(
+      // With hot reloads, it may be a handler that has caused this, but the node has to wait all the same.
+      (withinMs) =>
+        detached(() => this.close({ timeoutMs: Math.min(withinMs, queueLimits.timeoutMs) })),
+      `queue ${init.queue.name}`,
+      () => this.#isCalledByHandler(),
+    );
+  }
+
+  get running(): number {
+    return this.#handlers.size;
+  }
+
+  get stuck(): number {
+    let stuck = 0;
+    for (const token of this.#handlers) if (!this.#held.has(token)) stuck++;
+    return stuck;
+  }
+
+  /** How many handlers may run at the same time now. */
+  get #slots(): number {
+    return this.#init.threads?.slots ?? this.#init.concurrency;
+  }
+
+  events(options?: WaitOptions): AsyncIterableIterator<WorkerEvent> {
+    checkOptions("events()", options, waitOptions);
+    const events = new EventStream<WorkerEvent>({
+      backlogMax: workerEventsMax,
+      lagged: (missed) => ({ kind: "lagged", missed }),
+      onEnd: (stream) => this.#streams.delete(stream),
+      signal: options?.signal,
+    });
+    if (this.#state === "closed") events.end();
+    if (!events.ended) this.#streams.add(events);
+    return events;
+  }
+
+  async close(options?: CloseWorkerOptions): Promise<void> {
+    checkOptions("close()", options, { timeoutMs: true });
+    const timeoutMs = orEndless(options?.timeoutMs ?? closeTimeoutMsDefault, queueLimits.timeoutMs);
+    checkInteger("timeoutMs", timeoutMs, 0, queueLimits.timeoutMs);
+    this.#closing ??= this.#close(timeoutMs);
+    // The closing waits for the handler, so the handler cannot wait for it.
+    if (!this.#isCalledByHandler()) await this.#closing;
+  }
+
+  #isCalledByHandler(): boolean {
+    return currentCaller()?.scope.worker === this;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    const { clock, log } = this.#init.client.context;
+    const queue = this.#init.queue.name;
+    const endMs = clock.monotonic() + timeoutMs;
+    const until = (ms: number, holds: () => boolean): Promise<boolean> =>
+      waitAtMost(clock, ms, Promise.resolve(condition(this.#progress, holds)));
+    if (this.#state === "working") this.#state = "stopping";
+    PLANTED: if (globalThis.plantedBug === "closing-interrupts")
+      this.#abortAll(new MosaikError("CLOSED", "planted"));
+    for (const { run } of this.#held.values()) run?.leave();
+    for (const run of [...this.#parked.values(), ...this.#lulled.values()]) run.leave();
+    this.#startWaiting();
+    this.#changed();
+    if (!(await until(timeoutMs, () => this.#held.size === 0))) {
+      // The release of the lease gives these jobs back.
+      const jobs = this.#abortAll(
+        new MosaikError("CLOSED", "the worker was closed before the job had finished"),
+      );
+      log.warn("a worker has closed before its jobs had finished, so they will run again", {
+        queue,
+        jobs,
+        timeoutMs,
+      });
+    }
+    const { least, most } = closeReportsMs;
+    const reportsMs = Math.min(Math.max(endMs - clock.monotonic(), least), most);
+    // An assignment that is still on its way counts against the rate limit, unless the worker stays to return it.
+    const hasHeardAll = (): boolean =>
+      this.#init.rules.rateJobs + this.#init.rules.keyRateJobs === 0 ||
+      (!this.#isBusy && (this.#registration === undefined || !this.#hasNews()));
+    await until(
+      reportsMs,
+      () =>
+        this.#reports.size + this.#steps.size + this.#logs.size + this.#held.size === 0 &&
+        hasHeardAll(),
+    );
+    if (this.#reports.size > 0) {
+      const jobs = this.#reports.size;
+      log.warn(
+        "a worker has closed before its last outcomes were stored, so those jobs may run again",
+        { queue, jobs },
+      );
+    }
+    // A registration that is under way may be given jobs. It releases its lease when it finds the worker closed.
+    const releasing = this.#registration?.lease.release() ?? this.#joining?.catch(() => {});
+    this.#end();
+    await waitAtMost(clock, closeReleaseMs, Promise.all([releasing, this.#init.threads?.close()]));
+  }
+
+  #end(): void {
+    this.#state = "closed";
+    this.#work[Symbol.dispose]();
+    this.#pause?.cancel();
+    void this.#init.threads?.close();
+    for (const timer of this.#stuckTimers.values()) timer.cancel();
+    this.#dropReports();
+    for (const stream of [...this.#streams]) stream.end();
+    this.#changed();
+  }
+
+  /** Gives up all reports that the data nodes have not confirmed. */
+  #dropReports(cause?: unknown): void {
+    for (const pending of this.#reports.values())
+      if (pending.report.kind === "completed") this.#emit(unconfirmedEvent(pending, cause));
+    this.#reports.clear();
+    this.#steps.clear();
+    this.#logs.clear();
+  }
+
+  #changed(): void {
+    if (this.#parked.size > 0 || this.#fullProblem !== undefined) this.#reportIfFull();
+    this.#sending.schedule();
+    if (this.#state !== "working") this.#progress.set(this.#progress.value + 1);
+  }
+
+  /** The problem lasts until half of the handlers have gone on, so that it does not come and go with each of them. */
+  #reportIfFull(): void {
+    const { client, queue } = this.#init;
+    const { parkedHandlers } = queueLimits;
+    if (this.#parked.size <= parkedHandlers / 2 || this.#state === "closed") {
+      this.#fullProblem?.[Symbol.dispose]();
+      this.#fullProblem = undefined;
+    } else if (this.#parked.size >= parkedHandlers && this.#fullProblem === undefined) {
+      const message =
+        `a worker of the queue "${queue.name}" takes no new jobs while ${parkedHandlers} of its handlers wait for the ` +
+        "next attempt of a step; mend what those steps call, or start more workers";
+      const facts = { queue: queue.name };
+      client.context.log.warn(message, facts);
+      this.#fullProblem = client.context.diagnostics.addProblem("worker.full", message, facts);
+    }
+  }
+
+  #emit(event: WorkerEvent): void {
+    if (event.kind === "declined") this.#declineLog.note(event.id, event.reason);
+    for (const stream of this.#streams) stream.push(event);
+  }
+
+  #ownState(): WorkerState {
+    const { stuck } = this;
+    const takesJobs = this.#state === "working" && this.#parked.size < queueLimits.parkedHandlers;
+    const runsInTurn = Math.max(1, Math.floor(turnMs / Math.max(this.#averageRunMs, 0.001)));
+    const free = takesJobs ? Math.max(0, this.#slots - stuck) : 0;
+    const ahead = this.#prefetch ? Math.min(free * (runsInTurn - 1), prefetchMax) : 0;
+    const slots = Math.min(free + ahead, queueLimits.concurrency);
+    const turnJobs = Math.min(runsInTurn, Math.max(slots, this.#init.concurrency));
+    const longStuck = this.#longStuck.size;
+    return {
+      slots,
+      stuck,
+      longStuck,
+      startWithinMs: this.#startDeadline.withinMs,
+      turnJobs,
+      receivedToken: this.#receivedToken,
+    };
+  }
+
+  #hasNews(): boolean {
+    const { slots, stuck, longStuck } = this.#ownState();
+    return (
+      this.#started.length > 0 ||
+      this.#confirmed?.slots !== slots ||
+      this.#confirmed.stuck !== stuck ||
+      this.#confirmed.longStuck !== longStuck ||
+      this.#confirmed.receivedToken !== this.#receivedToken
+    );
+  }
+
+  /** Makes the next request, if one is needed. Reports go first, so that a finished job is not assigned again. */
+  async #send(): Promise<void> {
+    if (this.#isBusy || this.#pause !== undefined || this.#state === "closed") return;
+    const registration = this.#registration;
+    const [firstReport] = this.#reports.values();
+    const [firstStep] = this.#steps;
+    const [workerOfFirstLog] = this.#logs.values();
+    const reporter = firstReport?.worker ?? firstStep?.worker ?? workerOfFirstLog;
+    let request: Promise<void>;
+    if (reporter !== undefined) request = this.#report(reporter);
+    else if (registration === undefined && this.#state === "working") {
+      request = this.#join();
+      this.#joining = request;
+    } else if (registration !== undefined && this.#hasNews())
+      request = this.#report(registration.number);
+    else return;
+    this.#isBusy = true;
+    try {
+      await request;
+      this.#failures = 0;
+    } catch (error) {
+      this.#failed(error);
+    }
+    this.#isBusy = false;
+    this.#changed();
+  }
+
+  #failed(error: unknown): void {
+    if (this.#state === "closed" || isMosaikError(error, "CLOSED")) {
+      this.#abortAll(error);
+      return this.#end();
+    }
+    const { clock, log, random } = this.#init.client.context;
+    const facts = { queue: this.#init.queue.name, error };
+    if (isMosaikError(error, "QUOTA_EXCEEDED", "ticket")) {
+      // Room may never come, so the jobs go to workers that can store their outcomes.
+      this.#registration?.lease.lose(error.message, error);
+      this.#dropReports(error);
+    }
+    if (this.#failures++ === 0) log.warn("a worker cannot use its queue, and keeps trying", facts);
+    this.#pause = clock.after(backoffMs(workerBackoff, this.#failures, random), () => {
+      this.#pause = undefined;
+      this.#changed();
+    });
+  }
+
+  async #join(): Promise<void> {
+    const { client, queue, leaseMs, rules, start, concurrency } = this.#init;
+    const { names, peer } = client.context;
+    const name = names.of(peer).slice(0, queueLimits.workerNameLength).toWellFormed();
+    const profile = { name, concurrency };
+    const state = this.#ownState();
+    let answered = (_now: number): void => {};
+    const { lease: granted, output } = await client.grant(
+      { leaseMs, collection: queue, key: "", isExclusive: false },
+      (id) => {
+        // The request leaves only now, after the search for a data node.
+        answered = this.#startDeadline.beginRequest();
+        const isNew = !this.#hasJoined;
+        return call(queue, registerWorker, { lease: id, state, rules, isNew, start, profile });
+      },
+    );
+    answered(output.now);
+    this.#hasJoined = true;
+    if (this.#state === "closed") return granted.release();
+    const lease = new WorkerLease(client, queue, granted, leaseMs);
+    const listener = this.#runListener(output.worker);
+    const registration: Registration = new Registration(client, queue, lease, output.worker, {
+      delivered: (delivery) => this.#receive(registration, delivery, listener),
+      revoked: (token, reason) => {
+        const { run, parked } = this.#held.get(token) ?? {};
+        parked?.abort(reason);
+        this.#giveBack(token);
+        run?.abort(reason);
+      },
+      dismissed: (token) => {
+        this.#unpark(token)?.abort(dismissal());
+        // Any report about the run deletes the notice.
+        const dropped = {
+          id: "",
+          token,
+          sequence: 0,
+          isParked: false,
+          holdsLock: false,
+          wakeInMs: null,
+        };
+        listener.suspended(undefined, { kind: "suspended", ...dropped }, "wait");
+      },
+      touched: (token) => this.#held.get(token)?.run?.refresh(),
+      missed: () => {
+        this.#confirmed = undefined;
+        this.#changed();
+      },
+    });
+    this.#registration = registration;
+    this.#confirmed = state;
+    onAbort(lease.signal, (reason) => this.#leaseEnded(reason));
+    // A lease that is lost from the start counts as a failure, so that the next attempt comes after a pause.
+    lease.signal.throwIfAborted();
+  }
+
+  #leaseEnded(reason: unknown): void {
+    const isMoving = this.#registration?.isMoving;
+    this.#registration = undefined;
+    const abortedRuns = this.#abortAll(reason);
+    // A lease is released only when the worker or its node closes.
+    if (isMosaikError(reason, "CLOSED")) return this.#end();
+    if (isMoving && abortedRuns === 0) return this.#changed();
+    this.#emit({ kind: "lease-lost", reason });
+    this.#init.client.context.log.warn("a worker has lost its lease, and will register again", {
+      queue: this.#init.queue.name,
+      abortedRuns,
+      error: reason,
+    });
+    this.#changed();
+  }
+
+  /** Gives up all jobs without a report, and returns their number. */
+  #abortAll(reason: unknown): number {
+    const held = [...this.#held.values()];
+    const parked = [...this.#parked.values(), ...this.#lulled.values()];
+    this.#held.clear();
+    this.#parked.clear();
+    this.#lulled.clear();
+    for (const { timer } of this.#woken) timer.cancel();
+    this.#woken.clear();
+    this.#prefetch?.clear();
+    for (const { run, parked } of held) (run ?? parked)?.abort(reason);
+    for (const run of parked) run.abort(reason);
+    return held.length;
+  }
+
+  async #report(worker: number): Promise<void> {
+    const { client, queue } = this.#init;
+    const ownLogs = [...this.#logs.keys()].filter((log) => this.#logs.get(log) === worker);
+    const [logBatch = []] = inBatches(
+      ownLogs,
+      oneWrite((log) => log.bytes + log.id.length),
+    );
+    const logs = new Map(logBatch.map((log) => [log, log.report()]));
+    // A run that has ended can store nothing, so its report must not overtake its lines.
+    const behindLines = new Set(ownLogs.slice(logBatch.length).map(({ token }) => token));
+    const own = [...this.#reports.values()].filter(
+      (pending) => pending.worker === worker && !behindLines.has(pending.report.token),
+    );
+    const ownSteps = [...this.#steps].filter((pending) => pending.worker === worker);
+    let [batch = []] = inBatches(
+      own,
+      oneWrite(({ report }) => bytesOf(report)),
+    );
+    let [stepBatch = []] = inBatches(
+      ownSteps,
+      oneWrite(({ step }) => bytesOfStep(step)),
+    );
+    // The largest job result and the largest step result do not fit into one write together, so
+    // large results take turns.
+    if (batch[0] && stepBatch[0] && bytesOfStep(stepBatch[0].step) > jobBatchBytes) {
+      this.#isTurnOfSteps = !this.#isTurnOfSteps;
+      if (this.#isTurnOfSteps) batch = [];
+      else stepBatch = [];
+    }
+    const reports = batch.map(({ report }) => report);
+    const steps = stepBatch.map(({ step }) => step);
+    // These are sent only once. If they get lost, the rate limit assumes the latest possible starts.
+    const started = this.#started.splice(0, queueLimits.batchJobs);
+    const answered = this.#startDeadline.beginRequest();
+    const state = this.#ownState();
+    this.#confirmed = undefined;
+    for (const pending of batch) pending.sends++;
+    const { isRegistered, now, receipts, refused } = await client.run(
+      call(queue, reportRuns, { worker, state, started, reports, steps, logs: [...logs.values()] }),
+    );
+    answered(now);
+    for (const [log, report] of logs) {
+      log.confirm(report);
+      // A log that has grown meanwhile goes to the end of the line, so that it keeps no other log waiting.
+      if (this.#logs.delete(log) && log.bytes > 0) this.#logs.set(log, worker);
+    }
+    for (const [at, receipt] of receipts.entries()) {
+      const pending = stepBatch[at];
+      if (receipt !== null && pending !== undefined && this.#steps.delete(pending))
+        pending.confirmed(receipt);
+    }
+    const deferred = deferredRuns(steps, receipts);
+    for (const pending of batch) {
+      const { token, kind } = pending.report;
+      if (this.#reports.get(token) !== pending || deferred.has(token)) continue;
+      this.#reports.delete(token);
+      if (kind === "suspended" && refused.includes(token)) this.#unpark(token)?.abort(dismissal());
+      if (kind === "completed" && this.#streams.size > 0)
+        this.#emit(answeredEvent(pending, refused.includes(token)));
+    }
+    if (this.#registration?.number !== worker) return;
+    if (isRegistered) this.#confirmed = state;
+    else this.#registration.lease.lose("the queue no longer knows this worker");
+  }
+
+  #receive(
+    registration: Registration,
+    delivery: JobDelivery,
+    listener: JobRunListener<Value>,
+  ): void {
+    const { assignments, startBy, awaitedToken } = delivery;
+    for (const { id, token, attempt, continues } of assignments) {
+      const parked = continues === 0 ? undefined : this.#unpark(continues);
+      parked?.markWoken();
+      this.#held.set(token, { registration, key: id, attempt, startBy, run: undefined, parked });
+      if (token !== awaitedToken) continue;
+      this.#receivedToken = token;
+      this.#changed();
+    }
+    // A change in the same batch may revoke an assignment, so the handlers start after the whole batch.
+    microtasks.soon(() => {
+      for (const assignment of assignments) {
+        const { token, leaseMs } = assignment;
+        const start = (): void => this.#start(assignment, delivery, listener);
+        const startInTurn = (): void => (this.#prefetch ? this.#prefetch.add(start) : start());
+        if (leaseMs <= this.#init.leaseMs) startInTurn();
+        else if (this.#held.has(token))
+          void registration.lease.extend(token, leaseMs).then(startInTurn);
+      }
+    });
+  }
+
+  #start(
+    assignment: JobAssignment,
+    delivery: JobDelivery,
+    listener: JobRunListener<Value>,
+    waited?: "for a slot" | "in vain",
+  ): void {
+    const { token } = assignment;
+    const held = this.#held.get(token);
+    // The lease and the deadline are checked for each job, because the handler before it may have blocked the process.
+    if (held === undefined || !held.registration.lease.isHeld) return;
+    const isWorking = this.#state === "working";
+    const hasSlot =
+      this.#handlers.size < this.#slots ||
+      (waited === "in vain" && held.parked?.holdsLock === true);
+    // The queue sends a parked job even if there is no slot. Only a rate limit cares how long it then waits for one.
+    const isInTime =
+      (waited !== undefined && (!assignment.isRateLimited || held.parked?.holdsLock === true)) ||
+      this.#startDeadline.allows(delivery);
+    if (isWorking && isInTime && !hasSlot && assignment.continues !== 0 && waited === undefined) {
+      const startAfter = (wait: "for a slot" | "in vain"): void => {
+        woken.timer.cancel();
+        this.#woken.delete(woken);
+        this.#start(assignment, delivery, listener, wait);
+      };
+      const { clock } = this.#init.client.context;
+      const timer = clock.after(queueLimits.slotWaitMs, () => startAfter("in vain"));
+      PLANTED: if (globalThis.plantedBug === "parked-starves") timer.cancel();
+      const woken = { timer, start: () => startAfter("for a slot") };
+      return void this.#woken.add(woken);
+    }
+    if (!isWorking || !isInTime || !hasSlot) return this.#giveBack(token);
+    const { parked } = held;
+    const run = parked ?? new Run(this.#init, listener, assignment);
+    held.parked = undefined;
+    held.run = run;
+    const read = parked === undefined ? run.read(held.startBy) : "is parked";
+    if (read === undefined) return;
+    if (assignment.isRateLimited) {
+      this.#started.push([token, held.startBy]);
+      this.#changed();
+    }
+    this.#handlers.add(token);
+    if (read === "is parked") run.resume(assignment);
+    else void run.execute(read.value);
+  }
+
+  #startWaiting(): void {
+    this.#prefetch?.advance();
+    for (const woken of this.#woken) {
+      if (this.#state === "working" && this.#handlers.size >= this.#slots) return;
+      woken.start();
+    }
+  }
+
+  #unpark(token: number): Run<Value> | undefined {
+    const run = this.#parked.get(token) ?? this.#lulled.get(token);
+    this.#lulled.delete(token);
+    if (this.#parked.delete(token)) this.#changed();
+    return run;
+  }
+
+  /** The listener of all runs under one registration. */
+  #runListener(worker: number): JobRunListener<Value> {
+    return {
+      worker: this,
+      mayPark: (pause) =>
+        this.#state === "working" &&
+        this.#registration?.number === worker &&
+        (pause !== "lull" || this.#lulled.size < queueLimits.parkedHandlers),
+      suspended: (run, report, pause) => {
+        const { token, isParked } = report;
+        this.#held.get(token)?.registration.lease.forget(token);
+        this.#held.delete(token);
+        this.#unpark(token);
+        if (run !== undefined && isParked)
+          (pause === "lull" ? this.#lulled : this.#parked).set(token, run);
+        if (this.#state === "closed") return;
+        this.#reports.set(token, { worker, report, attempt: 0, sends: 0 });
+        this.#changed();
+      },
+      report: (report) => this.#addReport(report),
+      step: (step, confirmed) => {
+        this.#steps.add({ worker, step, confirmed });
+        this.#changed();
+      },
+      logged: (log) => {
+        PLANTED: if (globalThis.plantedBug === "log-overtaken")
+          return void this.#init.client.context.clock.after(1, () => this.#logs.set(log, worker));
+        this.#logs.set(log, worker);
+        this.#changed();
+      },
+      emit: (event) => this.#emit(event),
+      outlived: (token) => this.#watchStuck(token),
+      returned: (token, tookMs) => {
+        this.#averageRunMs += latestRunWeight * (tookMs - this.#averageRunMs);
+        this.#handlers.delete(token);
+        this.#stuckTimers.get(token)?.cancel();
+        this.#stuckTimers.delete(token);
+        this.#longStuck.delete(token);
+        if (this.#woken.size > 0 || this.#prefetch) microtasks.soon(() => this.#startWaiting());
+        this.#changed();
+      },
+    };
+  }
+
+  /** Each handler has its own timer, because many handlers that are slow to stop may overlap without any being stuck for long. */
+  #watchStuck(token: number): void {
+    if (this.#state === "closed") return;
+    const timer = this.#init.client.context.clock.after(longStuckMs, () => {
+      this.#longStuck.add(token);
+      this.#changed();
+    });
+    this.#stuckTimers.set(token, timer);
+  }
+
+  #giveBack(token: number): void {
+    const held = this.#held.get(token);
+    if (held === undefined) return;
+    held.parked?.abort(
+      new MosaikError("CLOSED", "the job was given back, and another run will continue it"),
+    );
+    this.#addReport({ kind: "returned", id: held.key, token, startBy: held.startBy });
+  }
+
+  /** Queues a report about a job that the worker holds. Every report but progress gives the job up. */
+  #addReport(report: Report): void {
+    const held = this.#held.get(report.token);
+    if (held === undefined) return;
+    if (report.kind !== "progress") {
+      this.#held.delete(report.token);
+      held.registration.lease.forget(report.token);
+    }
+    // A new report goes to the end of the line. Frequent progress would otherwise keep every result from being sent.
+    this.#reports.delete(report.token);
+    const { registration, attempt } = held;
+    this.#reports.set(report.token, { worker: registration.number, report, attempt, sends: 0 });
+    this.#changed();
+  }
+}
+
+function dismissal(): MosaikError {
+  return new MosaikError("JOB_CANCELLED", "the job has ended, or has gone on without this run");
+}
+
+function bytesOfStep({ id, change }: StepReport): number {
+  const fields: Partial<StepChange> | undefined = change;
+  const { name = "", error = "", output, signals = [] } = fields ?? {};
+  return (
+    2 * (id.length + name.length) +
+    3 * (error.length + signals.join("").length) +
+    (output?.length ?? 0)
+  );
+}
+
+function bytesOf(report: Report): number {
+  // A character takes up to three bytes in UTF-8.
+  if ("error" in report) return 2 * report.id.length + 3 * report.error.length;
+  if (report.kind === "declined") return 2 * report.id.length + 3 * report.reason.length;
+  return 2 * report.id.length + ("output" in report ? (report.output?.byteLength ?? 0) : 0);
+}

@@ -1,0 +1,250 @@
+import {
+  backoffMs,
+  checkOptions,
+  type ErrorCode,
+  inSpan,
+  invariant,
+  isMosaikError,
+  MosaikError,
+  type Span,
+  sleep,
+} from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../../client/client.ts";
+import { type CollectionRef, call } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
+import { workerBackoff } from "../config.ts";
+import { describeFailure, firstLine } from "../failure.ts";
+import {
+  commonJobOptions,
+  decodeJobId,
+  type JobFormat,
+  queueFormats,
+} from "../queue/job-format.ts";
+import { jobIdAttribute, withSpanContext } from "../spans.ts";
+import { checkStepName, StepValues } from "./define-signal.ts";
+import type { Journal } from "./journal.ts";
+import { type ChildFailure, decodeChild } from "./operations/family-layout.ts";
+import { type ChildStart, startChild } from "./operations/family-operations.ts";
+import type { ChildJob, ChildOptions } from "./step-api.ts";
+import type { Steps } from "./steps.ts";
+
+/** What {@link Children} need to know of their run. */
+export interface ChildrenInit {
+  readonly client: KeyspaceClient;
+  readonly queue: CollectionRef;
+  readonly id: Key;
+  readonly journal: Journal;
+  readonly steps: Steps;
+  token(): number;
+  span(): Span | undefined;
+}
+
+/** A child that this run has started, or has found in the journal. */
+interface Started {
+  readonly name: string;
+  readonly key: Key;
+  readonly format: JobFormat<unknown, unknown>;
+  /** Undefined until the handler waits for the child. */
+  result?: Promise<unknown>;
+}
+
+/** What the record of a refused child keeps of the error, as its output. */
+type Refusal = Pick<MosaikError, "code" | "detail" | "message" | "data">;
+
+const childOptions = { id: true, ...commonJobOptions };
+
+const failureCodes: Record<ChildFailure, ErrorCode> = {
+  failed: "JOB_FAILED",
+  cancelled: "JOB_CANCELLED",
+  replaced: "JOB_CANCELLED",
+  removed: "NOT_FOUND",
+  "too-large": "TOO_LARGE",
+};
+
+/** The children of one run. */
+export class Children {
+  readonly #init: ChildrenInit;
+  readonly #started = new Map<string, Started>();
+  readonly #refusals: StepValues<Refusal>;
+
+  constructor(init: ChildrenInit) {
+    this.#init = init;
+    this.#refusals = new StepValues(init.queue.name, "refusal of a child");
+  }
+
+  /** `run.startChild()`. */
+  start<Result>(
+    name: string,
+    queue: CollectionRef,
+    value: unknown,
+    options: ChildOptions | undefined,
+  ): Promise<ChildJob<Result>> {
+    const format = checkChild(name, queue, options);
+    const { client, id, journal, steps } = this.#init;
+    return steps.begin({ name, kind: "child" }, async (key) => {
+      // A record without an attempt belongs to a child that was refused, failed or was cancelled
+      // before this job was retried.
+      if (journal.get(key)?.attempts) return this.recorded(name, key, queue);
+      const job = format.newJob(value, options, client.context);
+      const span = this.#init.span()?.run(() => client.context.tracer?.start(format.spans.add));
+      span?.set(jobIdAttribute, decodeJobId(job.id));
+      const target = { name: queue.name, codec: queue.codec };
+      const start = {
+        id,
+        token: this.#init.token(),
+        name: key,
+        queue: target,
+        job: withSpanContext(job, span),
+      };
+      journal.forget(key);
+      const sending = inSpan(span, () => this.#send(start, queue));
+      // A later run has the child at once, so the handler must be able to wait for it before it gets later outcomes.
+      const childId = await journal.holding(sending);
+      const child = { id: decodeJobId(childId), queue: queue.name };
+      this.#started.set(identityOf(child), { name, key, format });
+      return child;
+    });
+  }
+
+  /** Throws what {@link start} throws for bad arguments, and starts nothing. */
+  check(
+    name: string,
+    queue: CollectionRef,
+    value: unknown,
+    options: ChildOptions | undefined,
+  ): void {
+    const format = checkChild(name, queue, options);
+    format.newJob(value, options, this.#init.client.context);
+  }
+
+  /** A child that an earlier run has started. @throws the recorded error if it was refused. */
+  recorded<Result>(name: string, key: Key, queue: CollectionRef): ChildJob<Result> {
+    const { journal, steps } = this.#init;
+    const { state, output, target } = journal.get(key) ?? {};
+    if (state === "failed" && output != null) {
+      const { code, message, ...facts } = this.#refusals.decode(output, name);
+      const error = new MosaikError(code, message, facts);
+      steps.noteFailure(error, key);
+      throw error;
+    }
+    invariant(target != null, "the record of a child names the child");
+    const child = childJob(target);
+    this.#started.set(identityOf(child), { name, key, format: formatOf(queue) });
+    return child;
+  }
+
+  /** The name under which a child was started. @throws `TypeError` if it is not a child of this job. */
+  nameOf(child: ChildJob): string {
+    return this.#find(child).name;
+  }
+
+  /** `run.waitForChild()`. */
+  waitFor<Result>(child: ChildJob<Result>): Promise<Result> {
+    this.#init.steps.refuseInStep("run.waitForChild()");
+    const started = this.#find(child);
+    started.result ??= this.#init.steps.follow(started.key, undefined, (listening) =>
+      listening.then(() => this.#resultOf(child, started)),
+    );
+    return started.result as Promise<Result>; // it is decoded with the schema that has given the child its type
+  }
+
+  #find(child: ChildJob): Started {
+    const started = this.#started.get(identityOf(child));
+    if (started !== undefined) return started;
+    throw new TypeError(
+      "waitForChild() needs what `await run.startChild()` has returned in this job, outside of any step; " +
+        "for another job, use queue.waitFor()",
+    );
+  }
+
+  async #resultOf({ id, queue }: ChildJob, { name, key, format }: Started): Promise<unknown> {
+    const { journal } = this.#init;
+    const { state, output, error, target } = await journal.waitOutcome(key, "child");
+    try {
+      if (state === "completed") return format.decodeResult(output, id);
+    } catch (cause) {
+      journal.decline(`this release cannot read the result of the child "${name}"`, cause);
+    }
+    const failure = target && decodeChild(target).failure;
+    invariant(failure != null, "the record of a child that has no result says why");
+    const message = `the child "${name}" (job "${id}" in "${queue}") has no result: ${firstLine(error)}`;
+    const data = { queue, id, ...(failure === "failed" && { error }) };
+    const thrown = new MosaikError(failureCodes[failure], message, { data });
+    this.#init.steps.noteFailure(thrown, key);
+    throw thrown;
+  }
+
+  /**
+   * Keeps trying while the data nodes are unavailable. They start the child once, no matter how
+   * often they are asked.
+   */
+  async #send(start: ChildStart, alongside: CollectionRef): Promise<Key> {
+    const { client, queue, journal } = this.#init;
+    const { clock, random } = client.context;
+    for (let failures = 1; ; failures++) {
+      journal.throwIfEnded();
+      try {
+        await client.together([queue, alongside]);
+        const id = await client.run({ ...call(queue, startChild, start), alongside });
+        client.usage.of({ name: start.queue.name, kind: "queue" }).added += 1;
+        return id;
+      } catch (error) {
+        if (!isMosaikError(error)) throw error;
+        // The handler must not mistake a lost lease for a refusal of the child, and continue
+        // without the child.
+        if (error.code === "LEASE_LOST") return journal.untilEnded();
+        if (error.code === "TOO_LARGE" && error.data?.["field"] === "steps") journal.failAsFull();
+        if (!error.retryable && error.code !== "UNKNOWN_OUTCOME")
+          return this.#refuse(start.name, error);
+        await sleep(clock, backoffMs(workerBackoff, failures, random));
+      }
+    }
+  }
+
+  async #refuse(key: Key, error: MosaikError): Promise<never> {
+    const { client, steps } = this.#init;
+    // In a turn of its own, the refusal ends a handler that does not catch it before a parallel
+    // branch can begin a step, which would make the refusal final.
+    await sleep(client.context.clock, 0);
+    const { code, detail, message, data } = error;
+    steps.noteRefusal(error, {
+      name: key,
+      kind: "child",
+      state: "failed",
+      attempts: 1,
+      error: describeFailure(error),
+      output: this.#refusals.encode({ code, detail, message, data }, decodeJobId(key)),
+    });
+    throw error;
+  }
+}
+
+/** The child that the `target` of a record names. */
+export function childJob(target: Uint8Array): { readonly id: string; readonly queue: string } {
+  const { id, queue } = decodeChild(target);
+  return { id: decodeJobId(id), queue: queue.name };
+}
+
+/** Checks the arguments of `startChild()` apart from the job, and returns the format of the child's queue. */
+function checkChild(
+  name: string,
+  queue: CollectionRef,
+  options: ChildOptions | undefined,
+): JobFormat<unknown, unknown> {
+  checkStepName("a child", name);
+  const format = formatOf(queue);
+  checkOptions("startChild()", options, childOptions);
+  return format;
+}
+
+function formatOf(queue: CollectionRef): JobFormat<unknown, unknown> {
+  const format = queueFormats.get(queue);
+  if (format !== undefined) return format;
+  throw new TypeError(
+    "the queue of startChild() must be the result of defineQueue(), and not its name or an open queue",
+  );
+}
+
+function identityOf(child: ChildJob): string {
+  return JSON.stringify([child?.queue, child?.id]);
+}

@@ -1,0 +1,100 @@
+/**
+ * How a job with compensations ends. When it fails for good or is cancelled, it does not enter that state, but waits
+ * for further runs, which undo its steps. It reaches an end state once, when the last of those runs has reported.
+ *
+ * @module
+ */
+import { invariant } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import type { ReadonlyTable, Table } from "../../../../engine/table.ts";
+import { counterLayout, errorTextLayout } from "../../queue/operations/fields.ts";
+import { hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
+import { sectionPrefix } from "./step-layout.ts";
+
+/** What the runs that compensate overwrite in the record of a job, and what it gets back at its end. */
+interface Cause extends Pick<JobRecord, "error" | "failures" | "losses"> {
+  /** The sequence of the latest outcome before the job failed or was cancelled. */
+  readonly sequence: number;
+}
+
+/** What a run that compensates needs to know. */
+export interface Ending {
+  readonly state: "failed" | "cancelled";
+  /** The error of the job, and the sequence of its latest outcome, when it failed or was cancelled. */
+  readonly error: string;
+  readonly sequence: number;
+  /** The runs that have failed or were lost since then. */
+  readonly failures: number;
+  readonly losses: number;
+}
+
+const causeFields = {
+  error: errorTextLayout,
+  sequence: counterLayout,
+  failures: counterLayout,
+  losses: counterLayout,
+};
+const causeLayout: Layout<Cause> = layout.struct(causeFields);
+
+/** The layout of an {@link Ending}. */
+export const endingLayout: Layout<Ending> = layout.struct({
+  state: layout.oneOf(["failed", "cancelled"]),
+  ...causeFields,
+});
+
+/** Why a job is undoing its steps, or `undefined` if it is not. */
+export function readEnding(
+  table: ReadonlyTable,
+  { flow, failures, losses }: JobRecord,
+): Ending | undefined {
+  if (flow === null || flow.ending === null) return undefined;
+  const { error, sequence } = readCause(table, flow.journal);
+  return { state: flow.ending, error, sequence, failures, losses };
+}
+
+function readCause(table: ReadonlyTable, journal: number): Cause {
+  const entry = table.get(sectionPrefix(journal, "cause"));
+  invariant(entry !== undefined, "a job that compensates has stored why");
+  return layout.decode(causeLayout, entry.value);
+}
+
+/** True if a job has failed for good or was cancelled, and has not finished undoing its steps. */
+export function isCompensating({ state, flow }: JobRecord): boolean {
+  return flow !== null && flow.ending !== null && !hasEnded(state);
+}
+
+/** The record that a job really gets when it is about to enter an end state. */
+export function applyCompensations(table: Table, job: JobRecord, now: number): JobRecord {
+  const { flow, state, error, failures, losses } = job;
+  if (flow === null) return job;
+  if (flow.ending === null) {
+    if (flow.compensations === 0 || (state !== "failed" && state !== "cancelled")) return job;
+    PLANTED: if (globalThis.plantedBug === "cancel-undoes-nothing" && state === "cancelled")
+      return job;
+    const cause: Cause = { error, failures, losses, sequence: flow.sequence };
+    table.put(sectionPrefix(flow.journal, "cause"), layout.encode(causeLayout, cause));
+    // The job has used up its attempts or its losses, and the compensations need their own.
+    const fresh = { state: "waiting", atMs: now, failures: 0, losses: 0 } as const;
+    return { ...job, ...fresh, isResuming: true, flow: { ...flow, ending: state } };
+  }
+  // A compensation has failed. The dead letter keeps its `ending`, so that a retry goes on compensating.
+  if (state !== "completed") return job;
+  const { sequence: _, ...cause } = readCause(table, flow.journal);
+  return { ...job, ...cause, state: flow.ending, output: null, flow: { ...flow, ending: null } };
+}
+
+/** True if the steps of a job were undone, so that it can start over, but cannot continue. */
+export function wasUndone({ flow }: JobRecord): boolean {
+  return flow !== null && flow.ending === null && flow.hasUndone;
+}
+
+/** Whether a job that has ended still has steps to undo, because its compensations have failed or have never run. */
+export function hasStepsInEffect({ flow }: JobRecord): boolean {
+  return flow !== null && (flow.ending !== null || (flow.isShelved && flow.compensations > 0));
+}
+
+/** Whether a job has lost steps that a retry would have to build on. */
+export function mustRestart(job: JobRecord | undefined): boolean {
+  if (job?.flow == null || !hasEnded(job.state)) return false;
+  return wasUndone(job) || job.flow.restartFrom !== null;
+}

@@ -1,0 +1,167 @@
+import { MosaikError } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
+import {
+  type CollectionRef,
+  defineWrite,
+  keyLayout,
+  type WriteContext,
+  type WriteOperation,
+} from "../../../../engine/operation.ts";
+import { need } from "../../../../engine/rights.ts";
+import { type Key, prefixRange, type Table } from "../../../../engine/table.ts";
+import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
+import { change } from "../../queue/operations/change.ts";
+import { runFields, stepNameLayout } from "../../queue/operations/fields.ts";
+import { hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
+import { retryJob } from "../../queue/operations/managing.ts";
+import { readQueueHead } from "../../queue/operations/queue-head.ts";
+import { queueKeys } from "../../queue/operations/queue-keys.ts";
+import type { QueueWrite } from "../../queue/operations/queue-write.ts";
+import { heldJob } from "../../queue/operations/workers.ts";
+import { isCompensating, mustRestart } from "./compensation.ts";
+import { decodeChild, type FamilyLink, readLink, relativeLayout } from "./family-layout.ts";
+import { flowOf } from "./journals.ts";
+import { readStepRecord } from "./step-layout.ts";
+
+/** A child that a run starts. */
+export interface ChildStart {
+  /** The parent, and the token of its run. */
+  readonly id: Key;
+  readonly token: number;
+  /** The name of the child's record. */
+  readonly name: Key;
+  readonly queue: { readonly name: string; readonly codec: string };
+  /** Its `replace`, `unique` and `duplicateWindowMs` are ignored. */
+  readonly job: NewJob;
+}
+
+function queueOf({ name, codec }: ChildStart["queue"]): CollectionRef {
+  return { name, kind: "queue", codec };
+}
+
+/**
+ * Adds a job to any queue, and records it in the journal of the job that a run holds. Returns the id of the child.
+ * Repeating it has no further effect.
+ */
+export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
+  name: "queue.start-child",
+  needs: ({ queue }, { collection }) => [need(collection, "work"), need(queueOf(queue), "add")],
+  input: layout.struct({
+    ...runFields,
+    name: stepNameLayout,
+    queue: layout.struct({ name: layout.text(), codec: layout.text() }),
+    job: newJobLayout,
+  }),
+  output: keyLayout,
+  run: (table, start: ChildStart, context, collection) => {
+    const { id, name, job } = start;
+    const held = heldJob(table, start, context.peer);
+    const record = readStepRecord(table, held, name);
+    // A record without a target is a refusal, which stands until a retry of the job forgets it.
+    const isRefused = record?.target === null && record.attempts > 0;
+    if (record !== undefined && (record.kind !== "child" || isRefused)) {
+      throw new MosaikError(
+        "ALREADY_EXISTS",
+        "the job has a step or a wait with the name of the child",
+      );
+    }
+    const earlier = record?.target ? decodeChild(record.target) : undefined;
+    if (earlier !== undefined && record?.attempts !== 0) return earlier.id;
+    const queue = queueOf(start.queue);
+    checkIdOwner(job, queue, context);
+    const sharesKey = queue.name === collection.name && held.key !== null && held.key === job.key;
+    // Under any limit, waiting parents could hold all shares of the key.
+    if (sharesKey && readQueueHead(table).rules?.keyConcurrency !== Number.MAX_SAFE_INTEGER) {
+      const message =
+        "a child cannot have the key of its parent in the same queue, because the parent holds that key until it " +
+        "ends; give the child another key or none, or set perKey.concurrency to Infinity";
+      throw new MosaikError("INVALID_VALUE", message, { data: { field: "key" } });
+    }
+    const parent = { queue: queueOf(collection), id, order: held.order };
+    const childTable = context.table(queue);
+    const linkTo = (childId: Key, { order }: JobRecord): FamilyLink => ({
+      parent,
+      child: { queue, id: childId, order },
+      journal: flowOf(held).journal,
+      name,
+    });
+    // A parent that was replaced or restarted meets the children that it had before.
+    const isLeftOver = (link: FamilyLink): boolean => {
+      if (link.parent.queue.name !== parent.queue.name || link.parent.id !== id) return false;
+      const isOwn = link.journal === flowOf(held).journal;
+      return !isOwn || link.name === name || readStepRecord(table, held, link.name) === undefined;
+    };
+    const link = change(childTable, context, (children) => {
+      const kept = earlier && children.job(earlier.id);
+      if (earlier !== undefined && kept?.order === earlier.order) {
+        if (!mustRestart(kept))
+          return linkTo(earlier.id, takeUp(children, earlier.id, job.capacity));
+        // A child whose steps were undone has nothing to go on with, so a new job takes its place.
+        return linkTo(earlier.id, add(children, { ...job, id: earlier.id }, isLeftOver));
+      }
+      return linkTo(job.id, add(children, job, isLeftOver));
+    });
+    change(table, context, (parents) => parents.family.becomeParent(link));
+    // This comes last, because a child that has completed already tells its parent so at once.
+    change(childTable, context, (children) =>
+      children.family.becomeChild(link, children.indexedJob(link.child.id)),
+    );
+    return link.child.id;
+  },
+});
+
+/** A parent that is retried goes on with the child that it had, so that the child keeps its own steps. */
+function takeUp(children: QueueWrite, id: Key, capacity: number | undefined): JobRecord {
+  refuseIfCompensating(children.indexedJob(id));
+  retryJob(children, id, capacity);
+  return children.indexedJob(id);
+}
+
+function add(
+  children: QueueWrite,
+  job: NewJob,
+  isLeftOver: (link: FamilyLink) => boolean,
+): JobRecord {
+  const existing = children.job(job.id);
+  const link = existing && readLink(children.table, existing);
+  const replace = link !== undefined && isLeftOver(link);
+  if (existing !== undefined && replace) refuseIfUnfinished(existing);
+  // The journal of the parent makes a repeated start safe. A window would only keep a retry from starting the child again.
+  const child = { ...job, replace, unique: undefined, duplicateWindowMs: undefined };
+  if (enqueue(children, child) === undefined) return children.indexedJob(job.id);
+  const message =
+    "the queue of the child has another job with its id, which this parent has not started or has started under " +
+    "another name; remove that job, leave the id out, or make it from run.id and the name of the child";
+  throw new MosaikError("ALREADY_EXISTS", message);
+}
+
+/** Replacing such a child would skip its compensations, or end work that a completed parent has left running. */
+function refuseIfUnfinished(child: JobRecord): void {
+  refuseIfCompensating(child);
+  if (hasEnded(child.state)) return;
+  const message =
+    "a child with this id, which an earlier job with the parent's id has started, has not ended yet; wait for it, " +
+    "or cancel it";
+  throw new MosaikError("REJECTED", message, { data: { reason: "unfinished" } });
+}
+
+function refuseIfCompensating(child: JobRecord): void {
+  if (!isCompensating(child)) return;
+  const message = "the child is still undoing its steps, and can start again only after that";
+  throw new MosaikError("REJECTED", message, { data: { reason: "compensating" } });
+}
+
+/** Lets the other queues know that a queue is being dropped, if it has parents or children. */
+export function tellRelatives(table: Table, context: WriteContext, dropped: CollectionRef): void {
+  const { parent, children } = queueKeys;
+  for (const [own, theirs] of [
+    [parent, children],
+    [children, parent],
+  ] as const) {
+    for (const [, { value }] of [...table.scan(prefixRange(queueKeys.relative + own))]) {
+      const { queue } = layout.decode(relativeLayout, value);
+      if (!context.has(queue)) continue;
+      change(context.table(queue), context, ({ family }) => family.dropped(dropped.name, theirs));
+    }
+  }
+}

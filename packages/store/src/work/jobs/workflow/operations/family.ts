@@ -1,0 +1,299 @@
+import { MosaikError } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
+import type { CollectionRef, WriteContext } from "../../../../engine/operation.ts";
+import {
+  counterKey,
+  type Key,
+  keyAfter,
+  prefixRange,
+  type Table,
+  take,
+} from "../../../../engine/table.ts";
+import { readOutput } from "../../queue/operations/job-output.ts";
+import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
+import { queueLimits } from "../../queue/operations/limits.ts";
+import { queueKeys } from "../../queue/operations/queue-keys.ts";
+import {
+  type Cascade,
+  type ChildFailure,
+  cascadeLayout,
+  childKey,
+  childrenPrefix,
+  encodeChild,
+  type FamilyLink,
+  familyLinkLayout,
+  type JobRef,
+  parentKey,
+  readLink,
+  relativeKey,
+  relativeLayout,
+} from "./family-layout.ts";
+import { flowOf, type JournalHost, type Journals } from "./journals.ts";
+
+/** How a child has ended. */
+export type ChildEnd =
+  | { readonly output: Uint8Array | null }
+  | { readonly failure: ChildFailure; readonly error: string };
+
+/** What one queue has to tell another, or itself, later in the same write. */
+export interface FamilyNotice {
+  readonly queue: CollectionRef;
+  deliver(family: Family): void;
+}
+
+/** What the queues share that one operation changes. */
+export interface FamilyRelay {
+  readonly notices: FamilyNotice[];
+  /** The number of links that cascades may still visit. */
+  linksLeft: number;
+}
+
+/** What a {@link Family} needs of the write that it is a part of. */
+export interface FamilyHost extends Pick<JournalHost, "job" | "change" | "wakeBy"> {
+  readonly journals: Journals;
+  cancel(id: Key): boolean;
+}
+
+/**
+ * The part of a write to a queue that connects parents and children.
+ *
+ * 1. The write that ends a child, in any way, also ends its record in the journal of its parent. Only after a queue was
+ *    dropped does that take several writes.
+ * 2. A parent hears of one end for each start of a child, because the first end removes the link in the parent's queue.
+ * 3. A parent that will not complete cancels its children. One operation visits a bounded number of links, at all
+ *    depths together, and a timer continues with the rest. None of those starts in the meantime.
+ */
+export class Family {
+  readonly #table: Table;
+  readonly #context: WriteContext;
+  readonly #host: FamilyHost;
+  readonly #relay: FamilyRelay;
+
+  constructor(table: Table, context: WriteContext, host: FamilyHost, relay: FamilyRelay) {
+    this.#table = table;
+    this.#context = context;
+    this.#host = host;
+    this.#relay = relay;
+  }
+
+  /** Makes a job of this queue the child of a parent. */
+  becomeChild(link: FamilyLink, job: JobRecord): void {
+    this.#link(parentKey(job.order), link);
+    this.#host.change(link.child.id, { ...job, flow: { ...flowOf(job), hasParent: true } });
+    if (hasEnded(job.state)) this.#tellParent(link, endOf(this.#table, link.child.id, job));
+  }
+
+  /** Makes a job of this queue wait for the end of a child. @throws `TOO_LARGE` if its journal is full. */
+  becomeParent(link: FamilyLink): void {
+    const { parent, child, name } = link;
+    if (!this.#host.journals.beginChild(parent.id, name, encodeChild(child))) {
+      const message =
+        `a job may have at most ${queueLimits.steps} steps, waits and children, with ${queueLimits.journalBytes} ` +
+        "bytes in all; let each of several children start a part of the others";
+      throw new MosaikError("TOO_LARGE", message, { data: { field: "steps" } });
+    }
+    this.#link(childKey(link), link);
+  }
+
+  /** Called when a job has reached an end state. */
+  ended(job: JobRecord): void {
+    const link = readLink(this.#table, job);
+    if (link !== undefined) this.#tellParent(link, endOf(this.#table, link.child.id, job));
+  }
+
+  /** Called when a job has been removed or replaced. */
+  gone(job: JobRecord, failure: "removed" | "replaced"): void {
+    const link = readLink(this.#table, job);
+    if (link !== undefined) this.#unlink(parentKey(job.order), link);
+    const isUnfinished = !hasEnded(job.state);
+    if (isUnfinished && link !== undefined)
+      this.#tellParent(link, { failure, error: `the child was ${failure}` });
+    if (isUnfinished || job.flow?.isShelved) this.cancelChildren(job);
+  }
+
+  /** Cancels the unfinished children of a job. */
+  cancelChildren({ flow }: JobRecord): void {
+    if (!flow?.hasChildren) return;
+    this.#advance(cascadeKey(flow.journal), { kind: "cancel", journal: flow.journal });
+  }
+
+  /** Whether an unfinished cascade is going to cancel a job, because one of its ancestors will not complete. */
+  isDoomed(job: JobRecord): boolean {
+    // The cancellations that are still to be delivered in this operation may leave cascades for any child.
+    if (this.#relay.linksLeft === 0 && this.#relay.notices.length > 0) return true;
+    let table = this.#table;
+    let link = readLink(table, job);
+    for (let left = queueLimits.checkedAncestors; link !== undefined && left > 0; left--) {
+      const { parent, journal } = link;
+      const above = this.#context.has(parent.queue) ? this.#context.table(parent.queue) : undefined;
+      if (above?.get(childKey(link)) === undefined) return isBeingCut(table, link);
+      if (above.get(cascadeKey(journal)) !== undefined) return true;
+      const ancestor = readJobRecord(above, parent.id);
+      if (ancestor?.order !== parent.order || hasEnded(ancestor.state)) return false;
+      table = above;
+      link = readLink(table, ancestor);
+    }
+    return false;
+  }
+
+  /** Called when a job is retried with the journal that it had. The children that are not cancelled yet may go on. */
+  keepChildren({ flow }: JobRecord): void {
+    if (flow?.hasChildren) this.#table.delete(cascadeKey(flow.journal));
+  }
+
+  /** Ends the links with a prefix that lead to a queue which is being dropped. */
+  dropped(queue: string, prefix: Key): void {
+    const before = this.#context.nextToken();
+    this.#postpone(cascadeKey(before), { kind: "dropped", queue, before, prefix, start: prefix });
+  }
+
+  /** Goes on with the cascades that earlier writes have left. */
+  resume(): void {
+    const found = take(this.#table, prefixRange(queueKeys.cascade), queueLimits.batchJobs);
+    for (const [key, { value }] of found) {
+      if (!this.#advance(key, layout.decode(cascadeLayout, value))) return;
+    }
+    if (found.length === queueLimits.batchJobs) this.#host.wakeBy(this.#context.now);
+  }
+
+  #link(key: Key, link: FamilyLink): void {
+    if (this.#table.get(key) === undefined) this.#countLink(key, link, 1);
+    this.#table.put(key, layout.encode(familyLinkLayout, link));
+  }
+
+  /** Returns whether the link was stored. */
+  #unlink(key: Key, link: FamilyLink): boolean {
+    const wasStored = this.#table.delete(key);
+    if (wasStored) this.#countLink(key, link, -1);
+    return wasStored;
+  }
+
+  #countLink(linkKey: Key, { parent, child }: FamilyLink, added: 1 | -1): void {
+    if (parent.queue.name === child.queue.name) return;
+    const prefix = linkKey.charAt(0);
+    const { queue } = prefix === queueKeys.parent ? parent : child;
+    const key = relativeKey(prefix, queue);
+    const entry = this.#table.get(key);
+    const before = entry ? layout.decode(relativeLayout, entry.value) : { queue, links: 0 };
+    // An old link may lead to a dropped queue with the same name and another codec.
+    const after = { queue: added > 0 ? queue : before.queue, links: before.links + added };
+    if (after.links === 0) this.#table.delete(key);
+    else this.#table.put(key, layout.encode(relativeLayout, after));
+  }
+
+  /** Returns whether the cascade is finished. */
+  #advance(key: Key, cascade: Cascade): boolean {
+    const range =
+      cascade.kind === "cancel"
+        ? prefixRange(childrenPrefix(cascade.journal))
+        : { ...prefixRange(cascade.prefix), start: cascade.start };
+    const limit = this.#relay.linksLeft;
+    const entries = take(this.#table, range, limit);
+    this.#relay.linksLeft -= entries.length;
+    for (const [, { value }] of entries) {
+      const link = layout.decode(familyLinkLayout, value);
+      if (cascade.kind === "cancel") this.#abandon(link);
+      else if (link.child.order < cascade.before) this.#cut(link, cascade);
+    }
+    if (entries.length < limit) {
+      this.#table.delete(key);
+      return true;
+    }
+    const [last] = entries.at(-1) ?? [];
+    const hasMoved = cascade.kind === "dropped" && last !== undefined;
+    this.#postpone(key, hasMoved ? { ...cascade, start: keyAfter(last) } : cascade);
+    return false;
+  }
+
+  #postpone(key: Key, cascade: Cascade): void {
+    this.#table.put(key, layout.encode(cascadeLayout, cascade));
+    this.#host.wakeBy(this.#context.now);
+  }
+
+  /** Cancels a child, of whose end its parent then no longer hears. */
+  #abandon(link: FamilyLink): void {
+    const { parent, child, journal, name } = link;
+    this.#unlink(childKey(link), link);
+    const job = this.#host.job(parent.id);
+    if (job?.flow?.journal === journal) this.#host.journals.abandonChild(job, name);
+    this.#relay.notices.push({ queue: child.queue, deliver: (family) => family.#cancel(child) });
+  }
+
+  /** Ends a link if its other end was in a queue that has been dropped. */
+  #cut(
+    link: FamilyLink,
+    { queue, prefix }: { readonly queue: string; readonly prefix: Key },
+  ): void {
+    if (prefix === queueKeys.parent) {
+      if (link.parent.queue.name === queue) this.#cancel(link.child);
+    } else if (link.child.queue.name === queue) {
+      this.#hear(link, { failure: "removed", error: "the queue of the child was dropped" });
+    }
+  }
+
+  #cancel({ id, order }: JobRef): void {
+    if (this.#host.job(id)?.order === order) this.#host.cancel(id);
+  }
+
+  #tellParent(link: FamilyLink, end: ChildEnd): void {
+    const { queue } = link.parent;
+    this.#relay.notices.push({ queue, deliver: (family) => family.#hear(link, end) });
+  }
+
+  /** Stores the end of a child in the journal of its parent, where the child's retention cannot reach it. */
+  #hear(link: FamilyLink, reported: ChildEnd): void {
+    if (!this.#unlink(childKey(link), link)) return;
+    const { parent, child, journal, name } = link;
+    const job = this.#host.job(parent.id);
+    const flow = job?.flow;
+    // A completed job never changes. Its watchers would otherwise see it complete once more for each child that it left.
+    if (flow?.journal !== journal || job?.state === "completed") return;
+    const bytes = "output" in reported ? (reported.output?.byteLength ?? 0) : 0;
+    const end = bytes > 0 && flow.bytes + bytes > queueLimits.journalBytes ? tooLarge : reported;
+    this.#host.journals.end(
+      parent.id,
+      name,
+      "output" in end
+        ? { state: "completed", output: end.output }
+        : {
+            state: "failed",
+            error: end.error,
+            target: encodeChild({ ...child, failure: end.failure }),
+          },
+    );
+  }
+}
+
+const tooLarge: ChildEnd = {
+  failure: "too-large",
+  error:
+    `the child has completed, but with its result the steps of the parent would exceed ${queueLimits.journalBytes} ` +
+    "bytes; let children return references in place of large results",
+};
+
+/** Whether the queue of a child is still cancelling the children of a queue that was dropped, such as this one. */
+function isBeingCut(table: Table, { parent, child }: FamilyLink): boolean {
+  return take(table, prefixRange(queueKeys.cascade), queueLimits.batchJobs).some(
+    ([, { value }]) => {
+      const cascade = layout.decode(cascadeLayout, value);
+      return (
+        cascade.kind === "dropped" &&
+        cascade.prefix === queueKeys.parent &&
+        cascade.queue === parent.queue.name &&
+        child.order < cascade.before
+      );
+    },
+  );
+}
+
+function endOf(table: Table, id: Key, job: JobRecord): ChildEnd {
+  const { state, error } = job;
+  if (state === "completed") return { output: readOutput(table, id, job) };
+  if (state === "failed") return { failure: "failed", error };
+  return { failure: "cancelled", error: "the child was cancelled" };
+}
+
+/** Journals and tokens are numbered by one counter, so their cascades never share a key. */
+function cascadeKey(number: number): Key {
+  return queueKeys.cascade + counterKey(number);
+}

@@ -1,0 +1,621 @@
+import { invariant, MosaikError } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
+import { keyLayout, type WriteContext } from "../../../../engine/operation.ts";
+import {
+  counterKey,
+  counterKeyBytes,
+  type Key,
+  prefixRange,
+  readCounter,
+  type Table,
+  take,
+} from "../../../../engine/table.ts";
+import { neverMs } from "../../queue/operations/job-index.ts";
+import { type Flow, hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
+import { queueLimits } from "../../queue/operations/limits.ts";
+import { postNotice } from "../../queue/operations/mailbox.ts";
+import { noValue, queueKeys } from "../../queue/operations/queue-keys.ts";
+import { isCompensating } from "./compensation.ts";
+import {
+  journalPrefix,
+  readStepRecord,
+  type StepKind,
+  type StepRecord,
+  sectionPrefix,
+  signalKey,
+  stepLayout,
+  unindexedOutcomes,
+} from "./step-layout.ts";
+import type {
+  Amendment,
+  JournalChange,
+  StepChange,
+  StepReceipt,
+  StepReport,
+} from "./step-report.ts";
+
+/** How a wait has ended. */
+export type WaitOutcome = Pick<StepRecord, "state"> & Partial<StepRecord>;
+
+/** How a run has left its job. */
+export interface Suspension {
+  /** The run has seen the outcomes up to this sequence. */
+  readonly sequence: number;
+  /** Whether the handler stays in the memory of its worker, so that the job has to continue there. */
+  readonly isParked: boolean;
+  readonly holdsLock: boolean;
+  /** When the job wakes even if none of its waits has ended, in milliseconds from now. */
+  readonly wakeInMs: number | null;
+  /** The number of lines that the handler has logged outside its steps, which a replay will log again. Default: 0. */
+  readonly loggedLines?: number | undefined;
+}
+
+/** What {@link Journals} need of the write that they are a part of. */
+export interface JournalHost {
+  job(id: Key): JobRecord | undefined;
+  /** Stores a change that affects neither the state of a job nor its place in an index. */
+  change(id: Key, job: JobRecord): void;
+  move(id: Key, before: JobRecord, after: JobRecord): void;
+  wakeBy(atMs: number): void;
+  pauseUntil(atMs: number): void;
+}
+
+/**
+ * The part of a write to a queue that changes the journals of its jobs.
+ *
+ * 1. A record ends once, and gets the next sequence of its job then. Waits that are due end before anything else does.
+ * 2. A job sleeps only if its last run has seen every outcome, and the next outcome wakes it.
+ * 3. A signal gets the next sequence when it arrives, and stays until a run gives it to a wait. Only a run knows which
+ *    waits its handler has, and which values it can read.
+ */
+export class Journals {
+  readonly #table: Table;
+  readonly #context: WriteContext;
+  readonly #host: JournalHost;
+  /** The number of entries of discarded journals that this write may still delete. */
+  #deletionsLeft: number = queueLimits.sweptEntries;
+
+  constructor(table: Table, context: WriteContext, host: JournalHost) {
+    this.#table = table;
+    this.#context = context;
+    this.#host = host;
+  }
+
+  /** A record of a job. */
+  read(job: JobRecord, name: Key): StepRecord | undefined {
+    return readStepRecord(this.#table, job, name);
+  }
+
+  /**
+   * Applies the reports of a worker until the budget is low. The receipts of the remaining reports are `null`.
+   * Repeating a report has no further effect.
+   */
+  report(worker: number, reports: readonly StepReport[]): (StepReceipt | null)[] {
+    return reports.map((report, at) =>
+      at > 0 && this.#context.isBudgetLow() ? null : this.#report(worker, report),
+    );
+  }
+
+  #report(worker: number, { id, token, change }: StepReport): StepReceipt {
+    const job = this.#host.job(id);
+    PLANTED: if (globalThis.plantedBug === "unfenced-record" && job !== undefined)
+      return this.record(id, change);
+    // Like a result, the step of a run whose lease has ended counts until another run has started.
+    if (job === undefined || job.token !== token || job.worker !== worker)
+      return { outcome: "stale" };
+    return this.record(id, change);
+  }
+
+  /** Stores what a run says about a step or a wait. The caller has checked that the run holds the job. */
+  record(id: Key, change: JournalChange | undefined): StepReceipt {
+    this.#endDue(id);
+    let outcome: "stored" | "ignored" | "full" = "ignored";
+    if (change !== undefined && "action" in change) this.#amend(id, change);
+    else if (change !== undefined) outcome = this.#apply(id, change);
+    return outcome === "full" ? { outcome } : { outcome, sequence: this.#flow(id).sequence };
+  }
+
+  /** Begins the wait for a child, or begins it again. Returns false if the journal is full. */
+  beginChild(id: Key, name: Key, target: Uint8Array): boolean {
+    const before = this.read(this.#job(id), name);
+    const begun = { kind: "child", state: "waiting", attempts: 1, target } as const;
+    if (before !== undefined) {
+      this.#replace(id, name, before, {
+        ...before,
+        ...begun,
+        sequence: 0,
+        endedAt: 0,
+        output: null,
+        error: "",
+      });
+    } else {
+      if (this.#apply(id, { name, ...begun }, target) === "full") return false;
+      // A new child may be the fallback for a step that has failed.
+      this.#changeFlow(id, { movedOnAfter: this.#flow(id).sequence });
+    }
+    this.#changeFlow(id, { hasChildren: true });
+    return true;
+  }
+
+  /**
+   * Makes a retry of a job start one of its children again. The record of the job stays as it is, because its watchers
+   * would otherwise see it end once more.
+   */
+  abandonChild(job: JobRecord, name: Key): void {
+    const step = this.read(job, name);
+    invariant(step !== undefined, "a child has a record in the journal of its parent");
+    this.#store(flowOf(job).journal, name, step, { ...step, attempts: 0 });
+  }
+
+  /** Ends a wait and lets its job know. Returns false if the job has no such record that is waiting. */
+  end(id: Key, name: Key, outcome: WaitOutcome): boolean {
+    if (this.#host.job(id) === undefined) return false;
+    this.#endDue(id);
+    const step = this.read(this.#job(id), name);
+    const isWaiting = step?.state === "waiting";
+    if (isWaiting) this.#end(id, name, step, outcome);
+    this.#notify(id);
+    return isWaiting;
+  }
+
+  /**
+   * Keeps a signal for a job, and lets the job know. Returns false if there is no such job, or if it has ended or is
+   * undoing its steps.
+   *
+   * @param isValidated - whether the sender has checked the value against a schema.
+   * @throws `NOT_FOUND` if there is no such job, and `REJECTED` if the job cannot keep any more.
+   */
+  signal(id: Key, signal: string, value: Uint8Array, isValidated: boolean): boolean {
+    const job = this.#host.job(id);
+    if (job === undefined) throw new MosaikError("NOT_FOUND", "the queue has no such job");
+    if (hasEnded(job.state) || isCompensating(job)) return false;
+    const { signals, bytes } = this.#flow(id);
+    if (bytes + value.byteLength > queueLimits.journalBytes) {
+      const message = `the steps and signals of the job would exceed ${queueLimits.journalBytes} bytes; send a reference in place of the value`;
+      throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
+    }
+    if (signals >= queueLimits.keptSignals) {
+      const message = `the job has ${signals} signals that it has not waited for yet, and keeps no more; try again later`;
+      throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
+    }
+    this.#endDue(id);
+    const arrival = this.#flow(id).sequence + 1;
+    this.#keepSignal(id, { signals: [signal], output: value, arrival }, isValidated);
+    this.#notify(id);
+    return true;
+  }
+
+  /** Lets a job sleep whose run has nothing to do but wait. A run that has done so may say it again in another way. */
+  suspend(id: Key, suspension: Suspension): void {
+    const { sequence, isParked, holdsLock, wakeInMs, loggedLines = 0 } = suspension;
+    this.#endDue(id);
+    const { now } = this.#context;
+    const job = this.#job(id);
+    const flow = this.#flow(id);
+    const [timer] = take(this.#table, prefixRange(sectionPrefix(flow.journal, "timer")), 1);
+    const dueAt = timer === undefined ? neverMs : readCounter(timer[0], timeOffset);
+    const wakeAt = wakeInMs === null ? dueAt : Math.min(dueAt, now + wakeInMs);
+    // What has happened while the report was on its way would otherwise wake nobody.
+    const isAwake = job.state === "waiting" || flow.sequence > sequence || wakeInMs === 0;
+    const state = isAwake ? "waiting" : "sleeping";
+    // The job keeps its worker and its token, by which the run can come back to it.
+    this.#host.move(id, job, {
+      ...job,
+      state,
+      atMs: state === job.state ? job.atMs : now,
+      output: null,
+      isResuming: true,
+      flow: { ...flow, wakeAt: wakeAt === neverMs ? 0 : wakeAt, isParked, holdsLock, loggedLines },
+    });
+  }
+
+  /** Wakes a sleeping job whose time has come. */
+  wake(id: Key): void {
+    this.#endDue(id);
+    this.#notify(id);
+  }
+
+  /** Ends the backoff of the steps of a job that wait for their next attempt. Returns whether there was one. */
+  endBackoffs(id: Key): boolean {
+    const { journal, sequence } = this.#flow(id);
+    const timers = prefixRange(sectionPrefix(journal, "timer"));
+    for (const [key] of take(this.#table, timers, queueLimits.batchJobs)) {
+      const name = key.slice(timeOffset + counterKeyBytes);
+      const step = this.#indexed(id, name);
+      if (hasAttempts(step.kind))
+        this.#end(id, name, step, { state: "waiting", dueAt: this.#context.now });
+    }
+    const hasEndedAny = this.#flow(id).sequence > sequence;
+    if (hasEndedAny) this.#notify(id);
+    return hasEndedAny;
+  }
+
+  /**
+   * Moves a record to the earlier timeline of a job that is being restarted. A signal that it has received is
+   * kept, unless the job was undone: a payment that was refunded must not pay for the order again.
+   */
+  retire(id: Key, name: Key, step: StepRecord): void {
+    this.#replace(id, name, step, undefined);
+    const { journal, records, compensations, hasUndone } = this.#flow(id);
+    const key = sectionPrefix(journal, "earlier") + counterKey(step.number) + name;
+    this.#table.put(key, layout.encode(stepLayout, step));
+    this.#changeFlow(id, {
+      records: records - 1,
+      compensations: compensations - mayNeedUndoing(step),
+    });
+    if (step.kind === "signal" && step.state === "completed" && !hasUndone)
+      this.#keepSignal(id, step, true);
+  }
+
+  /** Deletes the journal of a job. What this write has no time for is left to {@link sweep}. */
+  discard({ flow }: JobRecord): void {
+    PLANTED: if (globalThis.plantedBug === "journal-stays") return;
+    if (flow === null || this.#deleteSome(flow.journal)) return;
+    this.#table.put(queueKeys.discarded + counterKey(flow.journal), noValue);
+  }
+
+  /** Goes on deleting discarded journals. */
+  sweep(): void {
+    // Each journal that is found empty costs a little, so their number is bounded too.
+    const found = take(this.#table, prefixRange(queueKeys.discarded), queueLimits.batchJobs);
+    for (const [key] of found) {
+      if (!this.#deleteSome(readCounter(key, 1))) return;
+      this.#table.delete(key);
+    }
+    if (found.length === queueLimits.batchJobs) this.#host.wakeBy(this.#context.now);
+  }
+
+  /** Returns whether the journal is gone. Otherwise it sets the timer. */
+  #deleteSome(journal: number): boolean {
+    const entries = take(this.#table, prefixRange(journalPrefix(journal)), this.#deletionsLeft);
+    for (const [key] of entries) this.#table.delete(key);
+    this.#deletionsLeft -= entries.length;
+    if (this.#deletionsLeft > 0) return true;
+    this.#host.wakeBy(this.#context.now);
+    return false;
+  }
+
+  #apply(
+    id: Key,
+    change: StepChange,
+    target: Uint8Array | null = null,
+  ): "stored" | "ignored" | "full" {
+    const {
+      name,
+      kind,
+      state,
+      attempts = 0,
+      postponements = 0,
+      output = null,
+      error = "",
+    } = change;
+    const { now } = this.#context;
+    const job = this.#job(id);
+    const flow = this.#flow(id);
+    const before = this.read(job, name);
+    // A child that was to be started again has been refused. Its record still names the earlier child, if any.
+    const isRefusal = kind === "child" && before?.kind === "child" && before.attempts === 0;
+    // The attempt that was due has begun.
+    const hasBegun =
+      before !== undefined &&
+      before.sequence > 0 &&
+      attempts === before.attempts &&
+      state === "waiting" &&
+      change.dueInMs === undefined;
+    // A transaction may commit just after its attempt was reported as failed, because its outcome was unknown.
+    const isNews =
+      before === undefined ||
+      isRefusal ||
+      (before.state === "waiting" &&
+        hasAttempts(before.kind) &&
+        (state === "completed" ||
+          attempts + postponements > before.attempts + before.postponements ||
+          hasBegun));
+    if (!isNews) return "ignored";
+    const isWaiting = state === "waiting";
+    const step: StepRecord = {
+      kind,
+      state,
+      number: before?.number ?? flow.nextNumber,
+      sequence: isWaiting ? 0 : flow.sequence + 1,
+      startedAt: before?.startedAt ?? Math.max(0, now - (change.tookMs ?? 0)),
+      endedAt: isWaiting ? 0 : now,
+      dueAt: isWaiting && change.dueInMs !== undefined ? now + change.dueInMs : 0,
+      attempts,
+      postponements,
+      generation: before?.generation ?? flow.generation,
+      hasCompensation: change.hasCompensation === true,
+      isInDoubt: change.isInDoubt === true,
+      isVerified: false,
+      wasThrown: false,
+      arrival: 0,
+      output,
+      error,
+      target: isRefusal ? before.target : target,
+      signals: change.signals ?? [],
+    };
+    const records = flow.records + Number(before === undefined);
+    const bytes = flow.bytes + sizeOf(name, step) - sizeOf(name, before);
+    // A job that has failed by filling its journal must still be able to undo each of its steps.
+    const room = flow.ending === null ? 1 : 2;
+    if (records > room * queueLimits.steps || bytes > room * queueLimits.journalBytes)
+      return "full";
+    this.#store(flow.journal, name, before, step);
+    if (change.pauseMs !== undefined) this.#host.pauseUntil(now + change.pauseMs);
+    const sequence = Math.max(flow.sequence, step.sequence);
+    // A job that makes progress is not what kills its workers, and over months it may lose many of them.
+    const losses = job.state === "running" && state === "completed" ? 0 : job.losses;
+    const compensations = flow.compensations + mayNeedUndoing(step) - mayNeedUndoing(before);
+    const hasUndone = flow.hasUndone || kind === "compensation";
+    const nextNumber = Math.max(flow.nextNumber, step.number + 1);
+    const after = kind === "step" && state === "completed" ? (change.after ?? 0) : 0;
+    const movedOnAfter = Math.max(flow.movedOnAfter, Math.min(after, sequence));
+    this.#host.change(id, {
+      ...job,
+      losses,
+      flow: {
+        ...flow,
+        records,
+        nextNumber,
+        bytes,
+        sequence,
+        compensations,
+        hasUndone,
+        movedOnAfter,
+      },
+    });
+    return "stored";
+  }
+
+  /** An amendment that does not fit its record has been applied before, and is ignored. */
+  #amend(id: Key, amendment: Amendment): void {
+    const name = amendment.action === "drop" ? signalKey(amendment.arrival) : amendment.name;
+    const step = this.read(this.#job(id), name);
+    if (step === undefined) return;
+    const hasSignal = step.kind === "signal" && step.state === "completed";
+    switch (amendment.action) {
+      case "receive":
+        return this.#receive(id, name, step, amendment);
+      case "drop":
+        if (step.state !== "unreceived") return;
+        this.#replace(id, name, step, { ...step, state: "failed", error: amendment.error });
+        return this.#changeFlow(id, { signals: this.#flow(id).signals - 1 });
+      case "doubt":
+        if (hasSignal) this.#replace(id, name, step, { ...step, isInDoubt: true });
+        return;
+      case "confirm":
+        if (hasSignal)
+          this.#replace(id, name, step, { ...step, isInDoubt: false, isVerified: true });
+        return;
+      case "abandon":
+        if (!hasSignal) return;
+        this.#end(id, name, step, {
+          state: "abandoned",
+          output: null,
+          arrival: 0,
+          isInDoubt: false,
+        });
+        PLANTED: if (globalThis.plantedBug === "loser-swallows") return;
+        return this.#keepSignal(id, step, true);
+      case "throw":
+        if (step.state === "failed") this.#replace(id, name, step, { ...step, wasThrown: true });
+        return;
+      case "reset":
+        if (step.state === "failed") this.#reset(id, name, step);
+        return;
+    }
+  }
+
+  /** A wait that has timed out can still receive a signal that had arrived in time. */
+  #receive(
+    id: Key,
+    name: Key,
+    wait: StepRecord,
+    { arrival, sequence, after }: Amendment & { readonly action: "receive" },
+  ): void {
+    const signal = this.read(this.#job(id), signalKey(arrival));
+    const isOpen =
+      wait.kind === "signal" && (wait.state === "waiting" || wait.state === "timed-out");
+    if (!isOpen || signal?.state !== "unreceived") return;
+    const { output, signals } = signal;
+    this.#replace(id, signalKey(arrival), signal, undefined);
+    this.#replace(id, name, wait, {
+      ...wait,
+      state: "completed",
+      sequence: Math.max(arrival, sequence),
+      endedAt: Math.max(wait.startedAt, signal.endedAt),
+      arrival,
+      output,
+      signals,
+    });
+    const flow = this.#flow(id);
+    const movedOnAfter = Math.max(flow.movedOnAfter, Math.min(after, flow.sequence));
+    this.#changeFlow(id, { signals: flow.signals - 1, movedOnAfter });
+  }
+
+  #reset(id: Key, name: Key, step: StepRecord): void {
+    if (step.kind === "child")
+      return this.#replace(id, name, step, { ...step, attempts: 0, wasThrown: false });
+    PLANTED: if (globalThis.plantedBug === "retry-keeps-failure" && step.kind === "step") return;
+    if (!hasAttempts(step.kind)) return;
+    const added = Number(step.hasCompensation) - mayNeedUndoing(step);
+    this.#changeFlow(id, { compensations: this.#flow(id).compensations + added });
+    const due = { state: "waiting", dueAt: this.#context.now, output: null } as const;
+    this.#end(id, name, step, { ...due, attempts: 0, postponements: 0, wasThrown: false });
+  }
+
+  /** A signal that comes back keeps its arrival, and so its place among the other signals. */
+  #keepSignal(
+    id: Key,
+    { signals, output, arrival }: Pick<StepRecord, "signals" | "output" | "arrival">,
+    isValidated: boolean,
+  ): void {
+    const { now } = this.#context;
+    const flow = this.#flow(id);
+    const sequence = flow.sequence + 1;
+    this.#changeFlow(id, { sequence, signals: flow.signals + 1, nextNumber: flow.nextNumber + 1 });
+    this.#replace(id, signalKey(arrival), undefined, {
+      kind: "signal",
+      state: "unreceived",
+      number: flow.nextNumber,
+      sequence,
+      startedAt: now,
+      endedAt: now,
+      dueAt: 0,
+      attempts: 0,
+      postponements: 0,
+      generation: flow.generation,
+      hasCompensation: false,
+      isInDoubt: false,
+      isVerified: isValidated,
+      wasThrown: false,
+      arrival,
+      output,
+      error: "",
+      target: null,
+      signals,
+    });
+  }
+
+  /** Ends the waits of a job whose time has come, in the order of their times. */
+  #endDue(id: Key): void {
+    const { flow } = this.#job(id);
+    if (flow === null) return;
+    const start = sectionPrefix(flow.journal, "timer");
+    const end = start + counterKey(this.#context.now + 1);
+    for (const [key] of take(this.#table, { start, end }, queueLimits.dueWaits)) {
+      const name = key.slice(timeOffset + counterKeyBytes);
+      const step = this.#indexed(id, name);
+      const timedOut = step.kind === "sleep" ? "completed" : "timed-out";
+      this.#end(id, name, step, { state: hasAttempts(step.kind) ? "waiting" : timedOut });
+    }
+  }
+
+  #end(id: Key, name: Key, step: StepRecord, outcome: WaitOutcome): void {
+    const sequence = this.#flow(id).sequence + 1;
+    const endedAt = outcome.state === "waiting" ? 0 : this.#context.now;
+    this.#replace(id, name, step, { ...step, ...outcome, sequence, endedAt });
+    this.#changeFlow(id, { sequence });
+  }
+
+  /** Lets a job know that its journal has a new outcome. */
+  #notify(id: Key): void {
+    const job = this.#job(id);
+    if (job.state === "sleeping") {
+      this.#host.move(id, job, { ...job, state: "waiting", atMs: this.#context.now });
+    } else if (job.state === "running") {
+      postNotice(this.#table, job, "touched");
+    }
+  }
+
+  #replace(
+    id: Key,
+    name: Key,
+    before: StepRecord | undefined,
+    after: StepRecord | undefined,
+  ): void {
+    const { journal, bytes } = this.#flow(id);
+    this.#changeFlow(id, { bytes: bytes + this.#store(journal, name, before, after) });
+  }
+
+  /** Stores or deletes a record with its index entry, and returns the number of bytes by which the journal has grown. */
+  #store(
+    journal: number,
+    name: Key,
+    before: StepRecord | undefined,
+    after: StepRecord | undefined,
+  ): number {
+    const [oldKey] = (before && indexEntry(journal, name, before)) ?? [];
+    if (oldKey !== undefined) this.#table.delete(oldKey);
+    const entry = after && indexEntry(journal, name, after);
+    if (entry !== undefined) this.#table.put(...entry);
+    const key = sectionPrefix(journal, "step") + name;
+    if (after === undefined) this.#table.delete(key);
+    else this.#table.put(key, layout.encode(stepLayout, after));
+    return sizeOf(name, after) - sizeOf(name, before);
+  }
+
+  #changeFlow(id: Key, changes: Partial<Flow>): void {
+    this.#host.change(id, { ...this.#job(id), flow: { ...this.#flow(id), ...changes } });
+  }
+
+  #flow(id: Key): Flow {
+    return flowOf(this.#job(id));
+  }
+
+  #job(id: Key): JobRecord {
+    const job = this.#host.job(id);
+    invariant(job !== undefined, "only the journal of an existing job is changed");
+    return job;
+  }
+
+  #indexed(id: Key, name: Key): StepRecord {
+    const step = this.read(this.#job(id), name);
+    invariant(step !== undefined, "the indexes of a journal list only records that it has");
+    return step;
+  }
+}
+
+/** Where the time begins in the key of a timer. */
+const timeOffset = sectionPrefix(0, "timer").length;
+
+/** The flow of a job, or an empty one if it has none yet. */
+export function flowOf({ flow, order }: JobRecord): Flow {
+  return flow ?? { ...emptyFlow, journal: order };
+}
+
+const emptyFlow: Flow = {
+  journal: 0,
+  records: 0,
+  nextNumber: 0,
+  bytes: 0,
+  sequence: 0,
+  signals: 0,
+  wakeAt: 0,
+  hasParent: false,
+  hasChildren: false,
+  compensations: 0,
+  ending: null,
+  hasUndone: false,
+  isShelved: false,
+  isParked: false,
+  holdsLock: false,
+  movedOnAfter: 0,
+  retriedAfter: 0,
+  generation: 0,
+  restartFrom: null,
+  loggedLines: 0,
+};
+
+/** 1 if a record counts among the `compensations` of its job, and otherwise 0. */
+function mayNeedUndoing(step: StepRecord | undefined): number {
+  return Number(step?.hasCompensation === true && (step.state !== "failed" || step.isInDoubt));
+}
+
+/** Whether a record stands for a function that a worker runs, and not for a wait. */
+function hasAttempts(kind: StepKind): boolean {
+  return kind === "step" || kind === "compensation";
+}
+
+function sizeOf(name: Key, step: StepRecord | undefined): number {
+  if (step === undefined) return 0;
+  const { output, error, signals } = step;
+  return name.length + (output?.byteLength ?? 0) + error.length + signals.join("").length;
+}
+
+/** The entry by which a record is found: by its time while it waits, and then by its sequence. */
+function indexEntry(
+  journal: number,
+  name: Key,
+  { kind, state, sequence, dueAt }: StepRecord,
+): readonly [Key, Uint8Array] | undefined {
+  if (sequence === 0) {
+    return dueAt > 0
+      ? [sectionPrefix(journal, "timer") + counterKey(dueAt) + name, noValue]
+      : undefined;
+  }
+  if (sequence <= unindexedOutcomes) return undefined;
+  // A wait that has received a signal has no sequence of its own, and its run knows of it anyway.
+  if (kind === "signal" && state === "completed") return undefined;
+  return [sectionPrefix(journal, "outcome") + counterKey(sequence), layout.encode(keyLayout, name)];
+}

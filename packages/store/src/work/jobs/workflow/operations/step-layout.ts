@@ -1,0 +1,222 @@
+/**
+ * How the journal of a job is stored: its steps, its waits, and the signals that it has not taken yet. All keys begin
+ * with `J` and the number of the journal, so that they are removed together.
+ *
+ * | rest of the key | value |
+ * |---|---|
+ * | `s` name | the {@link StepRecord} of a step or a wait |
+ * | `s` arrival | the {@link StepRecord} of a signal that no wait has received |
+ * | `o` sequence | the name of the record that has this sequence, so that a run can read only what is new; see {@link unindexedOutcomes} |
+ * | `t` time, name | nothing: the index of the records that wait for a time |
+ * | `e` number, name | a {@link StepRecord} that a restart has discarded |
+ * | `c` | why the job is undoing its steps; see compensation.ts |
+ *
+ * @module
+ */
+
+import { invariant } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { encodeKey } from "../../../../engine/encoding/key-format.ts";
+import { keyLayout } from "../../../../engine/operation.ts";
+import {
+  counterKey,
+  counterKeyBytes,
+  type Key,
+  prefixRange,
+  type ReadonlyTable,
+} from "../../../../engine/table.ts";
+import { counterLayout, errorTextLayout } from "../../queue/operations/fields.ts";
+import type { JobRecord } from "../../queue/operations/job-record.ts";
+import { queueKeys } from "../../queue/operations/queue-keys.ts";
+
+/** What a record of a journal stands for. */
+export type StepKind = "step" | "sleep" | "signal" | "child" | "compensation";
+
+/** All kinds of records. */
+export const stepKinds: readonly StepKind[] = ["step", "sleep", "signal", "child", "compensation"];
+
+/**
+ * The state of a record. A step that is `waiting` has failed and has attempts left, or has a compensation and has begun.
+ * A wait for a signal is `abandoned` if it has lost a race, and a later wait has taken over its signal. A signal that no
+ * wait has taken is `unreceived`, or `failed` if it was dropped.
+ */
+export type StepState =
+  | "waiting"
+  | "completed"
+  | "failed"
+  | "timed-out"
+  | "abandoned"
+  | "unreceived";
+
+/** All states of records. */
+const stepStates: readonly StepState[] = [
+  "waiting",
+  "completed",
+  "failed",
+  "timed-out",
+  "abandoned",
+  "unreceived",
+];
+
+/** A step or a wait of a job, or a signal that it has not received. */
+export interface StepRecord {
+  readonly kind: StepKind;
+  readonly state: StepState;
+  /** Its place in the order in which the records of its job were first stored. */
+  readonly number: number;
+  /**
+   * Its place in the order in which they have ended, from 1; 0 while it waits. A step also gets one when its next attempt
+   * is due. Every run sees the outcomes in this order, so a race has the same winner each time. A wait that receives a
+   * signal shares the place of that signal, or of the latest outcome that the handler had got by then.
+   */
+  readonly sequence: number;
+  readonly startedAt: number;
+  /** 0 while it waits. */
+  readonly endedAt: number;
+  /** When a sleep ends, a wait times out, or the next attempt of a step is due; 0 if there is no such time. */
+  readonly dueAt: number;
+  /**
+   * The attempts of a step that have ended. For a child it is 1, or 0 if the next run is to start it again.
+   */
+  readonly attempts: number;
+  /** How often a step has asked to be retried later, which costs it no attempt. */
+  readonly postponements: number;
+  /** The number of restarts of the job before this record was first stored. It is a part of the idempotency key. */
+  readonly generation: number;
+  readonly hasCompensation: boolean;
+  /** The sequence that its signal got when it arrived; 0 if it has none. */
+  readonly arrival: number;
+  /**
+   * Whether a step with a compensation may have had an effect, although it has no result to undo; or whether a wait may
+   * have lost a race before it received its signal.
+   */
+  readonly isInDoubt: boolean;
+  /** Whether the sender of a signal has validated it, or a probe has shown that the handler hears the signal of a wait. */
+  readonly isVerified: boolean;
+  /** Whether the error that has ended the job leads back to this failure. */
+  readonly wasThrown: boolean;
+  /** The result of a step, the value of a signal, or the encoded error of a failed step or a refused child. */
+  readonly output: Uint8Array | null;
+  /** The last error. */
+  readonly error: string;
+  /** The encoded child that it waits for. */
+  readonly target: Uint8Array | null;
+  /** The names of the signals that it waits for, or the name of the signal that it holds. */
+  readonly signals: readonly string[];
+}
+
+const sections = { step: "s", outcome: "o", timer: "t", earlier: "e", cause: "c" } as const;
+
+/** The prefix of all entries of a journal. */
+export function journalPrefix(journal: number): Key {
+  return queueKeys.journal + counterKey(journal);
+}
+
+/** The prefix of one section of a journal. */
+export function sectionPrefix(journal: number, section: keyof typeof sections): Key {
+  return journalPrefix(journal) + sections[section];
+}
+
+/** The name of the record of a signal that no wait has received. It is a number, so no step can have it. */
+export function signalKey(arrival: number): Key {
+  return encodeKey(arrival);
+}
+
+/** The layout of a {@link StepRecord}. */
+export const stepLayout: Layout<StepRecord> = layout.struct({
+  kind: layout.oneOf(stepKinds),
+  state: layout.oneOf(stepStates),
+  number: counterLayout,
+  sequence: counterLayout,
+  startedAt: counterLayout,
+  endedAt: counterLayout,
+  dueAt: counterLayout,
+  attempts: counterLayout,
+  postponements: counterLayout,
+  generation: counterLayout,
+  hasCompensation: layout.flag,
+  isInDoubt: layout.flag,
+  isVerified: layout.flag,
+  wasThrown: layout.flag,
+  arrival: counterLayout,
+  output: layout.nullable(layout.bytes()),
+  error: errorTextLayout,
+  target: layout.nullable(layout.bytes()),
+  signals: layout.list(layout.text()),
+});
+
+/** The record of a job with an encoded name. */
+export function readStepRecord(
+  table: ReadonlyTable,
+  { flow }: JobRecord,
+  name: Key,
+): StepRecord | undefined {
+  const entry = flow && table.get(sectionPrefix(flow.journal, "step") + name);
+  return entry ? layout.decode(stepLayout, entry.value) : undefined;
+}
+
+/** A record with its name, and its place in the section from which it was read. */
+export type ListedRecord = readonly [name: Key, record: StepRecord, place: Key];
+
+/** The records of a job, sorted by name, from the place `start` on. */
+export function* readStepRecords(
+  table: ReadonlyTable,
+  job: JobRecord,
+  start: Key = "",
+): Generator<ListedRecord> {
+  for (const [name, value] of scanSection(table, job, "step", start))
+    yield [name, layout.decode(stepLayout, value), name];
+}
+
+/** The signals that no wait of a job has received, in the order of their arrival. */
+export function readUnreceived(table: ReadonlyTable, job: JobRecord): StepRecord[] {
+  const signals: StepRecord[] = [];
+  if (!job.flow?.signals) return signals;
+  // Their names are numbers, which sort before the names of all steps.
+  for (const [, record] of readStepRecords(table, job)) {
+    if (record.state === "unreceived" && signals.push(record) === job.flow.signals) break;
+  }
+  return signals;
+}
+
+/** The records that restarts have discarded, in the order of their numbers, from the place `start` on. */
+export function* readEarlierRecords(
+  table: ReadonlyTable,
+  job: JobRecord,
+  start: Key,
+): Generator<ListedRecord> {
+  for (const [place, value] of scanSection(table, job, "earlier", start))
+    yield [place.slice(counterKeyBytes), layout.decode(stepLayout, value), place];
+}
+
+/**
+ * The first outcomes of a journal are not in the index of outcomes, and a run that has not seen them all reads the whole
+ * journal. Most jobs end before they have this many, and so each of their steps writes one entry instead of two.
+ */
+export const unindexedOutcomes = 16;
+
+/** The records in the index of outcomes, in the order of their sequences, from the place `start` on. */
+export function* readOutcomes(
+  table: ReadonlyTable,
+  job: JobRecord,
+  start: Key,
+): Generator<ListedRecord> {
+  for (const [place, value] of scanSection(table, job, "outcome", start)) {
+    const name = layout.decode(keyLayout, value);
+    const record = readStepRecord(table, job, name);
+    invariant(record !== undefined, "the indexes of a journal list only records that it has");
+    yield [name, record, place];
+  }
+}
+
+function* scanSection(
+  table: ReadonlyTable,
+  { flow }: JobRecord,
+  section: keyof typeof sections,
+  start: Key,
+): Generator<readonly [rest: Key, value: Uint8Array]> {
+  if (flow === null) return;
+  const prefix = sectionPrefix(flow.journal, section);
+  for (const [key, entry] of table.scan({ ...prefixRange(prefix), start: prefix + start }))
+    yield [key.slice(prefix.length), entry.value];
+}

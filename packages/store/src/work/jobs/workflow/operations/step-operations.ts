@@ -1,0 +1,171 @@
+import { MosaikError } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { pageBytesMax, pageEntriesMax } from "../../../../config.ts";
+import {
+  defineRead,
+  defineWrite,
+  keyLayout,
+  type ReadOperation,
+  type WriteOperation,
+} from "../../../../engine/operation.ts";
+import { counterKey, type Key, keyAfter, type ReadonlyTable } from "../../../../engine/table.ts";
+import { change } from "../../queue/operations/change.ts";
+import {
+  counterLayout,
+  runFields,
+  type SentSignal,
+  signalFields,
+} from "../../queue/operations/fields.ts";
+import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
+import { checkWorkerQuota, heldJob } from "../../queue/operations/workers.ts";
+import { type Ending, endingLayout, readEnding } from "./compensation.ts";
+import { flowOf } from "./journals.ts";
+import {
+  type ListedRecord,
+  readEarlierRecords,
+  readOutcomes,
+  readStepRecords,
+  type StepRecord,
+  stepLayout,
+  unindexedOutcomes,
+} from "./step-layout.ts";
+import {
+  type StepChange,
+  type StepReceipt,
+  stepChangeLayout,
+  stepReceiptLayout,
+} from "./step-report.ts";
+
+/** Some records of a journal. If more may follow, `next` is the `start` of the next page. */
+export interface StepPage {
+  readonly records: readonly (readonly [name: Key, record: StepRecord])[];
+  /** The number of the journal, and the sequence of its latest outcome. */
+  readonly journal: number;
+  readonly sequence: number;
+  /** The number of restarts of the job. */
+  readonly generation: number;
+  /** The job was retried after the sequence `last`, and its handler had not moved on from the failures since `first`. */
+  readonly retried: { readonly first: number; readonly last: number };
+  /** Whether the job has ended, so that nothing waits any more. */
+  readonly hasEnded: boolean;
+  readonly now: number;
+  /** Present if the job is undoing its steps. */
+  readonly ending?: Ending | undefined;
+  readonly next?: Key | undefined;
+}
+
+const stepPageLayout: Layout<StepPage> = layout.struct({
+  records: layout.list(layout.tuple(keyLayout, stepLayout)),
+  journal: counterLayout,
+  sequence: counterLayout,
+  generation: counterLayout,
+  retried: layout.struct({ first: counterLayout, last: counterLayout }),
+  hasEnded: layout.flag,
+  now: counterLayout,
+  ending: layout.optional(endingLayout),
+  next: layout.optional(keyLayout),
+});
+
+/**
+ * Records a step as a part of a transaction's commit, which it refuses unless the run holds its job and the step has
+ * not ended. So the writes of a step take effect exactly once.
+ */
+export const commitStep: WriteOperation<
+  { readonly id: Key; readonly token: number; readonly change: StepChange },
+  StepReceipt
+> = defineWrite({
+  name: "queue.commit-step",
+  needs: "work",
+  allowance: "always",
+  input: layout.struct({ ...runFields, change: stepChangeLayout }),
+  output: stepReceiptLayout,
+  run: (table, input, context) => {
+    heldJob(table, input, context.peer);
+    checkWorkerQuota(context);
+    const receipt = change(table, context, (queue) =>
+      queue.journals.record(input.id, input.change),
+    );
+    if (receipt.outcome === "stored") return receipt;
+    if (receipt.outcome === "ignored") {
+      throw new MosaikError("ALREADY_EXISTS", "the step has ended already, so nothing was written");
+    }
+    const message = "the job has no room for another step, so nothing was written";
+    throw new MosaikError("TOO_LARGE", message, { data: { field: "steps" } });
+  },
+});
+
+/** Sends a signal to a job, and returns false if the job can no longer receive one. */
+export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, boolean> = defineWrite({
+  name: "queue.signal",
+  needs: "manage",
+  allowance: "reserve",
+  input: layout.struct({ id: keyLayout, ...signalFields }),
+  output: layout.flag,
+  run: (table, { id, signal, value, isValidated }, context) =>
+    change(table, context, (queue) => queue.journals.signal(id, signal, value, isValidated)),
+});
+
+/** Reads the journal for a run that holds its job. With `after`, it may leave out all but the outcomes with a higher sequence. */
+export const readSteps: ReadOperation<
+  { readonly id: Key; readonly token: number; readonly start: Key; readonly after: number | null },
+  StepPage
+> = defineRead({
+  name: "queue.read-steps",
+  needs: "work",
+  input: layout.struct({ ...runFields, start: keyLayout, after: layout.nullable(counterLayout) }),
+  output: stepPageLayout,
+  run: (table, { start, after, ...run }, { peer, now }) => {
+    const job = heldJob(table, run, peer);
+    const records =
+      after === null || after < unindexedOutcomes
+        ? readStepRecords(table, job, start)
+        : readOutcomes(table, job, start || keyAfter(counterKey(after)));
+    return readStepPage(table, job, records, now);
+  },
+});
+
+/** Reads the journal of any job, or what its restarts have discarded. Returns `null` if there is no such job. */
+export const listSteps: ReadOperation<
+  { readonly id: Key; readonly start: Key; readonly earlier: boolean },
+  StepPage | null
+> = defineRead({
+  name: "queue.steps",
+  needs: "read",
+  input: layout.struct({ id: keyLayout, start: keyLayout, earlier: layout.flag }),
+  output: layout.nullable(stepPageLayout),
+  run: (table, { id, start, earlier }, { now }) => {
+    const job = readJobRecord(table, id);
+    if (job === undefined) return null;
+    const read = earlier ? readEarlierRecords : readStepRecords;
+    return readStepPage(table, job, read(table, job, start), now);
+  },
+});
+
+function readStepPage(
+  table: ReadonlyTable,
+  job: JobRecord,
+  listed: Iterable<ListedRecord>,
+  now: number,
+): StepPage {
+  const records: [Key, StepRecord][] = [];
+  const { journal, sequence, generation, movedOnAfter, retriedAfter } = flowOf(job);
+  const page = {
+    records,
+    journal,
+    sequence,
+    generation,
+    retried: { first: movedOnAfter + 1, last: retriedAfter },
+    hasEnded: hasEnded(job.state),
+    now,
+    ending: readEnding(table, job),
+  };
+  let bytes = 0;
+  for (const [name, step, place] of listed) {
+    records.push([name, step]);
+    bytes += name.length + (step.output?.byteLength ?? 0);
+    bytes += 3 * (step.error.length + step.signals.join("").length);
+    if (records.length >= pageEntriesMax || bytes >= pageBytesMax)
+      return { ...page, next: keyAfter(place) };
+  }
+  return page;
+}

@@ -1,0 +1,737 @@
+import {
+  checkOptions,
+  checkType,
+  detached,
+  equalBytes,
+  ignoreRejectionsWith,
+  inSpan,
+  inspectable,
+  isMosaikError,
+  MosaikError,
+  type OptionNames,
+  type Span,
+} from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../../client/client.ts";
+import { callAs, currentCaller, type RunScope } from "../../../client/run-scope.ts";
+import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
+import { type CollectionRef, call } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
+import {
+  runTransaction,
+  type Transaction,
+  type TransactionOptions,
+} from "../../../transaction/transaction.ts";
+import {
+  describeFailure,
+  firstLine,
+  isPermanent,
+  PermanentError,
+  postponementsMax,
+  requestedPostponement,
+} from "../failure.ts";
+import { idempotencyKeyOf } from "../idempotency-key.ts";
+import type { JobSettings } from "../queue/operations/job-record.ts";
+import { queueLimits } from "../queue/operations/limits.ts";
+import { mergeSettings, readSettings, retryDelayMs } from "../queue/settings.ts";
+import { jobIdAttribute, stepSpan } from "../spans.ts";
+import { checkStepName, StepValues } from "./define-signal.ts";
+import type { Journal } from "./journal.ts";
+import type { StepKind } from "./operations/step-layout.ts";
+import { commitStep } from "./operations/step-operations.ts";
+import type { StepChange } from "./operations/step-report.ts";
+import type { SeenRecord } from "./outcomes.ts";
+import type { Step, StepOptions } from "./step-api.ts";
+import { StepPromise } from "./step-promise.ts";
+import { decodeStepError, encodeStepError } from "./stored-error.ts";
+
+/** The reason with which steps are rejected that a handler has left behind. It is shared, because capturing a stack is slow. */
+export const handlerEnded: MosaikError = new MosaikError(
+  "CLOSED",
+  "the handler of the job has ended",
+);
+
+/** What {@link Steps} need to know of their run. */
+export interface StepsInit {
+  readonly client: KeyspaceClient;
+  readonly queue: CollectionRef;
+  readonly journal: Journal;
+  /** The id of the job, and its encoded form. */
+  readonly id: string;
+  readonly key: Key;
+  readonly scope: RunScope;
+  /** The number of the job's journal. No other job of the key space has it. */
+  readonly journalNumber: number;
+  readonly settings: JobSettings;
+  /** Whether the job is handed over after each step, so that a test finds code that is unsafe to replay. */
+  readonly replaysEveryStep: boolean;
+  /** The token and the span of the run. They change whenever it continues after a suspension. */
+  token(): number;
+  span(): Span | undefined;
+}
+
+/** What a handler begins. */
+interface Beginning {
+  readonly name: string;
+  readonly kind: StepKind;
+  /** The signals that it waits for, by their names. */
+  readonly readers?: ReadonlyMap<string, unknown>;
+  /** Is called whenever the handler listens to it. */
+  readonly onListen?: () => void;
+}
+
+/** A step that the handler has begun. */
+interface OpenStep<Value = unknown> {
+  readonly name: string;
+  readonly kind: "step" | "compensation";
+  readonly run: (step: Step) => Value | PromiseLike<Value>;
+  readonly settings: JobSettings;
+  readonly timeoutMs: number | undefined;
+  readonly hasCompensation: boolean;
+  /** The sequence of the latest outcome that the handler had got when it began the step. */
+  readonly after: number;
+  isListenedTo: boolean;
+  /** Whether an attempt is under way, or its outcome is being stored. */
+  isAttempting: boolean;
+  /** Whether an attempt may have had an effect that has to be undone. */
+  isInDoubt: boolean;
+  /** Whether its latest attempt in this run has failed. */
+  hasFailed: boolean;
+}
+
+/** An attempt of a step that is under way. */
+interface Attempt {
+  readonly step: OpenStep;
+  readonly key: Key;
+  readonly before: SeenRecord | undefined;
+  readonly number: number;
+  readonly startedMs: number;
+  /** It is created when it is first needed, because few steps use their signal. */
+  controller: AbortController | undefined;
+  /** The encoded result with which a transaction has completed the step. */
+  committed: Uint8Array | undefined;
+}
+
+const stepOptions: OptionNames<StepOptions> = { retry: true, timeoutMs: true, compensate: true };
+
+/** The steps of one run, and what they share with its waits and children. */
+export class Steps {
+  readonly #init: StepsInit;
+  readonly #journal: Journal;
+  readonly #results: StepValues<unknown>;
+  /** The steps whose outcomes the handler has not got. */
+  readonly #open = new Set<OpenStep>();
+  /** The attempts whose functions have neither returned nor timed out. */
+  readonly #running = new Set<Attempt>();
+  /** The errors that this run has made for its failed steps and children, with their names. */
+  readonly #failures = new Map<unknown, Key>();
+  /** The failures that the handler has got since it last began something. */
+  readonly #latestFailures: Key[] = [];
+  /** The children that the handler has started, except those whose failures it has got and gone on from. */
+  readonly #openChildren = new Set<Key>();
+  /** The errors of the steps that failed before anybody listened to them. */
+  readonly #unheard = new Map<OpenStep, Error>();
+  /** The names that the running attempts have used for steps inside them, by the names of their steps. */
+  readonly #nested = new Map<string, Key[]>();
+  /** The refused children that the handler has been told of since it last began a step or a wait. */
+  readonly #refusals = new Map<Error, StepChange>();
+  /** Defined while refusals are being stored. */
+  #storingRefusals: Promise<unknown> | undefined;
+  /** A step has completed that began after the outcomes up to this sequence. */
+  #movedOnAfter = 0;
+  #handlerEnd: "returned" | "threw" | undefined;
+  /** Tells {@link finish} that a step has come further. */
+  #onProgress: (() => void) | undefined;
+
+  constructor(init: StepsInit) {
+    this.#init = init;
+    this.#journal = init.journal;
+    this.#results = new StepValues(init.queue.name, "result of a step");
+  }
+
+  /** Whether the function of a step is running. */
+  get isInStep(): boolean {
+    return this.#running.size > 0;
+  }
+
+  get hasHandlerEnded(): boolean {
+    return this.#handlerEnd !== undefined;
+  }
+
+  /** The name of the running step whose function has led to the calling code, if there is one. */
+  get callingStep(): string | undefined {
+    const caller = currentCaller();
+    return caller?.scope === this.#init.scope && this.isInStep ? caller.step : undefined;
+  }
+
+  /** `run.step()`. */
+  step<Value>(
+    name: string,
+    run: (step: Step) => Value | PromiseLike<Value>,
+    options: StepOptions<Value> | undefined,
+    kind: "step" | "compensation" = "step",
+  ): Promise<Value> {
+    if (kind === "step") checkStepName("a step", name);
+    checkType(`the function of the step "${name}"`, "a function", run, typeof run === "function");
+    checkOptions("step()", options, stepOptions);
+    const own = options && readSettings(options);
+    const { compensate } = options ?? {};
+    const hasCompensation = compensate !== undefined;
+    checkType(
+      "compensate",
+      "a function",
+      compensate,
+      !hasCompensation || typeof compensate === "function",
+    );
+    const step: OpenStep<Value> = {
+      name,
+      kind,
+      run,
+      settings: mergeSettings(this.#init.settings, own ?? null),
+      timeoutMs: own?.timeoutMs,
+      hasCompensation,
+      after: this.#journal.handedSequence,
+      isListenedTo: false,
+      isAttempting: false,
+      isInDoubt: false,
+      hasFailed: false,
+    };
+    const onListen = (): void => {
+      step.isListenedTo = true;
+      this.#unheard.delete(step);
+    };
+    return this.begin({ name, kind, onListen }, (key) => this.#runStep(step, key));
+  }
+
+  /** Fails the job if the function of a step begins a wait. The step would keep the slot that a child may need. */
+  refuseInStep(wait: string): void {
+    const step = this.callingStep;
+    if (step === undefined) return;
+    this.#journal.fail(
+      `${wait} was called inside the step "${step}", but a job cannot sleep while a step is running; call it ` +
+        "in the handler, between two steps, and do the same with run.startChild()",
+    );
+  }
+
+  /** Claims a name, and does the work for it. `listening` resolves when the handler first listens to the result. */
+  begin<Value>(
+    beginning: Beginning,
+    work: (key: Key, listening: Promise<void>) => Promise<Value>,
+  ): Promise<Value> {
+    const { name, kind, onListen } = beginning;
+    const isWait = kind === "sleep" || kind === "signal";
+    return this.follow(isWait ? encodeKey(name) : undefined, onListen, (listening) => {
+      const start = () => this.#start(beginning, isWait, (key) => work(key, listening));
+      return this.#journal.awake()?.then(start) ?? start();
+    });
+  }
+
+  /** Gives the handler a promise of some work, and notes whenever the handler listens to it. A wait passes its name. */
+  follow<Value>(
+    wait: Key | undefined,
+    onListen: (() => void) | undefined,
+    work: (listening: Promise<void>) => Promise<Value>,
+  ): Promise<Value> {
+    const journal = this.#journal;
+    const listening = Promise.withResolvers<void>();
+    journal.signals.wentOn();
+    const promise = StepPromise.of(work(listening.promise), () => {
+      journal.signals.wentOn();
+      listening.resolve();
+      onListen?.();
+      if (wait !== undefined) journal.listened(wait);
+    });
+    if (wait !== undefined) journal.beginWait(wait, promise);
+    return promise;
+  }
+
+  /**
+   * Is called when the handler has returned or thrown. Begins nothing more, and resolves when the job may end.
+   *
+   * @throws `STEP_FAILED` if a step has failed that nobody has listened to.
+   */
+  async finish(handlerEnd: "returned" | "threw"): Promise<void> {
+    const journal = this.#journal;
+    // The steps that the handler has begun while the run was suspended start first.
+    const waking = journal.awake()?.catch(() => {});
+    if (waking !== undefined) await waking;
+    this.#handlerEnd ??= handlerEnd;
+    ignoreRejectionsWith(handlerEnded);
+    // A run that has ended has lost its job already, and only keeps its slot for its steps.
+    if (!journal.hasEnded) {
+      journal.dropWaits();
+      if (journal.signals.isProbing) {
+        journal.signals.endProbe();
+        await journal.untilEnded().catch(() => {});
+      }
+    }
+    while (this.#hasStepsToWaitFor()) {
+      await new Promise<void>((resolve) => {
+        this.#onProgress = resolve;
+      });
+    }
+    const [unheard] = this.#unheard.values();
+    if (unheard !== undefined && handlerEnd === "returned") throw unheard;
+  }
+
+  /** Tells the functions of the steps that the run has ended. */
+  abort(reason: unknown): void {
+    for (const attempt of this.#running) detached(() => controllerOf(attempt).abort(reason));
+  }
+
+  /** Decodes the recorded result of a step. */
+  decodeResult(output: Uint8Array | null): unknown {
+    return this.#results.decode(output, this.#init.id);
+  }
+
+  /** Notes that an error stands for the recorded failure of a step or a child. */
+  noteFailure(error: Error, key: Key): void {
+    this.#failures.set(error, key);
+    this.#latestFailures.push(key);
+  }
+
+  /**
+   * Notes that the handler is about to be told of a refused child. If the handler goes on to another
+   * step or wait, the refusal is stored first, because every later run must then go the same way.
+   * Otherwise nothing depends on it, and the next run may ask for the child again.
+   */
+  noteRefusal(error: Error, change: StepChange): void {
+    this.#refusals.set(error, change);
+  }
+
+  /** Whether an error is the failure of a step of this run. Another attempt of the job would only get it again. */
+  isStepFailure(thrown: unknown): boolean {
+    return this.#failures.has(thrown);
+  }
+
+  /**
+   * Stores which failures have ended the job, so that a retry runs them again: those that its error leads back to, and
+   * the failed children that the handler has not moved on from, because it got to them late or never.
+   */
+  async storeThrown(thrown: unknown): Promise<void> {
+    const names = new Set([
+      ...[...errorsBehind(thrown)].flatMap((error) => this.#failures.get(error) ?? []),
+      ...[...this.#openChildren].filter((key) => this.#journal.get(key)?.state === "failed"),
+    ]);
+    // It is rejected only if the run has ended.
+    await Promise.allSettled(
+      [...names].map((name) => this.#journal.store({ action: "throw", name })),
+    );
+  }
+
+  /** The names of the failed steps and children that a retry keeps, because the handler has gone on from them. */
+  caughtFailures(thrown: unknown): string[] {
+    const behind = errorsBehind(thrown);
+    return [...this.#failures].flatMap(([error, key]) => {
+      const { sequence = 0, kind } = this.#journal.get(key) ?? {};
+      const stands =
+        !behind.has(error) &&
+        !this.#openChildren.has(key) &&
+        kind !== "compensation" &&
+        sequence <= this.#movedOnAfter;
+      return stands ? [String(decodeKey(key))] : [];
+    });
+  }
+
+  /** The names of the steps that are left in the middle of their attempts, because the handler has returned. */
+  leftBehind(): string[] {
+    return [...this.#open].flatMap(({ name, hasFailed }) => (hasFailed ? [name] : []));
+  }
+
+  #start<Value>(
+    { name, kind, readers }: Beginning,
+    isWait: boolean,
+    work: (key: Key) => Promise<Value>,
+  ): Promise<Value> {
+    const journal = this.#journal;
+    // A step that has outlived the handler may still need the steps inside it.
+    const outer = this.callingStep;
+    if (
+      journal.hasEnded ||
+      (outer === undefined && (this.#handlerEnd !== undefined || journal.isAtBoundary))
+    )
+      return journal.afterEnd(isWait ? "wait" : "step");
+    const key = journal.claim(name, kind);
+    for (const failed of this.#latestFailures.splice(0)) this.#openChildren.delete(failed);
+    if (kind === "child") this.#openChildren.add(key);
+    if (outer !== undefined) this.#nested.set(outer, [...(this.#nested.get(outer) ?? []), key]);
+    if (journal.signals.needsReplay(key, readers))
+      return journal.afterEnd(isWait ? "wait" : "step");
+    if (this.#refusals.size > 0) this.#storeRefusals();
+    return this.#storingRefusals?.then(() => work(key)) ?? work(key);
+  }
+
+  #storeRefusals(): void {
+    const stores = [...this.#refusals].map(([error, change]) => {
+      this.#failures.set(error, change.name);
+      return this.#journal.store(change);
+    });
+    this.#refusals.clear();
+    const storing = Promise.all([this.#storingRefusals, ...stores]).then(() => {
+      if (this.#storingRefusals === storing) this.#storingRefusals = undefined;
+    });
+    this.#storingRefusals = storing;
+  }
+
+  #hasStepsToWaitFor(): boolean {
+    PLANTED: if (globalThis.plantedBug === "unawaited-step-dropped") return false;
+    for (const step of this.#open) if (step.isAttempting || this.#mustEnd(step)) return true;
+    return false;
+  }
+
+  /**
+   * Whether a step gets further attempts although the handler has returned. Nobody wants the result of a step that has
+   * lost a race, unless the step may have had an effect. A step that nobody listens to was in no race.
+   */
+  #mustEnd({ isListenedTo, isInDoubt }: OpenStep): boolean {
+    return this.#handlerEnd === "returned" && (!isListenedTo || isInDoubt);
+  }
+
+  async #runStep<Value>(step: OpenStep<Value>, key: Key): Promise<Value> {
+    const journal = this.#journal;
+    const isNested = this.callingStep !== undefined;
+    let record = journal.get(key);
+    step.isInDoubt = step.hasCompensation && record !== undefined && isInDoubt(record);
+    this.#open.add(step);
+    try {
+      if (record !== undefined && !hasOnlyBegun(record)) record = await journal.stepOutcome(key);
+      while (record === undefined || record.state === "waiting") {
+        if (!isNested && this.#handlerEnd !== undefined && !this.#mustEnd(step))
+          await journal.untilEnded();
+        if (!isNested && journal.mustHandOver) await journal.handOver();
+        journal.forget(key);
+        // It is asked for now, so that no later outcome can be handed out before it.
+        const outcome = journal.stepOutcome(key);
+        outcome.catch(() => {});
+        await journal.busy(this.#attempt(step, key, record));
+        record = await outcome;
+        if (!isNested && this.#init.replaysEveryStep) journal.leave();
+      }
+      return this.#settle(step, key, record) as Value; // it is the copy of what the function has returned
+    } finally {
+      this.#open.delete(step);
+      this.#onProgress?.();
+    }
+  }
+
+  /** The first run also gets a decoded result or error, so that it cannot behave differently from a later run. */
+  #settle(step: OpenStep, key: Key, record: SeenRecord): unknown {
+    const { state, output, error, attempts } = record;
+    if (state === "completed") {
+      this.#movedOnAfter = Math.max(this.#movedOnAfter, step.after);
+      return this.decodeResult(output);
+    }
+    const cause = output === null ? undefined : decodeStepError(output);
+    if (record.isInDoubt && this.#journal.ending === undefined) {
+      // A fallback could have the same effect a second time, and nobody would undo the first.
+      const message = `the step "${step.name}" has failed, but may have had an effect that must be undone: ${firstLine(error)}`;
+      this.#journal.fail(message, cause);
+    }
+    const failure = new MosaikError(
+      "STEP_FAILED",
+      `the step "${step.name}" has failed: ${firstLine(error)}`,
+      {
+        cause,
+        data: { step: step.name, attempts },
+      },
+    );
+    this.noteFailure(failure, key);
+    if (!step.isListenedTo) this.#unheard.set(step, failure);
+    // A helper function that the handler has left behind would pass it on to nobody, and crash the process.
+    if (this.#handlerEnd !== undefined) ignoreRejectionsWith(failure);
+    throw failure;
+  }
+
+  /** Calls the function of a step, and stores the outcome. */
+  async #attempt(step: OpenStep, key: Key, before: SeenRecord | undefined): Promise<void> {
+    step.isAttempting = true;
+    step.hasFailed = false;
+    this.#unclaimInside(step.name);
+    try {
+      if (step.hasCompensation && (before === undefined || !hasOnlyBegun(before))) {
+        // If the job fails or is cancelled during the attempt, only this record shows that there may be something to undo.
+        const { attempts, postponements, error } = before ?? {};
+        const begun = {
+          name: key,
+          kind: step.kind,
+          state: "waiting",
+          hasCompensation: true,
+        } as const;
+        await this.#journal.store({ ...begun, attempts, postponements, error });
+      }
+      const attempt: Attempt = {
+        step,
+        key,
+        before,
+        number: (before?.attempts ?? 0) + 1,
+        startedMs: this.#init.client.context.clock.monotonic(),
+        controller: undefined,
+        committed: undefined,
+      };
+      await this.#call(attempt).then(
+        (result) => this.#storeResult(attempt, result),
+        (thrown) => this.#storeFailure(attempt, thrown),
+      );
+    } finally {
+      step.isAttempting = false;
+      this.#onProgress?.();
+    }
+  }
+
+  /** Lets the next attempt of a step use the names of the steps inside it again. They return their recorded outcomes. */
+  #unclaimInside(name: string): void {
+    for (const key of this.#nested.get(name) ?? []) {
+      this.#journal.unclaim(key);
+      this.#unclaimInside(String(decodeKey(key)));
+    }
+    this.#nested.delete(name);
+  }
+
+  async #call(attempt: Attempt): Promise<unknown> {
+    const { client, queue, id, scope } = this.#init;
+    const { step, number } = attempt;
+    const { tracer } = client.context;
+    const span = this.#init.span()?.run(() => tracer?.start(stepSpan(queue.name, step.name)));
+    span?.set(jobIdAttribute, id);
+    span?.set("mosaik.step.name", step.name);
+    span?.set("mosaik.step.attempt", number);
+    this.#running.add(attempt);
+    try {
+      return await inSpan(span, () => {
+        const run = () =>
+          callAs({ scope, step: step.name }, () => step.run(this.#forFunction(attempt)));
+        return step.timeoutMs === undefined ? run() : this.#within(step.timeoutMs, attempt, run);
+      });
+    } finally {
+      this.#running.delete(attempt);
+    }
+  }
+
+  /** A function that ignores its signal goes on, but its attempt has failed. */
+  #within(timeoutMs: number, attempt: Attempt, run: () => unknown): Promise<unknown> {
+    const { step } = attempt;
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    const timer = this.#init.client.context.clock.after(timeoutMs, () => {
+      const message = `the step "${step.name}" ran for longer than its timeoutMs of ${timeoutMs} ms`;
+      const error = new MosaikError("TIMEOUT", message);
+      step.isInDoubt = step.hasCompensation;
+      PLANTED: if (globalThis.plantedBug === "timeout-is-certain") step.isInDoubt = false;
+      reject(error);
+      controllerOf(attempt).abort(error);
+    });
+    new Promise((ran) => ran(run())).then(resolve, reject);
+    return promise.finally(() => timer.cancel());
+  }
+
+  async #storeResult(attempt: Attempt, result: unknown): Promise<void> {
+    let output: Uint8Array;
+    try {
+      output = this.#results.encode(result, this.#init.id);
+    } catch (cause) {
+      return this.#refuseResult(attempt, cause);
+    }
+    if (attempt.committed === undefined)
+      return this.#journal.store(this.#completion(attempt, output));
+    if (result !== undefined && !equalBytes(output, attempt.committed)) {
+      this.#journal.fail(
+        `the step "${attempt.step.name}" has returned another value than its transaction, whose value is the recorded result; ` +
+          "compute the result inside the transaction, or after the step",
+      );
+    }
+    return this.#journal.refresh();
+  }
+
+  async #storeFailure(attempt: Attempt, thrown: unknown): Promise<void> {
+    const { client, queue, id } = this.#init;
+    const { log, random } = client.context;
+    const { step, number, before } = attempt;
+    this.#journal.throwIfEnded();
+    if (attempt.committed !== undefined) {
+      if (attempt.controller?.signal.aborted) return this.#journal.refresh(); // it has timed out too late to matter
+      const message = `the step "${step.name}" has thrown after its transaction had completed it; move what follows the transaction into a step of its own`;
+      this.#journal.fail(message, thrown);
+    }
+    step.hasFailed = true;
+    // An ordinary error says nothing about an earlier attempt that was interrupted. A permanent error is the other
+    // system's final word on the request, so that attempt has had no effect either.
+    if (isPermanent(thrown)) step.isInDoubt = false;
+    const later = requestedPostponement(thrown, client.at(queue).time().wallMs);
+    const postponements = before?.postponements ?? 0;
+    const isFree = later !== undefined && postponements < postponementsMax;
+    const backoffMs = isPermanent(thrown) ? undefined : retryDelayMs(step.settings, number, random);
+    const dueInMs = isFree || backoffMs !== undefined ? (later?.delayMs ?? backoffMs) : undefined;
+    const facts = {
+      queue: queue.name,
+      id,
+      step: step.name,
+      attempt: number,
+      error: inspectable(thrown),
+    };
+    if (dueInMs === undefined) log.warn("a step has failed for good", facts);
+    else if (isFree) log.info("a step was postponed", { ...facts, retryInMs: dueInMs });
+    else log.warn("a step has failed, and will be retried", { ...facts, retryInMs: dueInMs });
+    await this.#journal.store({
+      ...this.#ended(attempt),
+      ...(isFree && { attempts: number - 1, postponements: postponements + 1 }),
+      error: describeFailure(thrown),
+      isInDoubt: step.isInDoubt,
+      pauseMs: later?.pausesQueue ? later.delayMs : undefined,
+      ...(dueInMs === undefined
+        ? { state: "failed", output: encodeStepError(thrown) }
+        : { state: "waiting", dueInMs }),
+    });
+  }
+
+  #ended({ step, key, before, number, startedMs }: Attempt) {
+    return {
+      name: key,
+      kind: step.kind,
+      attempts: number,
+      postponements: before?.postponements,
+      tookMs: Math.round(this.#init.client.context.clock.monotonic() - startedMs),
+      hasCompensation: step.hasCompensation,
+    };
+  }
+
+  #completion(attempt: Attempt, output: Uint8Array): StepChange {
+    return { ...this.#ended(attempt), state: "completed", output, after: attempt.step.after };
+  }
+
+  /** Another attempt would repeat the work of the step, and then fail in the same way. So the job fails at once. */
+  async #refuseResult(attempt: Attempt, cause: unknown): Promise<void> {
+    const message = unstorableResult(attempt.step.name);
+    if (attempt.step.hasCompensation && attempt.committed === undefined) {
+      // The step has had its effect. Without this record it would count as interrupted, and run again.
+      const error = describeFailure(new PermanentError(message, { cause }));
+      await this.#journal.store({
+        ...this.#ended(attempt),
+        state: "failed",
+        error,
+        isInDoubt: true,
+      });
+      // A job that is undoing its steps has to go on with the others.
+      if (this.#journal.ending !== undefined) return;
+    }
+    this.#journal.fail(message, cause);
+  }
+
+  /** If this throws, the transaction is not committed, so the step has had no effect. */
+  #encodeForCommit({ name }: OpenStep, result: unknown): Uint8Array {
+    try {
+      return this.#results.encode(result, this.#init.id);
+    } catch (cause) {
+      if (this.#journal.ending === undefined) this.#journal.fail(unstorableResult(name), cause);
+      throw new PermanentError(unstorableResult(name), { cause });
+    }
+  }
+
+  #forFunction(attempt: Attempt): Step {
+    const { queue, id, journalNumber } = this.#init;
+    const generation = attempt.before?.generation ?? this.#journal.generation;
+    const identity = [queue.name, id, journalNumber, generation, attempt.step.name];
+    PLANTED: if (globalThis.plantedBug === "key-per-attempt") identity.push(attempt.number);
+    return new StepContext(attempt, identity, (callback, options) =>
+      this.#transact(attempt, callback, options),
+    );
+  }
+
+  async #transact<Value>(
+    attempt: Attempt,
+    callback: (tx: Transaction) => Value | PromiseLike<Value>,
+    options: TransactionOptions | undefined,
+  ): Promise<Value> {
+    const { client, queue, key: id } = this.#init;
+    const throwIfOver = (): void => {
+      this.#journal.throwIfEnded();
+      attempt.controller?.signal.throwIfAborted();
+    };
+    let output: Uint8Array | undefined;
+    try {
+      throwIfOver();
+      const value = await runTransaction(client, callback, options, (value) => {
+        // After a timeout the fence still passes, until the data nodes have heard of the failure.
+        throwIfOver();
+        output = this.#encodeForCommit(attempt.step, value);
+        const change = this.#completion(attempt, output);
+        return [call(queue, commitStep, { id, token: this.#init.token(), change })];
+      });
+      attempt.committed = output;
+      return value;
+    } catch (error) {
+      if (isMosaikError(error, "TOO_LARGE") && error.data?.["field"] === "steps")
+        this.#journal.failAsFull();
+      throw error;
+    }
+  }
+}
+
+/** What the function of a step is given. Its key and its signal are made only if the function asks for them. */
+class StepContext implements Step {
+  /**
+   * They are own properties, so that `{ ...step }` copies them. All steps share their getters: with new getters for each
+   * step, as in an object literal, a worker spends several times as long on collecting garbage.
+   */
+  static readonly #lazy: PropertyDescriptorMap = {
+    idempotencyKey: {
+      enumerable: true,
+      get(this: StepContext) {
+        return idempotencyKeyOf(this.#identity);
+      },
+    },
+    signal: {
+      enumerable: true,
+      get(this: StepContext) {
+        return controllerOf(this.#attempt).signal;
+      },
+    },
+  };
+
+  declare readonly idempotencyKey: string;
+  declare readonly signal: AbortSignal;
+  readonly attempt: number;
+  readonly transaction: Step["transaction"];
+  readonly #attempt: Attempt;
+  readonly #identity: readonly unknown[];
+
+  constructor(attempt: Attempt, identity: readonly unknown[], transaction: Step["transaction"]) {
+    this.attempt = attempt.number;
+    this.transaction = transaction;
+    this.#attempt = attempt;
+    this.#identity = identity;
+    Object.defineProperties(this, StepContext.#lazy);
+  }
+}
+
+function controllerOf(attempt: Attempt): AbortController {
+  attempt.controller ??= new AbortController();
+  return attempt.controller;
+}
+
+/** True if a step has begun an attempt, and has stored nothing since. */
+function hasOnlyBegun({ state, dueAt }: SeenRecord): boolean {
+  return state === "waiting" && dueAt === 0;
+}
+
+/** True if a step that no run is working on may have had an effect, although it has no result. */
+export function isInDoubt(record: SeenRecord): boolean {
+  return record.isInDoubt || hasOnlyBegun(record);
+}
+
+function unstorableResult(step: string): string {
+  return `the result of the step "${step}" cannot be stored; return plain data of at most 256 KiB, such as an id`;
+}
+
+/** An error, its chain of causes, and the errors of each `AggregateError` among them. */
+function errorsBehind(thrown: unknown): Set<unknown> {
+  const found = new Set([thrown]);
+  // The loop also visits what it adds. The limit stops a getter that makes up a new cause every time.
+  for (const error of found) {
+    if (found.size > queueLimits.steps) break;
+    try {
+      if (error instanceof Error) found.add(error.cause);
+      if (error instanceof AggregateError) for (const each of error.errors) found.add(each);
+    } catch {
+      // It is a proxy, or has a getter that throws.
+    }
+  }
+  return found;
+}

@@ -1,0 +1,87 @@
+import type { KeyspaceClient } from "../../../client/client.ts";
+import { decodeKey } from "../../../engine/encoding/key-format.ts";
+import { type Call, type CollectionRef, call } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
+import { encodeJobId } from "../queue/job-format.ts";
+import { childJob } from "./children.ts";
+import { StepValues } from "./define-signal.ts";
+import { decodeChild } from "./operations/family-layout.ts";
+import type { StepRecord } from "./operations/step-layout.ts";
+import { listSteps, type StepPage } from "./operations/step-operations.ts";
+import type { JobStep } from "./step-api.ts";
+
+/** Reads the steps and waits of a job, in the order in which they were first stored. */
+export async function readTimeline(
+  client: KeyspaceClient,
+  queue: CollectionRef,
+  id: string,
+  earlier: boolean,
+  signal: AbortSignal | undefined,
+): Promise<JobStep[]> {
+  const key = encodeJobId(id);
+  const records: (readonly [Key, StepRecord])[] = [];
+  let last: StepPage | undefined;
+  for (let start: Key | undefined = ""; start !== undefined; start = last.next) {
+    const reading: Call<StepPage | null> = call(queue, listSteps, { id: key, start, earlier });
+    const page = await client.run(reading, { signal });
+    if (page === null) return [];
+    // The job was replaced or restarted between two pages.
+    if (
+      last !== undefined &&
+      (page.journal !== last.journal || page.generation !== last.generation)
+    ) {
+      return readTimeline(client, queue, id, earlier, signal);
+    }
+    records.push(...page.records);
+    PLANTED: if (globalThis.plantedBug === "unreceived-unlisted")
+      records.splice(
+        0,
+        records.length,
+        ...records.filter(([, { state }]) => state !== "unreceived"),
+      );
+    last = page;
+  }
+  const results = new StepValues(queue.name, "result of a step");
+  return records
+    .sort(([, a], [, b]) => a.number - b.number)
+    .map(([name, record]) => {
+      const step = describeStep(
+        timelineName(name, record),
+        record,
+        earlier || last?.hasEnded === true,
+      );
+      if (record.state === "failed") return step;
+      if (record.kind === "child" && record.target !== null) {
+        if (decodeChild(record.target).queue.codec !== results.codecId) return step;
+      }
+      try {
+        return { ...step, result: results.decode(record.output, id) };
+      } catch (error) {
+        return { ...step, unreadable: String(error) };
+      }
+    });
+}
+
+/** The name under which a record is listed. A signal that no wait has received has only the name of its definition. */
+function timelineName(key: Key, { signals }: StepRecord): string {
+  const name = decodeKey(key);
+  return typeof name === "string" ? name : signals.join("");
+}
+
+function describeStep(name: string, record: StepRecord, hasJobEnded: boolean): JobStep {
+  const { kind, startedAt, target, signals } = record;
+  const state = record.state === "waiting" && hasJobEnded ? "abandoned" : record.state;
+  return {
+    name,
+    kind,
+    state,
+    startedAt,
+    endedAt: record.endedAt || undefined,
+    dueAt: (state === "waiting" && record.dueAt) || undefined,
+    attempts: kind === "signal" || kind === "child" ? 0 : record.attempts,
+    result: undefined,
+    error: record.error || undefined,
+    ...(kind === "signal" && { signals }),
+    ...(kind === "child" && target !== null && { child: childJob(target) }),
+  };
+}

@@ -1,0 +1,147 @@
+import { checkOptions, fail, ok, type Result, type Span } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import type { KeyspaceClient } from "../../client/client.ts";
+import { checkCollectionName } from "../../client/definition.ts";
+import { collectionNameMax } from "../../config.ts";
+import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
+import { checkSpace, defaultSpace } from "../../spaces/names.ts";
+import { logParts } from "../event-log/define-event-log.ts";
+import type { EventOptions } from "../event-log/event-api.ts";
+import { eventOptions } from "../event-log/event-format.ts";
+import { type LogRetention, retentionLayout } from "../event-log/operations/log-layout.ts";
+import {
+  appendEvents,
+  type NewEvent,
+  newEventLayout,
+  setRetention,
+} from "../event-log/operations/log-operations.ts";
+import { thrownMessage } from "../jobs/failure.ts";
+import type { JobOptions } from "../jobs/queue/job.ts";
+import { decodeJobId, jobOptions, queueFormats } from "../jobs/queue/job-format.ts";
+import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/adding.ts";
+import { jobIdAttribute, withSpanContext } from "../jobs/spans.ts";
+
+/** A job or an event, with everything that is needed to add it. Its first fields are those of its target's definition. */
+export type OutboxEntry = {
+  readonly name: string;
+  readonly codec: string;
+  readonly space: string;
+} & (
+  | { readonly kind: "queue"; readonly job: NewJob }
+  | { readonly kind: "event-log"; readonly event: NewEvent; readonly retain: LogRetention }
+);
+
+/** An entry that is ready to be stored. */
+export interface PreparedEntry {
+  readonly bytes: Uint8Array;
+  /** Entries with the same target and key must be added in order. */
+  readonly key: string | undefined;
+  /** The span whose context the entry carries. The caller must end it. */
+  readonly span: Span | undefined;
+}
+
+/** The first byte of an entry. Entries outlive a deploy, so a change of their layout after a release must raise it. */
+const formatVersion = 1;
+
+const target = { name: layout.text(collectionNameMax), codec: layout.text(), space: layout.text() };
+
+// An entry is not a call of any operation, so whoever can write to the other database can do nothing but add.
+const entryLayout: Layout<readonly [version: number, OutboxEntry]> = layout.tuple(
+  layout.uint(),
+  layout.variant("kind", {
+    queue: { ...target, job: newJobLayout },
+    "event-log": { ...target, event: newEventLayout, retain: retentionLayout },
+  }),
+);
+
+/** Checks and encodes a job as `queue.add` does, and throws the same errors. */
+export function prepareJob(
+  { context }: KeyspaceClient,
+  queue: CollectionRef,
+  value: unknown,
+  options: JobOptions | undefined,
+): PreparedEntry & { readonly id: string } {
+  const format = queueFormats.get(queue);
+  if (format === undefined)
+    throw new TypeError("the queue of add() must be a definition made by defineQueue()");
+  checkOptions("add()", options, jobOptions);
+  const job = format.newJob(value, options, context);
+  const id = decodeJobId(job.id);
+  const span = context.tracer?.start(format.spans.addInTransaction);
+  span?.set(jobIdAttribute, id);
+  const { name, codec, space = defaultSpace } = queue;
+  const bytes = encodeEntry({ kind: "queue", name, codec, space, job: withSpanContext(job, span) });
+  // If replacements changed places, an older value would replace the last value.
+  return { id, bytes, key: options?.key ?? (job.replace ? id : undefined), span };
+}
+
+/** Checks and encodes an event as `log.append` does, and throws the same errors. */
+export function prepareEvent(
+  { context }: KeyspaceClient,
+  log: CollectionRef,
+  input: unknown,
+  options: EventOptions | undefined,
+): PreparedEntry {
+  const parts = logParts.get(log);
+  if (parts === undefined)
+    throw new TypeError("the log of append() must be a definition made by defineEventLog()");
+  checkOptions("append()", options, eventOptions);
+  const { format, retain } = parts;
+  const event = format.newEvent(input, options);
+  const span = context.tracer?.start(format.transactionSpan);
+  const { name, codec, space = defaultSpace } = log;
+  const bytes = encodeEntry({
+    kind: "event-log",
+    name,
+    codec,
+    space,
+    event: withSpanContext(event, span),
+    retain,
+  });
+  return { bytes, key: options?.key, span };
+}
+
+function encodeEntry(entry: OutboxEntry): Uint8Array {
+  return layout.encode(entryLayout, [formatVersion, entry]);
+}
+
+/**
+ * Decodes an entry, or says why the bytes are not an entry.
+ *
+ * @param ageMs - how long ago the entry was prepared. That much of a job's delay has passed.
+ */
+export function decodeOutboxEntry(bytes: Uint8Array, ageMs: number): Result<OutboxEntry, string> {
+  if (bytes[0] !== formatVersion)
+    return fail("the payload was not written by mosaik, or by a newer release than the relay's");
+  let entry: OutboxEntry;
+  try {
+    [, entry] = layout.decode(entryLayout, bytes);
+    checkCollectionName(entry.name);
+    checkSpace(entry.space);
+  } catch (error) {
+    return fail(`the payload is not a job or an event: ${thrownMessage(error)}`);
+  }
+  if (entry.kind !== "queue" || entry.job.delayMs === undefined) return ok(entry);
+  return ok({ ...entry, job: { ...entry.job, delayMs: Math.max(0, entry.job.delayMs - ageMs) } });
+}
+
+/** The calls that add up to 256 entries, in their order within each queue or log. */
+export function callsOfEntries(entries: readonly OutboxEntry[]): Call[] {
+  const groups = Map.groupBy(entries, ({ kind, name, codec }) =>
+    JSON.stringify([kind, name, codec]),
+  );
+  return [...groups.values()].flatMap((group): Call[] => {
+    const [first] = group as [OutboxEntry]; // no group is empty
+    const target = { name: first.name, kind: first.kind, codec: first.codec, space: first.space };
+    if (first.kind === "queue") {
+      const jobs = group.flatMap((entry) => ("job" in entry ? [entry.job] : []));
+      return [call(target, addJobs, jobs)];
+    }
+    const events = group.flatMap((entry) => ("event" in entry ? [entry.event] : []));
+    return [
+      // The log gets its retention, in case no node has opened it yet.
+      call(target, setRetention, { retain: first.retain, replaces: false }),
+      call(target, appendEvents, events),
+    ];
+  });
+}

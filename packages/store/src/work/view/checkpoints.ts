@@ -1,0 +1,250 @@
+/**
+ * The checkpoint of a view, which all nodes share. It is stored in an ordinary map, so it has the quota, the grants and
+ * the backups of a map, and the data nodes know nothing about views.
+ *
+ * | key | value |
+ * |---|---|
+ * | `h` | the {@link Head}, which names the complete checkpoint |
+ * | `c` id, number | a chunk of the entries of the checkpoint with this id |
+ * | `t` | nothing: whoever adds it may write the next checkpoint, and it expires when another one is due |
+ *
+ * @module
+ */
+
+import {
+  concatBytes,
+  digest,
+  inBatches,
+  isMosaikError,
+  looksTheSame,
+  MosaikError,
+} from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import {
+  addEntries,
+  deleteEntries,
+  getValue,
+  swapEntry,
+} from "../../collections/map/operations.ts";
+import { readPage } from "../../engine/common-operations.ts";
+import { decodeKey, encodeKey } from "../../engine/encoding/key-format.ts";
+import { Values } from "../../engine/encoding/values.ts";
+import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
+import { counterKey, type Key, type Range } from "../../engine/table.ts";
+import { defaultSpace } from "../../spaces/names.ts";
+import { type EventPage, readEvents } from "../event-log/operations/log-operations.ts";
+import { checkpointBytesPerMs, checkpointIntervalMs, chunkBytes } from "./config.ts";
+import type { LogViewDefinition } from "./define-view.ts";
+import { type Entries, newEntries } from "./entries.ts";
+
+/** How far a view has come in its log. */
+export interface ViewProgress {
+  readonly nextOffset: number;
+  /** A version of the key space at which the log had the events before that offset. */
+  readonly version: number;
+  /** How many of those events the view lacks. */
+  readonly missed: number;
+}
+
+/** The state of a view. */
+export interface Checkpoint<Value> {
+  readonly progress: ViewProgress;
+  readonly entries: Entries<Value>;
+}
+
+interface Head extends ViewProgress {
+  /** The version of the write with which its writer took the turn, so later checkpoints have higher ids. */
+  readonly id: number;
+  readonly chunks: number;
+  readonly bytes: number;
+}
+
+const count = layout.uint();
+const headLayout: Layout<Head> = layout.struct({
+  nextOffset: count,
+  version: count,
+  missed: count,
+  id: count,
+  chunks: count,
+  bytes: count,
+});
+/** A chunk holds a batch of entries. If one value makes the batch too large, the batch `continues` in the next chunk. */
+const chunkLayout = layout.struct({ continues: layout.flag, bytes: layout.bytes() });
+const batchLayout = layout.list(layout.tuple(layout.latin1(), layout.bytes()));
+
+const headKey = "h";
+const turnKey = "t";
+const chunkKey = (id: number, at: number): Key => `c${counterKey(id)}${counterKey(at)}`;
+
+/** Loads and saves the checkpoint of one version of a view. */
+export class ViewCheckpoints<Value> {
+  collection: CollectionRef;
+  readonly #client: KeyspaceClient;
+  readonly #log: CollectionRef;
+  readonly #values: Values<Value>;
+  readonly #wait: WaitOptions;
+
+  constructor(
+    client: KeyspaceClient,
+    view: Pick<LogViewDefinition<unknown, Value>, "name" | "version" | "codec">,
+    log: CollectionRef,
+    signal: AbortSignal,
+  ) {
+    // The data nodes compare the codec, and so refuse another format, or a view of another log that has the same name.
+    const codec = `view-${digest("mosaik/view/1", log.name, view.codec.id).slice(0, 16)}`;
+    this.collection = { name: `view.${view.name}.v${view.version}`, kind: "map", codec };
+    this.#client = client;
+    this.#log = log;
+    this.#values = new Values(this.collection.name, undefined, view.codec);
+    this.#wait = { signal };
+  }
+
+  /** Loads the checkpoint, if a view with this progress would gain by it. */
+  async load(own: ViewProgress): Promise<Checkpoint<Value> | undefined> {
+    for (let damaged: number | undefined; ; ) {
+      const { head, first } = await this.#readHead();
+      if (head === undefined || first === undefined) return undefined;
+      // A view never goes back, because its callers may have waited for an offset.
+      if (head.nextOffset <= own.nextOffset || !isBetter(head, own, first)) return undefined;
+      if (head.id === damaged) throw new MosaikError("CORRUPT_DATA", "a part of it was deleted");
+      const entries = await this.#readEntries(head);
+      if (entries !== undefined) return { progress: head, entries };
+      damaged = head.id; // unless another checkpoint has just replaced it
+    }
+  }
+
+  /** Replaces the checkpoint, unless that is at least as good. Returns false if it is not this node's turn. */
+  async save({ progress, entries }: Checkpoint<Value>): Promise<boolean> {
+    const { stored, head, first } = await this.#readHead();
+    if (head !== undefined && first !== undefined && !isBetter(progress, head, first)) return true;
+    const lifetime = Math.max(
+      checkpointIntervalMs,
+      Math.ceil((head?.bytes ?? 0) / checkpointBytesPerMs),
+    );
+    const turn = await this.#client.write(
+      [call(this.collection, addEntries, { entries: [[turnKey, new Uint8Array()]], lifetime })],
+      this.#wait,
+    );
+    if (turn.outputs[0] === 0) return false;
+    const id = turn.version;
+    const deleteOwn = () => this.#delete({ start: chunkKey(id, 0), end: chunkKey(id + 1, 0) });
+    const size = await this.#writeEntries(id, entries).catch(async (error: unknown) => {
+      await deleteOwn(); // half a checkpoint must not fill the key space
+      throw error;
+    });
+    const next = layout.encode(headLayout, { ...progress, id, ...size });
+    const swap = { key: headKey, expected: stored ?? null, next, lifetime: "forever" } as const;
+    // The read refuses the write if the log was dropped or restored since these events were folded.
+    const calls = [readAfter(this.#log, progress), call(this.collection, swapEntry, swap)];
+    const isSwapped = (await this.#client.write(calls, this.#wait)).outputs[1] === true;
+    // Writers with lower ids expect an earlier head, so their chunks can never be used again.
+    if (isSwapped) await this.#delete({ start: chunkKey(0, 0), end: chunkKey(id, 0) });
+    else await deleteOwn();
+    return isSwapped;
+  }
+
+  /** Reads the head, and the first offset of the log. That offset is `undefined` if the head belongs to a former log. */
+  async #readHead(): Promise<{ stored?: Uint8Array; head?: Head; first?: number | undefined }> {
+    // A checkpoint is replaced in one write with a read of its log, so a new one is created wherever the log is now.
+    const space = await this.#client.locate(this.#log, this.#wait);
+    if (space !== (this.collection.space ?? defaultSpace))
+      this.collection = { ...this.collection, space };
+    await this.#client.locate(this.collection, this.#wait);
+    const stored = await this.#run(call(this.collection, getValue, headKey));
+    if (stored === undefined) return {};
+    const head = layout.decode(headLayout, stored);
+    const page = await pageAfter(this.#client, this.#log, head, this.#wait);
+    return { stored, head, first: page?.first };
+  }
+
+  async #readEntries({ id, chunks }: Head): Promise<Entries<Value> | undefined> {
+    const entries = newEntries<Value>();
+    const parts: Uint8Array[] = [];
+    for (let at = 0; at < chunks; at++) {
+      const stored = await this.#run(call(this.collection, getValue, chunkKey(id, at)));
+      if (stored === undefined) return undefined;
+      const { continues, bytes } = layout.decode(chunkLayout, stored);
+      parts.push(bytes);
+      if (continues) continue;
+      for (const [key, value] of layout.decode(batchLayout, concatBytes(...parts.splice(0))))
+        entries.set(String(decodeKey(key)), this.#values.decode(value));
+    }
+    return entries;
+  }
+
+  async #writeEntries(
+    id: number,
+    entries: Entries<Value>,
+  ): Promise<Omit<Head, keyof ViewProgress | "id">> {
+    const size = { chunks: 0, bytes: 0 };
+    const batches = inBatches(this.#encode(entries), {
+      bytesMax: chunkBytes,
+      bytesOf: ([key, value]) => 8 + key.length + value.length,
+    });
+    for (const batch of batches) {
+      const whole = layout.encode(batchLayout, batch);
+      size.bytes += whole.length;
+      for (let from = 0; from < whole.length; from += chunkBytes) {
+        const to = from + chunkBytes;
+        const chunk = { continues: to < whole.length, bytes: whole.subarray(from, to) };
+        const entry = [chunkKey(id, size.chunks++), layout.encode(chunkLayout, chunk)] as const;
+        await this.#run(
+          call(this.collection, addEntries, { entries: [entry], lifetime: "forever" }),
+        );
+      }
+    }
+    return size;
+  }
+
+  *#encode(entries: Entries<Value>): Generator<[Key, Uint8Array]> {
+    for (const [key, value] of entries.entries()) {
+      const bytes = this.#values.encode(value, key);
+      // A node that continued from a changed value would come to another result than this one.
+      if (!looksTheSame(this.#values.decode(bytes), value)) {
+        const message = `the codec does not restore the value of "${key}" as it is; use plain data instead of a class, or give the view a codec that knows the class`;
+        throw new MosaikError("INVALID_VALUE", message);
+      }
+      yield [encodeKey(key), bytes];
+    }
+  }
+
+  async #delete(range: Range): Promise<void> {
+    for (let isDone = false; !isDone; ) {
+      const { entries, isLast } = await this.#run(call(this.collection, readPage, range));
+      const keys = entries.map(([key]) => key);
+      if (keys.length > 0) await this.#run(call(this.collection, deleteEntries, keys));
+      isDone = isLast;
+    }
+  }
+
+  #run<Output>(request: Call<Output>): Promise<Output> {
+    return this.#client.run(request, this.#wait);
+  }
+}
+
+/** Whether `a` will lack fewer events than `b` in a log that now begins at `first`, or as few and has come further. */
+function isBetter(a: ViewProgress, b: ViewProgress, first: number): boolean {
+  const lacks = ({ missed, nextOffset }: ViewProgress) => missed + Math.max(0, first - nextOffset);
+  return lacks(a) === lacks(b) ? a.nextOffset > b.nextOffset : lacks(a) < lacks(b);
+}
+
+function readAfter(log: CollectionRef, { nextOffset, version }: ViewProgress): Call<EventPage> {
+  return call(log, readEvents, { kind: "resume", offset: nextOffset, version });
+}
+
+/** Reads the events that follow a progress. The result is `undefined` if the log was dropped or rolled back since. */
+export async function pageAfter(
+  client: KeyspaceClient,
+  log: CollectionRef,
+  progress: ViewProgress,
+  options: WaitOptions | undefined,
+): Promise<EventPage | undefined> {
+  try {
+    return await client.run(readAfter(log, progress), options);
+  } catch (error) {
+    // Without an offset, the error says that the whole key space is lost.
+    if (isMosaikError(error, "DATA_LOST") && error.data?.["offset"] !== undefined) return undefined;
+    throw error;
+  }
+}

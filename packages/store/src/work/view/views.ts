@@ -1,0 +1,124 @@
+import { checkDefinition, checkOptions, MosaikError } from "@mosaik/primitives";
+import type { Streams } from "@mosaik/streams";
+import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import type { KeyspaceClient } from "../../client/client.ts";
+import type { Keyspace } from "../../client/keyspace.ts";
+import { version } from "../../version.ts";
+import { isEventLog, type LogViewDefinition, type StreamViewDefinition } from "./define-view.ts";
+import { type ReportedView, ViewsSection } from "./diagnostics.ts";
+import { LogView } from "./log-view.ts";
+import { type FoldOptions, StreamView } from "./stream-view.ts";
+import type { View } from "./view.ts";
+
+/**
+ * Creates the views service, for a node that you assemble with `composeNode`. A node from
+ * `createNode` already has it as `node.views`.
+ *
+ * @example
+ * ```ts
+ * import { discovery, keyspaceClient, streams, views } from "mosaik/advanced";
+ *
+ * const services = { discovery: discovery(), streams: streams(), ...keyspaceClient(), views: views() };
+ * ```
+ */
+export function views(): ServiceFactory<Views, { streams: Streams; data: Keyspace }> {
+  return {
+    package: { name: "@mosaik/store", version },
+    dependencies: ["streams", "data"],
+    create: (context, { streams, data }) => new Views(context, streams, data.client),
+  };
+}
+
+interface Folded {
+  readonly view: View<unknown>;
+  readonly identity: Pick<ReportedView, "name" | "version" | "from">;
+}
+
+/** Computes materialized views. Available as `node.views`. */
+export class Views implements Service {
+  readonly #context: ServiceContext;
+  readonly #streams: Streams;
+  readonly #client: KeyspaceClient;
+  readonly #folded = new Map<string, Folded>();
+  #isClosed = false;
+
+  constructor(context: ServiceContext, streams: Streams, client: KeyspaceClient) {
+    this.#context = context;
+    this.#streams = streams;
+    this.#client = client;
+    context.diagnostics.addSection(ViewsSection, () => [...this.#folded.values()].map(report));
+  }
+
+  /**
+   * Computes a view of an event log on this node, and keeps it up to date. It continues from the
+   * checkpoint that the nodes share in the key space, and outlasts outages of the data nodes.
+   *
+   * @returns The view, which is incomplete until `when.ready()` is met.
+   * @throws `ALREADY_EXISTS` if this node already folds the view, and `CLOSED` if the node is closed.
+   * @example
+   * ```ts
+   * const view = node.views.fold(Revenue);
+   *
+   * async function revenueOf(city: string) {
+   *   await view.when.ready();
+   *   return view.get(city) ?? 0;
+   * }
+   * ```
+   */
+  fold<Event, Value>(definition: LogViewDefinition<Event, Value>): LogView<Value>;
+  /**
+   * Computes a view of a live stream. It begins with the initial state and the recent items of each
+   * producer, and needs no data node.
+   */
+  fold<Item, Value>(
+    definition: StreamViewDefinition<Item, Value>,
+    options?: FoldOptions,
+  ): View<Value>;
+  fold(
+    definition: LogViewDefinition<unknown, unknown> | StreamViewDefinition<unknown, unknown>,
+    options: FoldOptions = {},
+  ): View<unknown> {
+    if (this.#isClosed) throw new MosaikError("CLOSED", "the views service is closed");
+    checkDefinition(definition, "defineView");
+    checkOptions("fold()", options, isOfLog(definition) ? {} : { peers: true });
+    const { name, version, from } = definition;
+    const id = `${version} ${name}`;
+    // A reloaded module may have changed the view's functions.
+    if (this.#context.lifecycle.hasHotReloads) void this.#folded.get(id)?.view.close();
+    if (this.#folded.has(id)) {
+      const message = `this node already folds the view "${name}"; use that one or close it first`;
+      throw new MosaikError("ALREADY_EXISTS", message);
+    }
+    const onClose = (): void => {
+      if (this.#folded.get(id)?.view === view) this.#folded.delete(id);
+    };
+    const view: View<unknown> = isOfLog(definition)
+      ? new LogView(this.#client, definition, onClose)
+      : new StreamView(this.#context, this.#streams, definition, options, onClose);
+    this.#folded.set(id, { view, identity: { name, version, from: from.name } });
+    return view;
+  }
+
+  /** Closes all views. `node.close()` calls this method for you. It is safe to call more than once. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#folded.values()].map(({ view }) => view.close()));
+  }
+}
+
+function isOfLog(definition: {
+  readonly from: unknown;
+}): definition is LogViewDefinition<unknown, unknown> {
+  return isEventLog(definition.from);
+}
+
+function report({ view, identity }: Folded): ReportedView {
+  return {
+    ...identity,
+    ready: view.when.ready().met,
+    entries: view.size,
+    missed: view.missed,
+    ...(view instanceof LogView && { nextOffset: view.nextOffset }),
+    ...(view.error && { error: view.error.code }),
+  };
+}
