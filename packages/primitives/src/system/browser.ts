@@ -79,7 +79,7 @@ export const systemRandom: Random = pooledRandom((bytes) => {
   }
 });
 
-/** Does nothing: a browser does not let a page start a garbage collection. */
+/** Does nothing: a browser has no diagnostics channels. */
 export function countRead(_bytes: number): void {}
 
 /** A page has no script, and its host is the site that serves it. */

@@ -13,6 +13,7 @@ import { baseInit, type CliNode } from "../../network/join.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { whenTerminated } from "../../output/repeat.ts";
 import type { Line } from "../../terminal/text.ts";
+import { collectYoungBuffers } from "./young-buffers.ts";
 
 type Relay = NonNullable<Libp2pTransportOptions["relay"]>;
 
@@ -55,6 +56,7 @@ export async function runNode(
 ): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
   const data = placeOfData(options);
+  using _collecting = collectYoungBuffers();
   const node = await startNode(environment, options, data);
   try {
     const { health, metrics } = options;

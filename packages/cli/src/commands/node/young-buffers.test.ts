@@ -1,9 +1,11 @@
 import { memoryUsage } from "node:process";
 import { getHeapSpaceStatistics } from "node:v8";
+import { countRead } from "@mosaik/primitives/system";
 import { expect, it } from "vitest";
-import { countRead } from "./young-buffers.ts";
+import { collectYoungBuffers } from "./young-buffers.ts";
 
 it("frees buffers that were read and dropped, without a full collection", async () => {
+  using _collecting = collectYoungBuffers();
   const before = memoryUsage().arrayBuffers;
   const pieceBytes = 64 * 1024;
   const megabytes = (bytes: number) => bytes / 1024 / 1024;
@@ -15,6 +17,7 @@ it("frees buffers that were read and dropped, without a full collection", async 
 });
 
 it("keeps the young generation small while reading leaves objects behind, but no buffers", () => {
+  using _collecting = collectYoungBuffers();
   // V8 enlarges the young generation only if some objects survive, so each round's stay until the next.
   let objects: object[] = [];
   let largestBytes = 0;
