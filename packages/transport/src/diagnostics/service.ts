@@ -82,14 +82,15 @@ export function diagnostics(options: DiagnosticsOptions = {}): ServiceFactory<Di
   checkOptions("diagnostics", options, optionNames);
   const { readKey, loopback = true } = options;
   const { localKey = async () => undefined } = options;
-  const access = {
-    rules: { readKey: proofKey(readKey), loopback },
-    localKey: async () => proofKey(await localKey()),
-  };
+  const rules = { readKey: proofKey(readKey), loopback };
   return {
     package: { name: "@mosaik/transport", version },
     dependencies: [],
-    create: (context) => new DiagnosticsService(context, access, readKey),
+    create(context) {
+      // The key may come from a real disk, which virtual time must not overtake.
+      const loadKey = async () => proofKey(await context.clock.load(localKey()));
+      return new DiagnosticsService(context, { rules, localKey: loadKey }, readKey);
+    },
   };
 }
 
