@@ -44,6 +44,14 @@ describe.each([...packages.keys()])("%s as it is published", (name) => {
     expect(tarball(name).manifest).not.toMatch(/mosaik-source|"workspace:|"\.\/src/);
   });
 
+  it("has the entry points that it has in the repository", async () => {
+    const source = await readFile(join(packages.get(name)?.folder ?? "", "package.json"), "utf8");
+    const { exports } = JSON.parse(source, (key, value) =>
+      key === "mosaik-source" ? undefined : value,
+    );
+    expect(JSON.parse(tarball(name).manifest).exports).toEqual(exports);
+  });
+
   it("holds what was built, its licence and its README, and no test", () => {
     const { paths } = tarball(name);
     // The adapters have no root entry. publint checks that each of their entries has its files.

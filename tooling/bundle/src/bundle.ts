@@ -37,7 +37,7 @@ export async function bundle(entry: string): Promise<Bundle> {
 }
 
 /** The configuration of Vite for a page with all that a module exports. */
-export function configOf(entry: string, ...plugins: readonly Plugin[]): InlineConfig {
+function configOf(entry: string, ...plugins: readonly Plugin[]): InlineConfig {
   const exporting: Plugin = {
     name: "entry",
     enforce: "pre",

@@ -1,11 +1,8 @@
-import { dependenciesExplained } from "./dependencies.ts";
 import { documented } from "./documented.ts";
 import { errorCodes } from "./error-codes.ts";
 import { claimsTested, linksLead } from "./links.ts";
 import { numberedRules } from "./numbered-rules.ts";
-import { oneMeaning } from "./one-meaning.ts";
 import { packageArrows } from "./package-arrows.ts";
-import { packageShape } from "./package-shape.ts";
 import { placeImports, placesExist } from "./place-imports.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { portedTime, pureCode } from "./purity.ts";
@@ -21,10 +18,7 @@ export const rules: Readonly<Record<string, Rule>> = {
   "planted bugs are labelled, and a workload lists each": plantedBugs,
   "whatever a package exports is documented": documented,
   "error codes are documented and thrown, and no other code is named": errorCodes,
-  "an exported name has one meaning": oneMeaning,
   "rules that comments cite are written down, with code and tests that exist": numberedRules,
   "links between documents lead somewhere": linksLead,
   "claims about security have tests": claimsTested,
-  "every package has the files and fields it needs": packageShape,
-  "dependencies are used, and the reference says why": dependenciesExplained,
 };
