@@ -1053,6 +1053,9 @@ importers:
 
   tooling/release:
     devDependencies:
+      '@changesets/read':
+        specifier: 1.0.1
+        version: 1.0.1
       '@mosaik/discovery':
         specifier: workspace:*
         version: link:../../packages/discovery

@@ -7,6 +7,7 @@ export const root = join(import.meta.dirname, "..", "..", "..");
 /** A package that is published. */
 export interface Published {
   readonly name: string;
+  readonly version: string;
   readonly folder: string;
   /** The names of the packages of this repository that it needs to run. */
   readonly needs: readonly string[];
@@ -14,20 +15,22 @@ export interface Published {
 
 interface Manifest {
   readonly name: string;
+  readonly version: string;
   readonly private?: boolean;
   readonly dependencies?: Readonly<Record<string, string>>;
 }
 
 /** All packages that are published, by name. */
-export async function publishedPackages(): Promise<ReadonlyMap<string, Published>> {
+export async function publishedPackages(workspace = root): Promise<ReadonlyMap<string, Published>> {
   const packages = new Map<string, Published>();
-  for await (const file of glob("packages/*/package.json", { cwd: root })) {
-    const manifest: Manifest = JSON.parse(await readFile(join(root, file), "utf8"));
+  for await (const file of glob("packages/*/package.json", { cwd: workspace })) {
+    const manifest: Manifest = JSON.parse(await readFile(join(workspace, file), "utf8"));
     if (manifest.private) continue;
     const needs = Object.entries(manifest.dependencies ?? {})
       .filter(([, range]) => range.startsWith("workspace:"))
       .map(([name]) => name);
-    packages.set(manifest.name, { name: manifest.name, folder: join(root, dirname(file)), needs });
+    const { name, version } = manifest;
+    packages.set(name, { name, version, folder: join(workspace, dirname(file)), needs });
   }
   return packages;
 }
