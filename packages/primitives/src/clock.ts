@@ -15,8 +15,8 @@ export interface Clock {
   /** Runs a function once, after the current turn of the event loop and its promise callbacks. */
   soon(run: () => void): void;
   /**
-   * Waits for an `import()`. Virtual time stands still meanwhile, so a simulation takes the same
-   * course whether or not the module was loaded before.
+   * Waits for an `import()`, or another read of the real disk. Virtual time stands still meanwhile,
+   * so a simulation takes the same course however long that takes.
    */
   load<Module>(importing: Promise<Module>): Promise<Module>;
 }

@@ -12,7 +12,7 @@ describe("publishedPackages", () => {
 describe("withNeeds", () => {
   const package_ = (name: string, needs: readonly string[]): [string, Published] => [
     name,
-    { name, folder: "", needs },
+    { name, version: "1.0.0", folder: "", needs },
   ];
 
   it("follows needs of needs, once each", () => {
