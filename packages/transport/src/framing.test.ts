@@ -1,6 +1,6 @@
 import { concatBytes, encodeHex } from "@mosaik/primitives";
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import {
   FrameReader,
   type FrameSink,
@@ -133,7 +133,7 @@ describe("frames", () => {
       fc.property(fc.array(fc.uint8Array({ maxLength: 64 }), { maxLength: 8 }), (chunks) => {
         read(chunks);
       }),
-      { numRuns: 100_000 },
+      { numRuns: inject("fuzzCases") },
     );
   });
 });

@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import { closeTextBytesMax, decodeClose, encodeClose } from "./protocol.ts";
 
 describe("a close frame", () => {
@@ -34,7 +34,7 @@ describe("a close frame", () => {
       fc.property(fc.uint8Array({ maxLength: 300 }), (payload) => {
         expect(decodeClose(payload, {}).by).toBe("remote");
       }),
-      { numRuns: 100_000 },
+      { numRuns: inject("fuzzCases") },
     );
     expect(decodeClose(new Uint8Array(1), {}).name).toBe("protocol-violation");
   });

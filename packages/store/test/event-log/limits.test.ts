@@ -5,12 +5,14 @@ import { Values } from "../../src/engine/encoding/values.ts";
 import { call } from "../../src/engine/operation.ts";
 import { groupRef } from "../../src/work/event-log/group-names.ts";
 import { defineEventLog, type EventLog } from "../../src/work/event-log/index.ts";
+import { logLimits } from "../../src/work/event-log/operations/limits.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { defineQueue, PermanentError } from "../../src/work/jobs/index.ts";
 import { defaultQueueRules } from "../../src/work/jobs/queue/operations/limits.ts";
 import { registerWorker } from "../../src/work/jobs/queue/operations/registering.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { hang } from "../jobs/setup.ts";
+import { lowerLimits } from "../lower-limits.ts";
 import { append, numbers, range, untilDone, withLog } from "./setup.ts";
 
 const Texts = defineEventLog("texts", { schema: z.string() });
@@ -78,15 +80,18 @@ describe("a group in a small key space", () => {
 });
 
 describe("the limits of a group", () => {
-  it("leave the rest of a blocked backlog in the log", () =>
-    inCluster(async (cluster) => {
+  it("leave the rest of a blocked backlog in the log", () => {
+    // Each event counts with its value and its overhead, so the 19th reaches the limit.
+    lowerLimits(logLimits, { heldBytes: 1_000_000 });
+    return inCluster(async (cluster) => {
       await cluster.dataNodes(1);
       const log = await (await cluster.client()).open(Texts);
-      await log.appendMany(texts(150, 500_000, "k"));
+      await log.appendMany(texts(30, 50_000, "k"));
       log.work("g", hang, { concurrency: 2 });
       await cluster.sleep(5_000);
-      expect(await log.group("g").status()).toMatchObject({ lag: 150, nextOffset: 134 });
-    }));
+      expect(await log.group("g").status()).toMatchObject({ lag: 30, nextOffset: 19 });
+    });
+  });
 
   it("let it deliver events with the longest ids and keys that a data node accepts", () =>
     withLog({}, async (log, cluster, node) => {

@@ -12,6 +12,7 @@ import {
   signalsOf,
 } from "../../../src/work/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
+import { lowerLimits } from "../../lower-limits.ts";
 import { collect, hang, numbers, withQueue } from "../setup.ts";
 
 const once = { retry: { attempts: 1 } };
@@ -211,8 +212,9 @@ describe("failures", () => {
     }),
   );
 
-  it("of a group are retried once each, even if they fail again at once", () =>
-    withQueue(once, async (queue, cluster) => {
+  it("of a group are retried once each, even if they fail again at once", () => {
+    lowerLimits(queueLimits, { listedIds: 300 });
+    return withQueue(once, async (queue, cluster) => {
       const count = queueLimits.listedIds + 100;
       let runs = 0;
       const handle = (value: number) => Promise.reject(runs++ > 0 ? refused(value) : "other");
@@ -227,7 +229,8 @@ describe("failures", () => {
       await allFailed();
       expect(runs).toBe(2 * count + 1);
       expect(await queue.failures()).toMatchObject([{ id: group?.id, jobs: count }, { jobs: 1 }]);
-    }));
+    });
+  });
 
   it("are retried past the jobs whose steps were undone", () =>
     withQueue(once, async (queue) => {

@@ -9,6 +9,7 @@ import {
   type Step,
 } from "../../../src/work/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
+import { lowerLimits } from "../../lower-limits.ts";
 import { hang, nextDecline, numbers, recordingLogger, withQueue } from "../setup.ts";
 import { Approval, createLimiter, failOnce, refuse, timeline, untilState } from "./handlers.ts";
 
@@ -188,9 +189,10 @@ describe("a step that waits for its next attempt", () => {
       expect(await queue.get(job.id)).toMatchObject({ losses: 0 });
     }));
 
-  it("keeps its worker from taking new jobs once it has too many such handlers", () =>
-    withQueue({}, async (queue, cluster) => {
-      const count = queueLimits.parkedHandlers + 200;
+  it("keeps its worker from taking new jobs once it has too many such handlers", () => {
+    lowerLimits(queueLimits, { parkedHandlers: 100 });
+    return withQueue({}, async (queue, cluster) => {
+      const count = queueLimits.parkedHandlers + 70;
       const { log, lines } = recordingLogger();
       const own = await (await cluster.client({ log })).open(
         numbers({ retry: { backoffMs: 60_000 } }),
@@ -205,7 +207,8 @@ describe("a step that waits for its next attempt", () => {
       expect(lines.filter(([message]) => message.includes("takes no new jobs"))).toHaveLength(1);
       await cluster.sleep(120_000);
       expect(await queue.counts()).toMatchObject({ sleeping: 0, waiting: 0, failed: 0 });
-    }));
+    });
+  });
 
   it("pays no attempt for being told to wait, and can pause its queue", () =>
     withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {

@@ -1,4 +1,5 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import type { Directory } from "@mosaik/primitives/storage";
 import { compareKeys, type Key, readKey, writeKey } from "../../table.ts";
 import { damaged, type RowChange, type RowReader, type RowStore } from "../row-store.ts";
@@ -106,13 +107,11 @@ export class ModelRows implements RowStore {
 }
 
 function readerOf(rows: ReadonlyMap<number, Row>): RowReader {
-  const sorted = [...rows.values()]
-    .flatMap(({ start, bytes }) => (start === undefined ? [] : [{ start, bytes }]))
-    .sort((a, b) => compareKeys(a.start, b.start));
+  const blocks = new SortedTree<Key, Uint8Array>(compareKeys);
+  for (const { start, bytes } of rows.values()) if (start !== undefined) blocks.set(start, bytes);
   return {
     read: (id) => rows.get(id)?.bytes.slice(),
-    below: (bound, orEqual) =>
-      sorted.findLast(({ start }) => start < bound || (orEqual && start === bound))?.bytes.slice(),
+    below: (bound, orEqual) => blocks.below(bound, orEqual)?.slice(),
   };
 }
 
