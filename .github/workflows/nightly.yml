@@ -15,7 +15,7 @@ jobs:
       matrix:
         include:
           - name: unit tests, complete
-            run: MOSAIK_COMPLETE=1 pnpm test
+            run: export MOSAIK_COMPLETE=1 && pnpm test && pnpm test:slow
           - name: integration tests, complete
             run: MOSAIK_COMPLETE=1 pnpm test:integration
           - name: upgrade and outside validators

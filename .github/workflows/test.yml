@@ -27,7 +27,9 @@ jobs:
       - uses: ./.github/actions/install
         with:
           node: ${{ matrix.node }}
+      - run: pnpm check
       - run: pnpm test
+      - run: pnpm test:slow
       - run: pnpm test:integration
 
   tutorials:

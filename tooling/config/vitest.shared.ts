@@ -28,6 +28,7 @@ export default defineConfig({
     // not use.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     env: processEnv,
+    tags: [{ name: "slow", description: "Left to `pnpm test:slow`, since it computes for long." }],
     // These only stop tests that hang. A slow test is not a failure, since machines differ and are busy.
     testTimeout: 180_000,
     hookTimeout: 180_000,

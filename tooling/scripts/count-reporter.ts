@@ -1,7 +1,18 @@
-import type { Reporter, SerializedError, TestModule } from "vitest/node";
+import type { Reporter, SerializedError, TestCase, TestModule, Vitest } from "vitest/node";
 
 /** Ends a run with one plain line: `N passed, N failed, N skipped`. */
 export default class CountReporter implements Reporter {
+  #tagsFilter: readonly string[] = [];
+
+  onInit({ config }: Vitest): void {
+    this.#tagsFilter = config.tagsFilter ?? [];
+  }
+
+  /** Vitest reports the tests that a tag leaves out as skipped, but another command runs them. */
+  #isOfOtherTier({ tags }: TestCase): boolean {
+    return this.#tagsFilter.includes(tags.includes("slow") ? "!slow" : "slow");
+  }
+
   onTestRunEnd(
     modules: readonly TestModule[],
     unhandledErrors: readonly SerializedError[] = [],
@@ -10,6 +21,7 @@ export default class CountReporter implements Reporter {
     for (const module of modules) {
       const tests = [...module.children.allTests()];
       for (const test of tests) {
+        if (this.#isOfOtherTier(test)) continue;
         const { state } = test.result();
         count[state === "pending" ? "skipped" : state]++;
       }

@@ -1,6 +1,8 @@
-// Runs one tier of tests. The name of a test file decides its tier: see CONTRIBUTING.md.
+// Runs one tier of tests. CONTRIBUTING.md says which test belongs to which tier.
 //
-//   pnpm test               lint, types, unit tests and smoke tests
+//   pnpm test               the unit tests that are not tagged "slow", and the smoke tests
+//   pnpm check              lint, types, and unused exports and dependencies
+//   pnpm test:slow          the unit tests that are tagged "slow"
 //   pnpm test:integration   the tests with processes, sockets, packed packages and browsers
 //   pnpm test:nightly       the upgrade, and the checks by outside validators
 //   pnpm test FILTER…       the matching tests of any tier, without a browser; arguments go to vitest
@@ -61,6 +63,11 @@ const lint: Step = {
   command: "biome",
   args: ["ci", "--error-on-warnings", `--colors=${colors}`, "."],
 };
+const unused: Step = {
+  name: "unused",
+  command: "knip",
+  args: ["--config", "tooling/config/knip.json", "--no-config-hints"],
+};
 const bundle: Step = {
   name: "bundle",
   command: "node",
@@ -72,9 +79,20 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
   switch (args[0]) {
     case undefined:
       return [
-        [lint, typecheck, bundle],
-        [vitest("unit and smoke tests", "--project=unit", "--project=smoke")],
+        [bundle],
+        [
+          vitest(
+            "unit and smoke tests",
+            "--project=unit",
+            "--project=smoke",
+            "--tags-filter=!slow",
+          ),
+        ],
       ];
+    case "--check":
+      return [[lint, typecheck, unused]];
+    case "--slow":
+      return [[vitest("slow unit tests", "--project=unit", "--tags-filter=slow")]];
     case "--integration":
       return [
         [bundle],
@@ -85,7 +103,7 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
     case "--nightly":
       return [[bundle], [vitest("nightly tests", "--project=nightly")]];
     default:
-      return [[lint, typecheck, bundle], [vitest("tests", ...args)]];
+      return [[bundle], [vitest("tests", ...args)]];
   }
 }
 
@@ -147,7 +165,7 @@ async function report(step: Step): Promise<void> {
 for (const steps of stagesOf(process.argv.slice(2))) {
   print(`Running: ${steps.map((step) => step.name).join(", ")}`);
   await Promise.all(steps.map(report));
-  // If the first stage fails, the code is not worth testing. Later stages do not depend on each other.
+  // The tests cannot run without the bundle. Other stages do not depend on each other.
   if (process.exitCode === 1 && steps.includes(bundle)) break;
 }
 print(formatCounts(total));
