@@ -229,29 +229,45 @@ describe("the published declarations, without `skipLibCheck`", () => {
   });
 });
 
-describe("a selective install of @mosaik/streams", () => {
-  let home = "";
+// pnpm lets a program import only the packages that it has named. The command has no example in TypeScript.
+describe.each([...packages.values()].filter(({ name }) => name !== "@mosaik/cli"))(
+  "the README of $name",
+  ({ name, folder: source }) => {
+    it("has examples that run with the packages of its install line", {
+      timeout: installMs,
+    }, async () => {
+      const text = await readFile(join(source, "README.md"), "utf8");
+      const named = /^npm install (.+)$/m.exec(text)?.[1]?.split(" ") ?? [];
+      expect(named).toContain(name);
+      expect(named.includes("mosaik")).toBe(name === "mosaik");
+      const home = await project(
+        `package-${basename(source)}`,
+        "pnpm init",
+        `pnpm add ${named.join(" ")}`,
+      );
 
-  beforeAll(async () => {
-    home = await project("selective", "npm install @mosaik/streams");
-    await asUser("npm pkg set type=module", home);
-  }, installMs);
-
-  it("puts no Raft and no WebRTC on disk", async () => {
-    const names = await installedPackages(join(home, "node_modules"));
-    expect(names).toEqual(expect.arrayContaining(["@mosaik/streams"]));
-    expect(names.filter((name) => /raft|groups|webrtc|react-native/i.test(name))).toEqual([]);
-  });
-
-  it("runs a program of two nodes", { timeout: checkMs }, async () => {
-    const program = join(root, "tooling/release/src/two-nodes.ts");
-    await copyFile(program, join(home, basename(program)));
-    const printed = await run(process.execPath, [basename(program)], {
-      cwd: home,
-      timeoutMs: checkMs,
+      const examples = [...text.matchAll(/^```ts\n(.*?)^```$/gms)];
+      expect(examples).not.toEqual([]);
+      for (const [, code = ""] of examples) {
+        await writeFile(join(home, "example.mts"), code);
+        const printed = await run(process.execPath, ["example.mts"], {
+          cwd: home,
+          timeoutMs: checkMs,
+        });
+        for (const [, promised] of code.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm))
+          expect(printed.split("\n")).toContain(promised);
+      }
     });
-    expect(printed.trim()).toBe("received 20 21 22");
-  });
+  },
+);
+
+it("installing @mosaik/streams puts no Raft and no WebRTC on disk", {
+  timeout: installMs,
+}, async () => {
+  const home = await project("selective", "npm install @mosaik/streams");
+  const names = await installedPackages(join(home, "node_modules"));
+  expect(names).toContain("@mosaik/streams");
+  expect(names.filter((name) => /raft|groups|webrtc|react-native/i.test(name))).toEqual([]);
 });
 
 describe("the mosaik command, installed into an empty folder", () => {
