@@ -118,7 +118,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     hint: "run the same major version of mosaik on both sides",
   },
   UNSUPPORTED: {
-    meaning: "The node does not run the requested service, or is a witness and keeps no state.",
+    meaning: "The node does not run the requested service.",
     hint: "ask another node, or add the service to that node",
   },
   INVALID_CONFIG: {
@@ -201,7 +201,6 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   section: "run the same version of mosaik on both sides",
   collection:
     "choose another name, or use the definition that created the collection; mosaik collections ls shows its kind and codec",
-  witness: "query another member",
   address: "use an address such as 192.0.2.1:4180 or /ip4/192.0.2.1/tcp/4180",
   invite: "copy the whole line, from 'mosaik:' to its end, and use the network that it is for",
   "group-key":

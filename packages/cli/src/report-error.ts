@@ -33,7 +33,6 @@ const exitCodeByDetail: Readonly<Partial<Record<ErrorDetail, number>>> = {
   settings: exitCodes.failed, // 124 is kept for --timeout
   runtime: exitCodes.failed, // no peer has refused anything
   section: exitCodes.failed,
-  witness: exitCodes.failed,
 };
 
 /** The exit code for an error that ended a command. */

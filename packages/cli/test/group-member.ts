@@ -3,11 +3,10 @@
 import { noMachine } from "@mosaik/groups";
 import { fileStorage } from "@mosaik/groups/node";
 import { createNode, lanTimings, parseGroupKey } from "mosaik";
-import { groupTimings, memoryStorage } from "mosaik/advanced";
+import { memoryStorage } from "mosaik/advanced";
 import { Counter } from "./counter.ts";
 
-const [network = "", seed = "", groupKey = "", preference = "normal", folder = ""] =
-  process.argv.slice(2);
+const [network = "", seed = "", groupKey = "", folder = ""] = process.argv.slice(2);
 
 const node = await createNode({ network, seeds: [seed], listen: ["127.0.0.1:0"] });
 await node.groups.join({
@@ -15,6 +14,5 @@ await node.groups.join({
   machine: (folder === "" ? noMachine : Counter) as typeof Counter, // no command is executed here
   storage: folder === "" ? memoryStorage() : fileStorage(folder),
   founders: folder === "" ? 2 : 3,
-  preference: preference === "witness" ? "witness" : "normal",
-  timings: preference === "witness" ? groupTimings : lanTimings, // as the other member has them
+  timings: lanTimings, // as the other member has them
 });

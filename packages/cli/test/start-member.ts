@@ -9,22 +9,13 @@ export interface MemberArguments {
   readonly network: string;
   readonly seed: string;
   readonly key: GroupKey;
-  readonly preference?: "normal" | "witness";
   /** The folder for the data of one of three members. Default: one of two, in memory. */
   readonly folder?: string;
 }
 
 /** Starts a member of a group in a process of its own: kill it to lose it without notice. */
 export function startMember(member: MemberArguments): ChildProcess {
-  const { network, seed, key, preference = "normal", folder = "" } = member;
-  const args = [
-    "--conditions=mosaik-source",
-    program,
-    network,
-    seed,
-    formatGroupKey(key),
-    preference,
-    folder,
-  ];
+  const { network, seed, key, folder = "" } = member;
+  const args = ["--conditions=mosaik-source", program, network, seed, formatGroupKey(key), folder];
   return spawn(process.execPath, args, { stdio: ["ignore", "ignore", "inherit"] });
 }

@@ -22,7 +22,7 @@ const member = v.object({
   peer: text,
   /** The name of its node, if this node has seen that node since it started. */
   name: v.optional(text),
-  kind: v.picklist(["data", "witness", "observer"]),
+  kind: v.picklist(["data", "observer"]),
   /** True for a voter, which counts in majorities; false for a learner. */
   voting: v.boolean(),
   bonded: v.boolean(),
@@ -258,11 +258,11 @@ export function describeGroups(
   });
 }
 
-/** A bonded voter with the data that could take over leadership. */
+/** A bonded voter that could take over leadership. */
 export function transfereeOf({ id, status }: AnyMember): MemberId | undefined {
   const { members, leader } = status.value;
   const isAble = (one: (typeof members)[number]): boolean =>
-    one.voting && one.kind === "data" && one.id !== leader && (one.bonded || one.id === id);
+    one.voting && one.id !== leader && (one.bonded || one.id === id);
   return members.find(isAble)?.id;
 }
 
@@ -274,8 +274,8 @@ export function transfereeOf({ id, status }: AnyMember): MemberId | undefined {
 function findTransferee({ status }: AnyMember, name: string): MemberId {
   const named = status.value.members.find(({ id, peer }) => id === name || peer === name);
   if (named === undefined) throw new RangeError(`the group has no member "${name}"`);
-  if (named.kind === "data" && named.voting) return named.id;
-  throw new RangeError(`"${name}" cannot lead: it has no vote or keeps no data`);
+  if (named.voting) return named.id;
+  throw new RangeError(`"${name}" cannot lead: it has no vote`);
 }
 
 function describeMembership(

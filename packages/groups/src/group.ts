@@ -136,7 +136,6 @@ export class GroupHandle<Command, Result, Query, Answer>
     return new Promise((resolve, failed) => {
       this.#checkOpen();
       if (member.blockedBy) throw member.blockedBy;
-      if (member.isWitness) throw noState();
       member.reads.read(resolve, failed);
     });
   }
@@ -151,7 +150,6 @@ export class GroupHandle<Command, Result, Query, Answer>
     }
     signal?.throwIfAborted();
     this.#checkOpen();
-    if (member.isWitness) throw noState();
     if (consistency === "strong") {
       if (member.blockedBy) throw member.blockedBy;
       const ready = new Promise<void>((resolve, failed) => member.reads.read(resolve, failed));
@@ -249,8 +247,8 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   /** Takes part in the switch of the group to a later version of the machine. */
   #upgrade(): void {
-    const { replica, id, isWitness, overview } = this.#member;
-    if (isWitness || replica.versions === undefined || this.#closing) return;
+    const { replica, id, overview } = this.#member;
+    if (replica.versions === undefined || this.#closing) return;
     const command = this.#machineUpgrade.next(replica.versions, id, overview.value);
     if (command !== undefined) void this.#executeUpgrade(command);
   }
@@ -318,7 +316,6 @@ export class GroupHandle<Command, Result, Query, Answer>
   #checkMayWrite(): void {
     this.#checkOpen();
     if (this.#member.blockedBy) throw this.#member.blockedBy;
-    if (this.#member.isWitness) throw noState();
     if (!this.#member.bonds.mayWrite) {
       const message = `this node may not write the group of "${this.#init.definition.name}": it lacks what \`allow.write\` asks for, such as a ticket`;
       throw new MosaikError("NOT_ALLOWED", message);
@@ -389,10 +386,4 @@ function conditions(status: Watch<GroupStatus>): GroupConditions {
 
 function closed(): MosaikError {
   return new MosaikError("CLOSED", "the group is closed");
-}
-
-function noState(): MosaikError {
-  return new MosaikError("UNSUPPORTED", "a witness keeps no state: query another member", {
-    detail: "witness",
-  });
 }

@@ -55,10 +55,8 @@ export interface Groups extends Service {
  * - `reluctant`: like `normal`, but runs for election only if no other member has done so for three
  *   election timeouts.
  * - `observer`: keeps the state, and never votes.
- * - `witness`: votes, but keeps neither commands nor state. Two members and a witness survive the
- *   loss of any one of them.
  */
-export type Preference = "normal" | "reluctant" | "observer" | "witness";
+export type Preference = "normal" | "reluctant" | "observer";
 
 /**
  * Options of {@link Groups.join}. The key and the machine determine the group's id.
@@ -143,7 +141,7 @@ export interface GroupMember {
   readonly id: MemberId;
   /** The id of the member's node. */
   readonly peer: PeerId;
-  /** Whether the member keeps the data, or is a witness or an observer. */
+  /** `data` for a voter or a learner, and `observer` for a member that never votes. */
   readonly kind: MemberKind;
   /** True for a voter, which counts in majorities; false for a learner. */
   readonly voting: boolean;
@@ -380,7 +378,7 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * retry.
    * @throws `INVALID_VALUE` if the command does not match the schema or codec, or `TOO_LARGE` if it
    * is larger than about 512 KiB.
-   * @throws `NOT_ALLOWED` if `allow.write` refuses this node, or `UNSUPPORTED` on a witness.
+   * @throws `NOT_ALLOWED` if `allow.write` refuses this node.
    * @throws `STORAGE_FAILED` or `HALTED` if the member has stopped. The command may have been
    * applied.
    * @throws `CLOSED` if the handle was closed before the command was sent.
@@ -434,7 +432,7 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * Reads the state by calling the machine's `query`. By default it reads the local copy, which may
    * be out of date.
    *
-   * @throws `HANDLER_FAILED` if the machine's `query` threw, or `UNSUPPORTED` on a witness.
+   * @throws `HANDLER_FAILED` if the machine's `query` threw.
    * @throws `NO_QUORUM` if a strong query found no leader in time, or `OVERLOADED` if too many are
    * waiting.
    * @throws `STORAGE_FAILED` or `HALTED` if the member has stopped, `CLOSED` if the handle is

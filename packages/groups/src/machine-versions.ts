@@ -239,9 +239,7 @@ export class MachineUpgrade {
       return this.#begin("knows", latest, me);
     }
     if (role !== "leader") return undefined;
-    const needed = members.filter(
-      ({ kind, voting, bonded }) => kind !== "witness" && (voting || bonded),
-    );
+    const needed = members.filter(({ voting, bonded }) => voting || bonded);
     const common = Math.min(...needed.map(({ id }) => known.get(id) ?? rules.version));
     if (common <= rules.version || common === failed) return undefined;
     return this.#begin("switch", common, me);

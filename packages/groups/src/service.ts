@@ -316,7 +316,7 @@ const tuningMinima: Readonly<Record<keyof GroupTuning, number>> = {
   snapshotTimeoutMs: 1,
   peerFetchEntries: 0,
 };
-const preferences: readonly Preference[] = ["normal", "reluctant", "observer", "witness"];
+const preferences: readonly Preference[] = ["normal", "reluctant", "observer"];
 
 function checkJoinOptions(options: AnyJoinOptions): void {
   checkOptions("join()", options, joinNames);
@@ -334,7 +334,7 @@ function checkJoinOptions(options: AnyJoinOptions): void {
 }
 
 function kindOf(preference: Preference): MemberKind {
-  return preference === "observer" || preference === "witness" ? preference : "data";
+  return preference === "observer" ? preference : "data";
 }
 
 type Limiting = Pick<

@@ -21,7 +21,7 @@ const Proof = v.object({ kind: v.literal("proof"), proof: bytes32 });
 const Introduction = v.object({
   kind: v.literal("introduction"),
   incarnation: v.pipe(v.string(), v.regex(/^[^#]{1,64}$/)),
-  memberKind: v.picklist(["data", "witness", "observer"]),
+  memberKind: v.picklist(["data", "observer"]),
 });
 
 /** Peers that the sender has bonds with, sent after each change. */

@@ -46,10 +46,6 @@ class Actor implements Observed {
   get configuration(): Configuration {
     return this.node?.status().configuration ?? { members: [] };
   }
-
-  get isWitness(): boolean {
-    return this.kind === "witness";
-  }
 }
 
 /** Commands that a leader has accepted. */
@@ -188,11 +184,10 @@ export class ScenarioGroup {
   #group(names: readonly string[], options: ReadonlyMap<string, string>): void {
     const of = (kind: MemberKind): string[] => options.get(kind)?.split(",") ?? [];
     for (const name of names) this.#actors.set(name, new Actor(name, "data"));
-    for (const name of of("witness")) this.#actors.set(name, new Actor(name, "witness"));
     for (const name of of("observer")) this.#actors.set(name, new Actor(name, "observer"));
     for (const name of of("data")) this.#actors.set(name, new Actor(name, "data"));
-    this.#founders = [...names, ...of("witness")];
-    const others = ["witness", "observer", "data"];
+    this.#founders = [...names];
+    const others = ["observer", "data"];
     const overrides = [...options].filter(([key]) => !others.includes(key));
     for (const [key] of overrides) {
       if (!(key in raftLimits)) throw new RangeError(`a group has no option '${key}'`);

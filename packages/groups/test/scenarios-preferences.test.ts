@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { at, inCluster, leaderOf, nodeOf } from "./cluster.ts";
+import { at, inCluster, leaderOf } from "./cluster.ts";
 
 describe("members that are not full voters", () => {
   it("an observer follows and sends commands, but never votes; alone it elects no leader", () =>
@@ -79,78 +79,4 @@ describe("members that are not full voters", () => {
         { seed },
       ),
   );
-
-  it("a witness keeps no state, and forms a majority with one of two other members", () =>
-    inCluster(async (cluster) => {
-      const nodes = await cluster.nodes(3);
-      const members = [
-        await cluster.join(at(nodes, 0)),
-        await cluster.join(at(nodes, 1)),
-        await cluster.join(at(nodes, 2), { preference: "witness" }),
-      ];
-      const voters = (): number =>
-        at(members, 0).status.value.members.filter(({ voting }) => voting).length;
-      await cluster.until(() => voters() === 3, 30_000);
-      const witness = at(members, 2);
-      await expect(witness.query("total")).rejects.toMatchObject({
-        code: "UNSUPPORTED",
-        detail: "witness",
-      });
-      await expect(witness.execute({ add: 1 })).rejects.toMatchObject({
-        code: "UNSUPPORTED",
-        detail: "witness",
-      });
-      await at(members, 0).execute({ add: 3 });
-      const leader = leaderOf(members);
-      // Until they know that the last promotion is committed, the voters before it must agree too.
-      const { lastIndex } = leader.status.value;
-      await cluster.until(() =>
-        members.every(({ status: { value } }) => value.commit === lastIndex),
-      );
-      const other = members.find((member) => member !== leader && member !== witness);
-      if (!other) throw new Error("too few");
-      cluster.kill(nodeOf(nodes, leader));
-      await cluster.within(10_000, other.when.isLeader());
-      expect(await other.execute({ add: 4 })).toBe(7);
-    }));
-
-  it("one witness of several is among the founders", () =>
-    inCluster(async (cluster) => {
-      const nodes = await cluster.nodes(4);
-      const members = await Promise.all(
-        nodes.map((node, number) => {
-          const preference = number < 2 ? "normal" : "witness";
-          return cluster.join(node, { founders: 3, preference });
-        }),
-      );
-      const first = at(members, 0);
-      await cluster.until(() => first.status.value.online, 30_000);
-      await cluster.until(() => first.status.value.members.length === 4, 30_000);
-      const voters = first.status.value.members.filter(({ voting }) => voting);
-      expect(voters.map(({ kind }) => kind).sort()).toEqual(["data", "data", "witness"]);
-    }));
-
-  it("one witness votes; another takes its place when it is gone", () =>
-    inCluster(async (cluster) => {
-      const nodes = await cluster.nodes(4);
-      const [first] = [
-        await cluster.join(at(nodes, 0)),
-        await cluster.join(at(nodes, 1)),
-        await cluster.join(at(nodes, 2), { preference: "witness" }),
-      ];
-      const votes = (node: number): boolean => {
-        const { peer } = at(nodes, node);
-        return first.status.value.members.some((one) => one.peer === peer && one.voting);
-      };
-      await cluster.until(() => votes(2), 30_000);
-      const { lastIndex } = first.status.value;
-      await cluster.join(at(nodes, 3), { preference: "witness" });
-      await cluster.until(() => first.status.value.lastIndex > lastIndex, 30_000);
-      await cluster.sleep(30_000);
-      expect([votes(2), votes(3)]).toEqual([true, false]);
-      cluster.kill(at(nodes, 2));
-      await cluster.until(() => votes(3), 60_000);
-      expect(votes(2)).toBe(false);
-      expect(await first.execute({ add: 1 })).toBe(1);
-    }));
 });

@@ -120,8 +120,8 @@ export type ErrorCode =
    */
   | "INCOMPATIBLE"
   /**
-   * The node that was asked does not offer this: it runs without the service, or is a witness that
-   * keeps no state. Ask another node, or add the service.
+   * The node that was asked does not offer this: it runs without the service. Ask another node, or
+   * add the service.
    */
   | "UNSUPPORTED"
   /** An address, an invite, a key or another setting is missing or malformed. Correct it. */
@@ -190,7 +190,7 @@ interface Details {
     | "other-measurements"
     | "other-peer";
   INCOMPATIBLE: "peer-version" | "runtime" | "format" | "collection";
-  UNSUPPORTED: "protocol" | "section" | "witness";
+  UNSUPPORTED: "protocol" | "section";
   INVALID_CONFIG: "address" | "invite" | "group-key";
   STORAGE_FAILED:
     | "full"

@@ -34,7 +34,7 @@ export class AppendPacer {
   readonly #clock: Clock;
   readonly #send: (to: MemberId, append: Append) => void;
   readonly #followers = new Map<MemberId, Follower>();
-  /** The other voters with data, fastest first. */
+  /** The other voters, fastest first. */
   readonly #ranking: Follower[] = [];
   /** How many followers make a majority with the leader. */
   readonly needed: number;
@@ -56,7 +56,7 @@ export class AppendPacer {
       limits.inflightMessagesMax / 2,
     );
     const never = Number.NEGATIVE_INFINITY;
-    for (const { id, kind, voting } of configuration.members) {
+    for (const { id, voting } of configuration.members) {
       if (id === leader) continue;
       const follower = {
         id,
@@ -68,7 +68,7 @@ export class AppendPacer {
         held: undefined,
       };
       this.#followers.set(id, follower);
-      if (voting && kind === "data") this.#ranking.push(follower);
+      if (voting) this.#ranking.push(follower);
     }
   }
 

@@ -50,8 +50,7 @@ interface CrashGuard {
 }
 
 export interface ApplyQueueInit<Result> {
-  /** Absent at a witness, which keeps positions only. */
-  readonly replica: AnyReplica<Result> | undefined;
+  readonly replica: AnyReplica<Result>;
   /** Present with a persistent machine, which takes checkpoints instead of snapshots. */
   readonly checkpoints?: Checkpoints | undefined;
   /** Present if the log outlives the process. */
@@ -181,17 +180,17 @@ export class ApplyQueue<Result> {
       checkpoints?.applied(entry, entry.index === snapshot?.index);
       if (applied) listener.applied(applied);
       if (!checkpoints && entry.index === snapshot?.index) this.#take(snapshot);
-      if (replica?.stateHash?.position === entry.index) listener.hashed(replica.stateHash);
+      if (replica.stateHash?.position === entry.index) listener.hashed(replica.stateHash);
     }
-    replica?.settle();
+    replica.settle();
     listener.advanced(this.#position);
   }
 
   #applyEntry(entry: RaftEntry): Applied<Result> | undefined {
     const { replica, guard } = this.#init;
     if (guard?.note.hasSuspect || guard?.isReplaying())
-      return guard.note.during(entry, (beforeCommand) => replica?.apply(entry, beforeCommand));
-    return replica?.apply(entry);
+      return guard.note.during(entry, (beforeCommand) => replica.apply(entry, beforeCommand));
+    return replica.apply(entry);
   }
 
   /** Starts on the queue. Snapshots and restores must not inherit the context of the request that led here. */
@@ -241,8 +240,7 @@ export class ApplyQueue<Result> {
     await durable;
     const { replica, checkpoints, listener } = this.#init;
     if (this.#closed) return;
-    if (replica === undefined) this.#position = meta.index;
-    else if (checkpoints?.resumes(meta)) this.#position = replica.position;
+    if (checkpoints?.resumes(meta)) this.#position = replica.position;
     else {
       const bytes = await this.#restore(replica, new TimeSlicer(this.#init.clock));
       if (this.#closed) return;
@@ -303,7 +301,7 @@ export class ApplyQueue<Result> {
   async #save(meta: SnapshotMeta): Promise<void> {
     const { replica, storage, clock, log, snapshots } = this.#init;
     try {
-      const chunks = replica?.snapshot() ?? []; // before the first await: the present state
+      const chunks = replica.snapshot(); // before the first await: the present state
       const stage = storage.stageSnapshot(meta);
       const slices = new TimeSlicer(clock, snapshotPauseFactor);
       try {

@@ -51,7 +51,6 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly id: MemberId;
   /** The replicated state machine. */
   readonly definition: MachineDefinition<Command, Result, Query, Answer>;
-  readonly isWitness: boolean;
   readonly replica: Replica<Command, Result, Query, Answer>;
   /** Present if the machine keeps its state in files. */
   readonly checkpoints: Checkpoints | undefined;
@@ -104,7 +103,6 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     const { clock, random } = context;
     this.#init = init;
     this.definition = definition;
-    this.isWitness = kind === "witness";
     this.#log = context.log.child(identity.announced.slice(0, 8));
     this.id = memberId(context.peer, storage.incarnation);
     const positionOf = (member: MemberId): number | undefined => this.#driver.positionOf(member);
@@ -168,7 +166,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       wrong: (position) => this.broken(`its state at ${position} is not what the others have`),
     });
     this.#queue = new ApplyQueue<Result>({
-      replica: this.isWitness ? undefined : this.replica,
+      replica: this.replica,
       checkpoints,
       guard: crashNote && {
         note: crashNote,
@@ -377,7 +375,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   /** True if the log contains all commands since the bootstrap. */
   get hasCompleteLog(): boolean {
-    return !this.isWitness && this.#driver.entries(1, 1)[0]?.index === 1;
+    return this.#driver.entries(1, 1)[0]?.index === 1;
   }
 
   /**

@@ -24,7 +24,7 @@ export interface Mover {
    */
   readonly timeoutMs: number;
   readonly staleMs: number;
-  /** True unless the member is a witness or an observer. Its state may then be the only copy. */
+  /** True unless the member is an observer. Its state may then be the only copy. */
   readonly hasState: boolean;
   /** True if the member has the whole log, and so can propose its commands again. */
   readonly bringsLog: boolean;

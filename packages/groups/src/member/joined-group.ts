@@ -205,9 +205,9 @@ export class JoinedGroup {
     return { outcome: "moved", position: committed, ...(archive !== undefined && { archive }) };
   }
 
-  /** True unless the member is a witness or an observer. */
+  /** True unless the member is an observer. */
   get #hasState(): boolean {
-    return this.preference !== "observer" && this.preference !== "witness";
+    return this.preference !== "observer";
   }
 
   async #open(predecessor: Predecessor | undefined, isRepair = false): Promise<AnyMember> {
@@ -283,7 +283,7 @@ export class JoinedGroup {
   async #openMachine(log: GroupLog): Promise<StoredMachine | "log-changed" | undefined> {
     const { folder } = log;
     const { openMachine, hash } = this.#init;
-    if (folder === undefined || this.preference === "witness") return undefined;
+    if (folder === undefined) return undefined;
     if (openMachine !== undefined) return openStoredMachine(log, folder, openMachine, hash);
     if (folder.checkpoint === undefined) return undefined;
     const message = `the state in ${folder.place} is in the files of a persistent machine, but this definition of the machine has no \`open\`: use the definition that wrote it`;

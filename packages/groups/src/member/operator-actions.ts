@@ -142,8 +142,7 @@ export class OperatorActions {
     const { haltedBy, reason } = status.value;
     if (haltedBy === "entry") throw new RangeError(`the log cannot be continued: ${reason}`);
     if (!driver.hasLongestLog) {
-      const kinds = "a witness or an observer cannot continue the group";
-      if (kind !== "data") throw new RangeError(kinds);
+      if (kind !== "data") throw new RangeError("an observer cannot continue the group");
       throw new RangeError("another member has more of the log, or has not said how much it has");
     }
     return this.continueAlone();
@@ -157,7 +156,7 @@ export class OperatorActions {
    */
   stageState(position: number, term: number): SnapshotStage {
     const { id, kind, storage, isVolatile, driver } = this.#init;
-    if (kind !== "data") throw new RangeError("a witness or an observer cannot restore a state");
+    if (kind !== "data") throw new RangeError("an observer cannot restore a state");
     const own = { id, kind, voting: true, ...(isVolatile && { isVolatile }) } as const;
     const latest = Math.max(position, driver.status.lastIndex);
     const index = (Math.round(latest / restorePositionStep) + 2) * restorePositionStep;

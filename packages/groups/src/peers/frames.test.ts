@@ -10,7 +10,7 @@ import { decodeFrame, encodeFrame, type Frame } from "./frames.ts";
 
 const position = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER - 100 });
 const bytes = fc.uint8Array({ maxLength: 60 });
-const kind = fc.constantFrom<MemberKind>("data", "witness", "observer");
+const kind = fc.constantFrom<MemberKind>("data", "observer");
 const member = fc.record({
   id: fc.nat(30).map((at) => memberId("ab".repeat(32), `${at}`)),
   kind,

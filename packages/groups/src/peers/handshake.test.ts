@@ -26,7 +26,7 @@ const acceptor = (): PeerHandshakeInit => ({
   local: id("b"),
   remote: id("a"),
   incarnation: "two",
-  memberKind: "witness",
+  memberKind: "observer",
 });
 
 interface Run {
@@ -68,7 +68,7 @@ const isDone = (steps: readonly BondStep[]): boolean =>
 describe("a bond session", () => {
   it("establishes a bond between two peers with the key, which then know each other's identity", () => {
     const { left, right, said } = talk(new PeerHandshake(dialler()), new PeerHandshake(acceptor()));
-    expect(left.at(-1)?.established).toEqual({ incarnation: "two", memberKind: "witness" });
+    expect(left.at(-1)?.established).toEqual({ incarnation: "two", memberKind: "observer" });
     expect(right.at(-1)?.established).toEqual({ incarnation: "one", memberKind: "data" });
     expect(said.map(({ kind }) => kind)).toEqual([
       "hello",

@@ -279,12 +279,9 @@ export class GroupBootstrap implements Bootstrapping {
   #record(core: Core, promised: Iterable<MemberId>): Genesis | undefined {
     const members: Member[] = [memberOf(core, core.id)];
     const others = [...promised].filter((id) => id !== core.id).sort();
-    const kindOf = (id: MemberId) => this.#sightings.get(id)?.hello.memberKind;
-    const data = others.filter((id) => kindOf(id) === "data");
-    const [witness] = others.filter((id) => kindOf(id) === "witness"); // at most one witness votes
-    for (const id of witness === undefined ? data : [...data, witness]) {
+    for (const id of others) {
       if (members.length >= core.limits.founders) break;
-      members.push({ ...memberOf(core, id), kind: kindOf(id) ?? "data" });
+      if (this.#sightings.get(id)?.hello.memberKind === "data") members.push(memberOf(core, id));
     }
     if (members.length < core.limits.founders) return undefined;
     // Terms are fencing tokens, so start above the terms of any earlier instance that we can see.
@@ -345,7 +342,7 @@ function isBootstrapMember(core: Core, hello: Hello): boolean {
 /** The reason why this node may not bootstrap a group now, or `undefined`. */
 function obstacleFor(core: Core, others: readonly (readonly [MemberId, Hello])[]) {
   if (core.obstacle !== undefined) return core.obstacle;
-  if (core.kind !== "data") return "observers and witnesses never bootstrap a group";
+  if (core.kind !== "data") return "observers never bootstrap a group";
   if (core.namedFounders?.place === 0) return "this node is not one of the named founders";
   if (hasJoined(core)) {
     const remedy = "if none is left, run `mosaik groups recover`";

@@ -58,7 +58,7 @@ const messageKinds = [
 ] as const satisfies readonly Message["kind"][];
 const entryKinds = ["command", "noop", "configuration"] as const satisfies readonly EntryKind[];
 const wants = ["begin", "further", "end"] as const satisfies readonly Follow["want"][];
-const memberKinds = ["data", "witness", "observer"] as const satisfies readonly MemberKind[];
+const memberKinds = ["data", "observer"] as const satisfies readonly MemberKind[];
 
 const bootstrapSteps = ["prepare", "accept", "chosen"] as const;
 const helloFlags = [

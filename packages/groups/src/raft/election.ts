@@ -21,7 +21,7 @@ import type { Candidate, Core } from "./state.ts";
 export function onElectionTimeout(core: Core): void {
   core.resetElectionTimer();
   core.setLeader(undefined);
-  // A learner or witness cannot lead, and a node without a group has nothing to lead.
+  // A learner cannot lead, and a node without a group has nothing to lead.
   if (!core.isPromotable || !core.isFounded) return;
   if (core.isBlocked) return;
   // If our data was restored, we may have acknowledged entries that we no longer have. Running for
@@ -108,7 +108,7 @@ export function onVoteRequest(core: Core, from: MemberId, message: VoteRequest):
   }
   // Every committed entry is on a majority. Since each of those voters refuses a candidate that is
   // behind it, a candidate that lacks such an entry cannot win and overwrite it.
-  const upToDate = isUpToDate(lastTerm, lastIndex, core.log) || hasNeededLog(core, from, message);
+  const upToDate = isUpToDate(lastTerm, lastIndex, core.log);
   // A pre-vote changes neither our term nor our vote, so several members may be granted it (R11).
   if (message.pre) return answer(core, from, message, upToDate && message.term > core.term);
   if (message.term > core.term) core.follow(message.term, undefined);
@@ -167,22 +167,6 @@ export function hasLongestLog(core: Core): boolean {
     // Break a tie by id, so that two members with equal logs do not both continue the group alone.
     return me < id || !isUpToDate(end.lastTerm, end.lastIndex, log);
   });
-}
-
-/**
- * True if this witness may vote for a candidate although its own log is longer, because the
- * candidate is the only voter with data. Since the configuration that made it so, nothing was
- * committed without the candidate, and all earlier entries are in its log too. Without this
- * exception, entries that only the witness received from a removed member would block the election
- * forever (R12).
- */
-function hasNeededLog(core: Core, from: MemberId, message: VoteRequest): boolean {
-  if (core.kind !== "witness") return false;
-  const { latest, latestIndex } = core.membership;
-  const keepers = latest.members.filter(({ kind, voting }) => voting && kind === "data");
-  if (keepers.length !== 1 || keepers[0]?.id !== from) return false;
-  const { lastIndex, lastTerm } = message;
-  return lastIndex >= latestIndex && core.log.termAt(lastIndex) === lastTerm;
 }
 
 function answer(core: Core, to: MemberId, request: VoteRequest, granted: boolean): void {

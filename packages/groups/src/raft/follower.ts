@@ -1,4 +1,4 @@
-import { type Log, type RaftEntry, rangeBytes, rangeDigest, withoutData } from "./log.ts";
+import { type Log, type RaftEntry, rangeBytes, rangeDigest } from "./log.ts";
 import type { MemberId } from "./membership.ts";
 import type {
   Append,
@@ -120,7 +120,7 @@ function adopt(core: Core, entries: readonly RaftEntry[]): void {
   const { truncateFrom, entries: added } = reconcile(entries, core.log);
   if (truncateFrom !== undefined) core.truncateFrom(truncateFrom);
   if (added.length === 0) return;
-  for (const entry of added) core.append(core.kind === "witness" ? withoutData(entry) : entry);
+  for (const entry of added) core.append(entry);
   core.durability.appended();
 }
 
@@ -406,10 +406,10 @@ function follows(range: FetchedRange, message: FetchReply): boolean {
 export function onFetch(core: Core, from: MemberId, message: Fetch): void {
   const { log, limits } = core;
   const { fromIndex } = message;
-  // Serve only committed entries, because later entries may still be replaced (R13). A witness has
-  // no commands to serve. An empty reply makes the member ask someone else.
+  // Serve only committed entries, because later entries may still be replaced (R13). An empty reply
+  // makes the member ask someone else.
   const to = Math.min(message.toIndex, core.commit);
-  const has = fromIndex > log.evictedIndex && fromIndex <= to && core.kind !== "witness";
+  const has = fromIndex > log.evictedIndex && fromIndex <= to;
   const most = Math.min(limits.fetchEntriesMax, to - fromIndex + 1);
   core.send(from, {
     kind: "fetch-reply",

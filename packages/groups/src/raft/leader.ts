@@ -17,8 +17,7 @@ import { WriteThrottle } from "./throttle.ts";
  * 3. It steps down when a majority has been silent for the shortest election timeout.
  * 4. It steps down when its own disk takes far longer than an election, if the others can do
  *    without it.
- * 5. Once it has lost its vote it accepts no commands, and steps down when a voter with data has
- *    the whole log.
+ * 5. It steps down when it has committed the loss of its own vote (R12).
  */
 
 /** Becomes leader of the present term, and first appends an entry of its own (R5). */
@@ -35,7 +34,6 @@ export function becomeLeader(core: Core): void {
     roundIndex: undefined,
     roundDeadlineMs: Number.POSITIVE_INFINITY,
     transfer: undefined,
-    isLeaving: false,
     joins: new Map(),
     throttle: new WriteThrottle(core),
     wanted: {},
@@ -62,10 +60,7 @@ function trackMembers(core: Core, leader: Leader): void {
   tracked.delete(core.id);
   for (const id of tracked) {
     if (leader.progress.has(id)) continue;
-    // Assume for two heartbeats that the member keeps up. Otherwise a witness would stand in for it
-    // right after an election, and commands would be acknowledged with a single copy (R12).
-    const graceMs = 2 * core.limits.heartbeatMs - core.limits.electionMinMs;
-    leader.progress.set(id, new Progress(core.log.lastIndex + 1, core.now, core.now + graceMs));
+    leader.progress.set(id, new Progress(core.log.lastIndex + 1, core.now));
   }
   for (const id of leader.progress.keys()) if (!tracked.has(id)) leader.progress.delete(id);
 }
@@ -90,7 +85,7 @@ export function onPropose(core: Core, id: number, commands: readonly Uint8Array[
   if (core.halted !== undefined) return core.refuse(id, "halted");
   if (role.state !== "leader" || commands.length === 0) return core.refuse(id, "not-leader");
   // With new entries arriving, the successor might never catch up and take over.
-  if (role.transfer || role.isLeaving) return core.refuse(id, "transferring");
+  if (role.transfer) return core.refuse(id, "transferring");
   if (core.isBacklogFull) return core.refuse(id, "overloaded");
   let bytes = 0;
   for (const command of commands) {
@@ -131,7 +126,6 @@ export function onAppendReply(core: Core, from: MemberId, message: AppendReply):
     // `advanceCommit` may have made us step down, which is why the role is checked again.
     if (hasCaughtUp && core.role === role && core.leaving.size > 0) reviewMembers(core, role);
     if (role.transfer?.to === from) transferLeadership(core, role);
-    if (core.role === role && role.isLeaving) stepDownWhenReplaceable(core, role);
     return;
   }
   const { index, hintIndex, hintTerm } = message;
@@ -205,30 +199,21 @@ export function advanceCommit(core: Core): void {
     // Committing the change dropped the old voters from the quorum, so more may be committed now.
     return advanceCommit(core);
   }
-  // We have committed the loss of our own vote, and must hand over.
-  role.isLeaving = true;
-  stepDownWhenReplaceable(core, role);
+  // We have committed the loss of our own vote, and must hand over (R12).
+  stepDown(core, role);
 }
 
-/**
- * Resigns after losing our vote, but only once a voter with data has the whole log. Otherwise a
- * witness could be ahead of all voters with data, and would vote for none of them (R12).
- */
-function stepDownWhenReplaceable(core: Core, leader: Leader): void {
-  if (successor(core, leader) !== undefined) stepDown(core, leader);
-}
-
-/** A voter with data that has the whole log and stays. */
+/** A voter that has the whole log and stays. */
 function successor(core: Core, leader: Leader): MemberId | undefined {
   const next = mostAdvanced(core, leader);
   return next && leader.progress.get(next)?.match === core.log.lastIndex ? next : undefined;
 }
 
-/** The voter with data that has the longest log, among those that are answering and not leaving. */
+/** The voter that has the longest log, among those that are answering and not leaving. */
 function mostAdvanced(core: Core, leader: Leader): MemberId | undefined {
   const able = [...leader.progress].filter(([id, { lastContactMs }]) => {
     const isThere = core.now - lastContactMs < core.limits.electionMinMs;
-    const mayLead = core.membership.find(id)?.kind === "data" && isVoter(core, id);
+    const mayLead = core.membership.find(id) !== undefined && isVoter(core, id);
     return isThere && !core.unreachable.has(id) && mayLead && !core.leaving.has(id);
   });
   return able.sort(([, one], [, other]) => other.match - one.match)[0]?.[0];
@@ -298,8 +283,8 @@ export function onLeaderTick(core: Core, leader: Leader): void {
   }
   leader.throttle.review(core, leader);
   rollBackMembers(core, leader);
-  // Silence can also allow a commit: a witness stands in for a voter that stopped keeping up (R12),
-  // and a silent set of voters leaves a pending change to the other set (R2).
+  // Silence can also allow a commit: a silent set of voters leaves a pending change to the other
+  // set (R2).
   advanceCommit(core);
   if (core.role === leader && isHeldUp(core, leader)) stepDown(core, leader);
   if (core.role === leader) reviewMembers(core, leader);
@@ -310,7 +295,7 @@ export function onLeaderTick(core: Core, leader: Leader): void {
  * because the successor would lack the new entry and could lose the election.
  */
 function reviewMembers(core: Core, leader: Leader): void {
-  if (leader.isLeaving || leader.transfer) return;
+  if (leader.transfer) return;
   const change = planChange(core, leader);
   if (change) appendConfiguration(core, leader, change);
   else if (core.leaving.has(core.id)) onTransfer(core, undefined);
@@ -392,7 +377,7 @@ export function onTransfer(core: Core, wanted: MemberId | undefined): void {
   if (role.state !== "leader" || role.transfer) return;
   const to = wanted ?? mostAdvanced(core, role);
   if (to === undefined || to === core.id) return;
-  if (!isVoter(core, to) || core.membership.find(to)?.kind !== "data") return;
+  if (!isVoter(core, to) || !core.membership.find(to)) return;
   role.transfer = { to, deadlineMs: core.now + core.limits.electionMinMs, sent: false };
   transferLeadership(core, role);
 }

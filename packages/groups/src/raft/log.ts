@@ -215,7 +215,7 @@ export interface RaftEntry {
   /** Term of the leader that created it; for the genesis entry, the first term of the group. */
   readonly term: number;
   readonly kind: EntryKind;
-  /** The opaque bytes of a command; empty otherwise, and at a witness. */
+  /** The opaque bytes of a command; empty otherwise. */
   readonly data: Uint8Array;
   /** Set on `configuration` entries only. */
   readonly configuration: Configuration | undefined;
@@ -240,11 +240,6 @@ type EntryLimits = Pick<RaftLimits, "commandBytesMax" | "membersMax">;
 
 /** An empty byte array. */
 export const noData: Uint8Array = new Uint8Array(0);
-
-/** An entry as a witness keeps it. */
-export function withoutData(entry: RaftEntry): RaftEntry {
-  return entry.data.byteLength === 0 ? entry : { ...entry, data: noData };
-}
 
 /** The metadata of a snapshot, which contains the state after `index`. */
 export interface SnapshotMeta {

@@ -21,10 +21,9 @@ import type { Core, Leader } from "./state.ts";
  *
  * 1. A member that was replaced by a newer incarnation of its node is removed: it will never vote
  *    again, and counting it would only raise the majority. Two voters remain at least.
- * 2. A spare becomes a voter if there are too few, or if a voter is about to leave. At most one
- *    witness votes: entries that only two witnesses have could not be distinguished from committed
- *    ones (R12). In-memory members vote only in a group that such members bootstrapped. A node that
- *    runs twice has one vote. With `minVoters: 1`, a lone voter waits for two spares.
+ * 2. A spare becomes a voter if there are too few, or if a voter is about to leave. In-memory
+ *    members vote only in a group that such members bootstrapped. A node that runs twice has one
+ *    vote. With `minVoters: 1`, a lone voter waits for two spares.
  * 3. A member that asks to leave is removed or demoted.
  * 4. A silent voter becomes a learner, as long as `minVoters` remain; one in memory that cannot be
  *    reached does so at once if another member wants to leave. The third of three durable voters
@@ -165,14 +164,11 @@ function sparesFor(
   current: Configuration,
   staying: readonly Member[],
 ): readonly Member[] {
-  const hasWitness = current.members.some(({ kind, voting }) => voting && kind === "witness");
   const spares = current.members.filter(({ id, kind, voting, isVolatile }) => {
     const progress = leader.progress.get(id);
     if (!progress || voting || kind === "observer" || core.leaving.has(id)) return false;
     // In-memory members come and go. With votes, they could take a durable group's majority away.
     if (isVolatile && !isMemoryInstance(core.instance)) return false;
-    // An entry that only two witnesses still have would look committed, but has no data (R12).
-    if (kind === "witness" && hasWitness) return false;
     // A voter that is still catching up would raise the majority without helping to reach it.
     if (!core.bonds.has(id) || !isReady(core, progress)) return false;
     // A node that runs twice must not get two votes, because both would fail together.
@@ -316,15 +312,14 @@ const configured: Plan = function* (core, { wanted }, current) {
 
 /**
  * Demotes a voter if there are more than the group wants. It picks from the zone with the most
- * voters, and there a witness or else the voter with the shortest log.
+ * voters, and there the voter with the shortest log.
  */
 const surplus: Plan = function* (core, leader, current) {
   const { votersMax, minVoters } = core.limits;
   const voters = current.members.filter(({ voting }) => voting);
   const staying = voters.filter((voter) => !isGoing(core, leader, current, voter));
   if (current.settings === undefined || staying.length <= votersMax) return;
-  const positionOf = ({ id, kind }: Member): number =>
-    kind === "witness" ? -1 : (leader.progress.get(id)?.match ?? 0);
+  const positionOf = ({ id }: Member): number => leader.progress.get(id)?.match ?? 0;
   const others = staying.filter(({ id }) => id !== core.id);
   const neighbours = (voter: Member): number => votersBeside(core, staying, voter);
   others.sort((a, b) => neighbours(b) - neighbours(a) || positionOf(a) - positionOf(b));

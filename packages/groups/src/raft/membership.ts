@@ -83,10 +83,10 @@ export function peerOf(member: MemberId): string {
 }
 
 /**
- * The kind of a member. `data` keeps log and state and may lead. `witness` keeps terms, its vote
- * and positions, but no commands, and never leads. `observer` receives the state and never votes.
+ * The kind of a member. `data` keeps log and state and may lead. `observer` receives the state and
+ * never votes.
  */
-export type MemberKind = "data" | "witness" | "observer";
+export type MemberKind = "data" | "observer";
 
 /** A member in a configuration of the log. */
 export interface Member {
@@ -183,7 +183,6 @@ export class Membership {
   #sets: VoterSets = [[]];
   #isSettled = true;
   #undone: number | undefined;
-  #witnesses: ReadonlySet<MemberId> = new Set();
 
   /** The latest configuration in the log. */
   get latest(): Configuration {
@@ -227,11 +226,6 @@ export class Membership {
   undone(commit: number): number | undefined {
     this.#settle(commit);
     return this.#undone;
-  }
-
-  /** The witnesses among the voters, before and after a change. */
-  get witnesses(): ReadonlySet<MemberId> {
-    return this.#witnesses;
   }
 
   /** True if the log alone shows that the latest change of the voters is committed. */
@@ -281,8 +275,6 @@ export class Membership {
     this.#isSettled = isSettled;
     const [first, before] = [this.#steps.at(-3), this.#steps.at(-2)];
     const latest = votersOf(this.latest);
-    const known = [...(before?.configuration.members ?? []), ...this.latest.members];
-    this.#witnesses = new Set(known.filter(({ kind }) => kind === "witness").map(({ id }) => id));
     this.#undone = undefined;
     this.#sets = [latest];
     if (isSettled || !before || haveSameVoters(before.configuration, this.latest)) return;

@@ -59,8 +59,8 @@ export class Progress {
   #sizes: number[] = [];
   #bytes = 0;
 
-  constructor(next: number, nowMs: number, confirmedMs = nowMs) {
-    this.confirmedMs = confirmedMs;
+  constructor(next: number, nowMs: number) {
+    this.confirmedMs = nowMs;
     this.next = next;
     this.lastContactMs = nowMs;
     this.steadySinceMs = nowMs;

@@ -1,7 +1,7 @@
 import { invariant } from "@mosaik/primitives";
 import type { LogRead } from "./effects.ts";
 import { observerMessageBytes, observerSendMs, observerWindowBytes } from "./limits.ts";
-import { entryBytes, type RaftEntry, rangeBytes, withoutData } from "./log.ts";
+import { entryBytes, type RaftEntry, rangeBytes } from "./log.ts";
 import { isMajority, type MemberId, reachedBy } from "./membership.ts";
 import type { CheckpointRange, Committed, Follow } from "./messages.ts";
 import { Progress } from "./progress.ts";
@@ -10,8 +10,7 @@ import type { Core, Feeding, Leader } from "./state.ts";
 /*
  * The messages from a leader to its members (R6): entries as soon as there are any and the window
  * has room, without waiting for its own disk; the commit index with them, or alone if nothing else
- * is in flight. A witness receives only entries that are durable at the leader: it keeps no
- * commands, so a position that it alone has could never be served again.
+ * is in flight.
  */
 
 /** Sends every member the messages that are allowed now. */
@@ -31,26 +30,21 @@ export function askForEnd(core: Core, to: MemberId, progress: Progress): void {
 
 function replicateTo(core: Core, leader: Leader, to: MemberId, progress: Progress): void {
   const { limits, log } = core;
-  const isWitness = core.membership.find(to)?.kind === "witness";
-  // A witness keeps no commands. If it had a position that we then lost in a crash, nobody could
-  // supply that entry, and the witness would refuse to vote for the shorter logs (R12).
-  const end = isWitness ? core.durability.durableIndex : log.lastIndex;
   while (progress.hasRoom(limits.inflightMessagesMax, limits.inflightBytesMax)) {
     const prevIndex = progress.next - 1;
     const prevTerm = log.termAt(prevIndex);
     // The entries that the member needs have been compacted away.
     if (prevTerm === undefined) return sendSnapshot(core, to, progress);
-    const isNew = progress.next <= end;
+    const isNew = progress.next <= log.lastIndex;
     // The commit index normally travels with entries. Send it alone if nothing is in flight, or the
     // member would not apply the last command until the next heartbeat.
     const tells = progress.sentCommit < core.commit && progress.inflight === 0;
     if (!isNew && !tells && progress.state !== "probe") return;
     if (isNew && offerCheckpoint(core, leader, to, progress)) return;
-    const most = Math.min(limits.appendEntriesMax, end - prevIndex);
+    const most = Math.min(limits.appendEntriesMax, log.lastIndex - prevIndex);
     const entries = nextEntries(core, to, progress, most, limits.appendBytesMax);
     if (entries === undefined) return;
-    const sent = isWitness ? entries.map(withoutData) : entries;
-    sendAppend(core, to, progress, prevTerm, sent, isNew || progress.state === "probe");
+    sendAppend(core, to, progress, prevTerm, entries, isNew || progress.state === "probe");
   }
 }
 
@@ -170,7 +164,6 @@ function offerCheckpoint(core: Core, leader: Leader, to: MemberId, progress: Pro
       const has = other.match >= end && other.sentCommit >= end;
       return id !== to && recent && has;
     })
-    .filter(([id]) => core.membership.find(id)?.kind !== "witness")
     .map(([id]) => id);
   if (providers.length === 0) return false;
   if (!hashRanges(core, progress.match, end, ranges)) return true; // continues with the next step
@@ -223,19 +216,12 @@ function rangeEnd({ limits, log }: Core, position: number): number {
   }
 }
 
-/*
- * The commit index: the last position that a leader may commit (R2, R5, R12).
- *
- * 1. A majority of the voters has the entry, durably; during a change of the voters, a majority of
- *    the old and of the new ones. If one of the two sets is silent, the other commits the change or
- *    its return, and with it all earlier entries: nothing remains pending in between.
- * 2. A witness has positions only. So the entry needs as many copies with data as there are voters
- *    with data that keep up, up to a majority: a witness replaces a missing voter, never a slow
- *    one. With two voters that keep data and a witness, acknowledged commands are on both disks, or
- *    on one while the other voter is away.
+/**
+ * The last position that a leader may commit (R2, R5): a majority of the voters has the entry,
+ * durably. During a change of the voters, it takes a majority of the old and of the new voters. If
+ * one of the two sets is silent, the other commits the change or its rollback, and with it all
+ * earlier entries, so that nothing remains pending in between.
  */
-
-/** The last position that is committed, from the positions that the voters have confirmed. */
 export function committedIndex(core: Core, leader: Leader): number {
   const [latest = [], old] = core.commitQuorums;
   const held = heldBy(core, leader, latest);
@@ -256,21 +242,7 @@ function heldBy(core: Core, leader: Leader, voters: readonly MemberId[]): number
   const own = core.durability.durableIndex;
   const matchOf = (id: MemberId): number =>
     id === core.id ? own : (leader.progress.get(id)?.match ?? 0);
-  const held = reachedBy(voters, matchOf);
-  const { witnesses } = core.membership;
-  if (witnesses.size === 0) return held;
-  const keepers = voters.filter((id) => !witnesses.has(id));
-  if (keepers.length === voters.length) return held;
-  // A majority that includes a witness may have the command on one disk only, and lose it with that
-  // disk. So wait for the voters with data, as long as they keep up (R12).
-  const able = keepers.filter((id) => id === core.id || keepsUp(core, leader.progress.get(id)));
-  const copies = Math.min(able.length, (voters.length >> 1) + 1);
-  const matches = keepers.map(matchOf).sort((a, b) => b - a);
-  return Math.min(held, matches[copies - 1] ?? 0);
-}
-
-function keepsUp(core: Core, progress: Progress | undefined): boolean {
-  return progress !== undefined && core.now - progress.confirmedMs < core.limits.electionMinMs;
+  return reachedBy(voters, matchOf);
 }
 
 /**

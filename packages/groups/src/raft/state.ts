@@ -228,7 +228,7 @@ export class Core {
     return this.instance !== noInstance && this.log.lastIndex > 0;
   }
 
-  /** True if it may be a candidate: a voter with data. */
+  /** True if it may be a candidate: a voter. */
   get isPromotable(): boolean {
     const sets = this.membership.voterSets(this.commit);
     return this.kind === "data" && sets.some((voters) => voters.includes(this.id));
@@ -542,8 +542,6 @@ export interface Leader {
   /** Time at which the present round asks the voters that it has not asked yet. */
   roundDeadlineMs: number;
   transfer: { readonly to: MemberId; readonly deadlineMs: number; sent: boolean } | undefined;
-  /** True if a committed change has removed its vote. */
-  isLeaving: boolean;
   readonly joins: Map<MemberId, Member>;
   readonly throttle: Throttling;
   /** Settings that were asked for in its term. */

@@ -102,7 +102,6 @@ export class SnapshotExport {
   }
 
   #capture(member: AnyMember, group: string): Capture {
-    if (member.isWitness) throw new Error("a witness keeps no state: ask another member");
     if (this.#captures.size >= capturesMax)
       throw new Error(`${capturesMax} snapshots are already being read: try again later`);
     const { definition, replica, checkpoints } = member;

@@ -61,7 +61,6 @@ export class SnapshotTransfer {
           post({ kind: frame.kind, to });
         send(to, frame);
       },
-      keepsState: kind !== "witness",
       providers: () => this.#providers,
       isNeeded: ({ index }) => status().commit < index,
       mayOffer: (from, term) => kind === "observer" || mayLead(status(), from, term),
@@ -358,8 +357,6 @@ interface Transfer {
 export interface SnapshotReceiverInit
   extends SnapshotCacheInit,
     Pick<SnapshotSenderInit, "log" | "send"> {
-  /** False at a witness: its snapshots are staged without chunks. */
-  readonly keepsState: boolean;
   /** Bonded members that keep the state. */
   readonly providers: () => Iterable<MemberId>;
   /** True if this member lacks entries that the snapshot covers. */
@@ -488,22 +485,18 @@ export class SnapshotReceiver {
 
   #begin(from: MemberId, message: InstallSnapshot, hashes: Uint8Array, size: number): void {
     this.close();
-    const { storage, keepsState, providers } = this.#init;
+    const { storage, providers } = this.#init;
     try {
       const stage = storage.stageSnapshot(message.meta);
-      const scheduler = new ChunkScheduler(
-        keepsState ? hashes.byteLength / 32 : 0,
-        from,
-        (chunk, bytes) => {
-          const hash = hashes.subarray(chunk * 32, chunk * 32 + 32);
-          return (
-            bytes.byteLength <= snapshotChunkBytesMax && equalBytes(this.#init.hash(bytes), hash)
-          );
-        },
-      );
+      const scheduler = new ChunkScheduler(hashes.byteLength / 32, from, (chunk, bytes) => {
+        const hash = hashes.subarray(chunk * 32, chunk * 32 + 32);
+        return (
+          bytes.byteLength <= snapshotChunkBytesMax && equalBytes(this.#init.hash(bytes), hash)
+        );
+      });
       for (const id of providers()) scheduler.addProvider(id);
       const start = { isWriting: false, isStaged: false, isOffered: true, reportedMs: 0 };
-      const sizes = { bytes: keepsState ? size : 0, stagedChunks: 0, stagedBytes: 0 };
+      const sizes = { bytes: size, stagedChunks: 0, stagedBytes: 0 };
       this.#transfer = { from, message, hashes, scheduler, stage, unused: [], ...start, ...sizes };
     } catch (error) {
       this.#failed(error);

@@ -1,18 +1,13 @@
 import { describe, expect, test } from "vitest";
 import { noData, type RaftEntry } from "../../src/raft/log.ts";
-import {
-  configuration,
-  type Member,
-  type MemberKind,
-  memberId,
-} from "../../src/raft/membership.ts";
+import { configuration, type Member, memberId } from "../../src/raft/membership.ts";
 import type { Message } from "../../src/raft/messages.ts";
 import type { Persist } from "../../src/raft/node.ts";
 import { Checkers, Mirror, type Observed } from "./checkers.ts";
 import { Disk } from "./disk.ts";
 
 const [a, b, c] = [memberId("a", "1"), memberId("b", "1"), memberId("c", "1")];
-const voter = (id: Member["id"], kind: MemberKind = "data"): Member => ({ id, kind, voting: true });
+const voter = (id: Member["id"]): Member => ({ id, kind: "data", voting: true });
 const genesis = configuration([voter(a), voter(b), voter(c)]);
 
 const entry = (index: number, term: number, byte = 0): RaftEntry => ({
@@ -40,7 +35,6 @@ function node(id = a, more: Partial<Observed> = {}): Observed {
   const base = {
     id,
     kind: "data",
-    isWitness: false,
     disk: new Disk(),
     mirror: new Mirror(),
   } as const;
@@ -109,7 +103,7 @@ describe("each checker can fail", () => {
     expect(() => checkers.started(one)).toThrow("an earlier term");
   });
 
-  test("acknowledged entries are durable on a majority, and on as many data members as possible", () => {
+  test("acknowledged entries are durable on a majority", () => {
     const checkers = new Checkers();
     const [one, two, three] = [node(a), node(b), node(c)];
     const disks = new Map([one, two, three].map((each) => [each.id, each.disk]));
@@ -119,14 +113,6 @@ describe("each checker can fail", () => {
     expect(() => checkers.acknowledged(one, 2, 1, disks)).toThrow("durable on 1 of 3");
     three.disk.entries = [first, entry(2, 1)];
     checkers.acknowledged(one, 2, 1, disks);
-
-    const withWitness = change(1, 0, [voter(a), voter(b), voter(c, "witness")]);
-    const leader = node(a, { disk: one.disk });
-    const others = new Checkers();
-    others.persisting(leader, batch([withWitness, entry(2, 1)]));
-    others.acknowledged(leader, 2, 1, disks);
-    const both = new Set([b]);
-    expect(() => others.acknowledged(leader, 2, 1, disks, both)).toThrow("with 1 copies, 2 could");
   });
 
   test("messages only promise what is durable, and observers do not vote", () => {

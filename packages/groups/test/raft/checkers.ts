@@ -10,7 +10,6 @@ import { Violation } from "./violation.ts";
 export interface Observed {
   readonly id: MemberId;
   readonly kind: MemberKind;
-  readonly isWitness: boolean;
   readonly disk: Disk;
   readonly mirror: Mirror;
   readonly term: number;
@@ -156,10 +155,10 @@ export class Checkers {
 
   /** 5 and 7: all nodes apply the same entries. */
   applied(node: Observed, entry: RaftEntry, others: Iterable<Observed>): void {
-    const content = node.isWitness ? undefined : contentOf(entry);
+    const content = contentOf(entry);
     const known = this.#committed[entry.index - 1];
     if (known) {
-      if (known.term !== entry.term || (content ?? known.content) !== known.content) {
+      if (known.term !== entry.term || content !== known.content) {
         throw new Violation(
           `state machine safety: ${node.id} applies another entry ${entry.index} (term ${entry.term}, not ${known.term})`,
         );
@@ -167,7 +166,7 @@ export class Checkers {
       return;
     }
     if (entry.index !== this.#committed.length + 1) throw new Violation("entries are skipped");
-    this.#committed.push({ term: entry.term, content: contentOf(entry), inTerm: node.term });
+    this.#committed.push({ term: entry.term, content, inTerm: node.term });
     this.#committedTerms.add(node.term);
     for (const other of others) {
       if (other.isLeader && other.term > node.term) this.#complete(other, entry.index);
@@ -175,13 +174,7 @@ export class Checkers {
   }
 
   /** 7: acknowledged entries are durable on a majority. */
-  acknowledged(
-    node: Observed,
-    index: number,
-    term: number,
-    disks: Map<MemberId, Disk>,
-    keepUp: ReadonlySet<MemberId> = new Set(),
-  ): void {
+  acknowledged(node: Observed, index: number, term: number, disks: Map<MemberId, Disk>): void {
     const own = node.mirror.termAt(index);
     if (own !== undefined && own !== term)
       throw new Violation("an entry is acknowledged as another");
@@ -195,13 +188,6 @@ export class Checkers {
       throw new Violation(
         `entry ${index} is acknowledged, durable on ${holders.length} of ${voters.length}`,
       );
-    }
-    const keepers = config.members.filter(({ kind, voting }) => voting && kind !== "witness");
-    if (keepers.length === voters.length) return;
-    const copies = keepers.filter(({ id }) => holders.includes(id)).length;
-    const able = keepers.filter(({ id }) => id === node.id || keepUp.has(id)).length;
-    if (copies < Math.min(able, (voters.length >> 1) + 1)) {
-      throw new Violation(`entry ${index} is acknowledged with ${copies} copies, ${able} could be`);
     }
   }
 
@@ -257,12 +243,10 @@ export class Checkers {
         throw new Violation(`log matching at ${entry.index}`);
       const content = this.#contents.get(key);
       if (known === undefined) this.#entries.set(key, hash);
-      if (!node.isWitness) {
-        if (content !== undefined && content !== contentOf(entry)) {
-          throw new Violation(`log matching: two entries ${entry.index} in term ${entry.term}`);
-        }
-        if (content === undefined) this.#contents.set(key, contentOf(entry));
+      if (content !== undefined && content !== contentOf(entry)) {
+        throw new Violation(`log matching: two entries ${entry.index} in term ${entry.term}`);
       }
+      if (content === undefined) this.#contents.set(key, contentOf(entry));
     }
     const { configuration } = entry;
     if (configuration) {

@@ -267,12 +267,12 @@ export class InvariantChecker {
     const running = nodes.filter(({ isUp, isTemporary }) => isUp || !isTemporary);
     const [first] = running.flatMap(({ group }) => group ?? []);
     const expected = first?.status.value;
-    for (const { name, group, application, plan } of running) {
+    for (const { name, group, application } of running) {
       const status = group?.status.value;
       if (!status || !expected) return `${name} has not joined`;
       if (!status.online) return `${name} is not online`;
       if (status.instance !== expected.instance) return `${name} is in another instance`;
-      const isProbed = plan.preference === "witness" || (application && probed.has(application));
+      const isProbed = application && probed.has(application);
       if (!isProbed) return `${name} has no acknowledged command`;
       if (status.applied !== expected.applied) return `${name} is behind`;
       if (!status.settled) return `${name} is not settled`;
@@ -301,9 +301,7 @@ export class InvariantChecker {
   /** Checks states, histories and answers once the group has converged. */
   async checkFinalState(): Promise<void> {
     const { history, nodes } = this.#sim;
-    const groups = nodes.flatMap(({ group, plan }) =>
-      group && plan.preference !== "witness" ? [group] : [],
-    );
+    const groups = nodes.flatMap(({ group }) => group ?? []);
     const answers = await Promise.all(groups.map((group) => group.query(0)));
     const versions = new Set(answers.map(({ value }) => value.version));
     if (versions.size !== 1) return this.#sim.fail("members of one group have different states");

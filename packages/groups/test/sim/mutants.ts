@@ -452,7 +452,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         from: "if (this.#isOrphaned && this",
-        to: "if (this.#isOrphaned && this.isWitness && this",
+        to: "if (this.#isOrphaned && false && this",
       },
     ],
     swarm: (drawn) => {

@@ -114,9 +114,9 @@ export class SimNode {
 
   /** True if its machine keeps the state in files. Every fourth identity has one in memory all the same. */
   get isPersistent(): boolean {
-    const { durable, preference } = this.plan;
+    const { durable } = this.plan;
     if (!this.#sim.swarm.faults.has("persistent") || !durable) return false;
-    return preference !== "witness" && (this.#sim.twinsOf(this)[0] ?? this).number % 4 !== 3;
+    return (this.#sim.twinsOf(this)[0] ?? this).number % 4 !== 3;
   }
 
   /** True if it has noticed another process with its identity. */
@@ -255,7 +255,6 @@ export class SimNode {
     if (!group || !process.isAlive) return;
     this.group = group;
     sim.joined(this, group);
-    if (this.plan.preference === "witness") return; // a witness has no state
     this.application = new Application(sim, process, group, sim.applications++);
     await this.application.run();
   }

@@ -310,8 +310,8 @@ export class Simulation {
     const beganMs = this.nowMs;
     const asked = new Set<Application>();
     const probe = (): void => {
-      for (const { application, plan } of this.nodes) {
-        if (!application || asked.has(application) || plan.preference === "witness") continue;
+      for (const { application } of this.nodes) {
+        if (!application || asked.has(application)) continue;
         asked.add(application);
         void application.probe().then((isDone) => isDone && this.probed.add(application));
       }

@@ -114,8 +114,7 @@ export function drawSwarm(random: Random): Swarm {
     const preference = isSpare && random.next() < 0.3 ? "observer" : "normal";
     return { preference: random.next() < 0.1 ? "reluctant" : preference, durable };
   });
-  const witness = count >= 3 && durable && random.next() < 0.1;
-  if (witness) nodes[2] = { preference: "witness", durable };
+  if (count >= 3 && durable && random.next() < 0.1) nodes[2] = { preference: "reluctant", durable };
   const heartbeatMs = pick(random, [50, 100, 200]);
   const electionMinMs = heartbeatMs * pick(random, [4, 6, 10]);
   const swarm = {

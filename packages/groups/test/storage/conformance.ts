@@ -157,7 +157,7 @@ function entryTests(declare: StorageTest): void {
   declare("what was acknowledged is found", async (fixture) => {
     if (!fixture.storage.durable) return;
     const log = await fixture.open();
-    const members = [{ id: memberId("peer", "1"), kind: "witness", voting: true }] as const;
+    const members = [{ id: memberId("peer", "1"), kind: "data", voting: true }] as const;
     const genesis = {
       index: 1,
       term: 0,

@@ -17,7 +17,7 @@ export interface Facts {
   /** Its log after position `base`: term and content of each entry. */
   readonly base: number;
   readonly log: readonly (readonly [term: number, content: string])[];
-  /** All entries that it ever applied, from position 1; without content at a witness. */
+  /** All entries that it ever applied, from position 1. */
   readonly applied: readonly string[];
   /** The positions that it committed as a leader. */
   readonly committed: readonly Committed[];
@@ -76,7 +76,7 @@ function logConflict(a: Facts, b: Facts): string | undefined {
     if (!one || !other) continue;
     const isSame = one[0] === other[0];
     if (!isSame && agreed) return `log matching: terms differ at ${index}`;
-    if (isSame && one[1] !== other[1] && one[1] !== unseen && other[1] !== unseen) {
+    if (isSame && one[1] !== other[1]) {
       return `log matching: two entries ${index} of term ${one[0]}`;
     }
     agreed ||= isSame;
@@ -84,25 +84,14 @@ function logConflict(a: Facts, b: Facts): string | undefined {
   return undefined;
 }
 
-/** The content of an entry at a member that does not store it. */
-export const unseen = "*";
-
 function appliedConflict(a: Facts, b: Facts): string | undefined {
   const length = Math.min(a.applied.length, b.applied.length);
   for (let at = 0; at < length; at++) {
-    if (!isSameApplied(a.applied[at] ?? "", b.applied[at] ?? "")) {
+    if (a.applied[at] !== b.applied[at]) {
       return `state machine safety: ${a.applied[at]} and ${b.applied[at]} are applied at ${at + 1}`;
     }
   }
   return undefined;
-}
-
-/** True if two applied entries may be the same; the content is unknown at a witness. */
-export function isSameApplied(a: string, b: string): boolean {
-  if (a === b) return true;
-  const [term = "", content] = a.split(" ");
-  const [otherTerm, otherContent] = b.split(" ");
-  return term === otherTerm && (content === unseen || otherContent === unseen);
 }
 
 function incomplete(leader: Facts, other: Facts): string | undefined {

@@ -21,7 +21,7 @@ const worlds: Readonly<Partial<Record<keyof typeof coreBugs, Partial<WorldPlan>>
   "3": { termMax: 3 },
   "4": { ...divergent, ...oneByOne },
   "5": {
-    kinds: [...five.slice(1), "witness"],
+    kinds: five,
     voters: 5,
     logs: [[1], [1], [1], [1, 2], [1, 2]],
     term: 2,

@@ -178,14 +178,7 @@ export const plans: readonly WorldPlan[] = [
     statesMax: 300_000,
     isUnreduced: true, // as for a reverted removal
   },
-  {
-    ...small,
-    name: "two voters and a witness: a write, slow disks",
-    kinds: ["data", "data", "witness"],
-    writes: 1,
-    slowDisks: true,
-    symmetric: false,
-  },
+  { ...small, name: "three voters: a write, slow disks", writes: 1, slowDisks: true },
   { ...bootstrap, name: "two founders of three: 3 proposals", founders: 2, proposals: 3 },
   { ...bootstrap, name: "two founders of three: 2 proposals, a crash", founders: 2, crashes: 1 },
   {

@@ -8,7 +8,7 @@ import { prepareLog } from "../raft/prepared-log.ts";
 import { Violation } from "../raft/violation.ts";
 import { type Action, type Envelope, isOfElection, type ReadRequest } from "./action.ts";
 import { bootstrapActions, proposeGenesis, recordOf } from "./bootstrapping.ts";
-import { type Committed, type Facts, isSameApplied, unseen } from "./facts.ts";
+import type { Committed, Facts } from "./facts.ts";
 import {
   bootstrapDelayMs,
   electionTimeoutMs,
@@ -199,7 +199,6 @@ export class Subject {
   }
 
   #contentOf(entry: RaftEntry): string {
-    if (this.#plan.kinds[this.at] === "witness" && entry.kind === "command") return unseen;
     const members = entry.configuration?.members.map(
       ({ id, voting }) => `${id}${voting ? "!" : ""}`,
     );
@@ -419,7 +418,7 @@ export class Subject {
   #recordApplied(applied: Applied): void {
     for (const [at, entry] of applied.entries()) {
       const known = this.#everApplied[at];
-      if (known !== undefined && !isSameApplied(known, entry)) {
+      if (known !== undefined && known !== entry) {
         throw new Violation(
           `state machine safety: applies ${entry} at ${at + 1}, and ${known} before`,
         );

@@ -353,7 +353,7 @@ function checkOneInstance(group: GroupView): void {
 
 /** True if a member can save and replace its state. */
 function canRestore({ preference, state, haltedBy }: GroupMembership): boolean {
-  if (preference === "observer" || preference === "witness") return false;
+  if (preference === "observer") return false;
   return state === "running" || haltedBy === "entry";
 }
 

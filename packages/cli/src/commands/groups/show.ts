@@ -121,8 +121,7 @@ function memberRows({ members, best }: GroupView): MemberRow[] {
 
 function memberRow(member: ObservedMember, leads: boolean): MemberRow {
   const { peer, kind, voting, bonded, lag, own } = member;
-  const role =
-    kind === "observer" ? kind : (own?.role ?? (leads ? "leader" : kind === "data" ? "?" : kind));
+  const role = kind === "observer" ? kind : (own?.role ?? (leads ? "leader" : "?"));
   const inside = own && {
     term: own.term,
     lastIndex: own.lastIndex,

@@ -88,22 +88,18 @@ function substitutesFor(first: PeerId, { reports }: GroupView): PeerId[] {
   const instance = reports.get(first)?.instance;
   return [...reports]
     .filter(([peer, view]) => peer !== first && view.instance === instance && view.online)
-    .filter(([, { preference }]) => preference !== "witness")
     .map(([peer]) => peer);
 }
 
 /**
- * The most up-to-date member that has the state. Witnesses do not have it. An observer may be
- * chosen, although its report does not count in the verdict, because it may hold the last copy.
+ * The most up-to-date member. An observer may be chosen, although its report does not count in the
+ * verdict, because it may hold the last copy.
  */
 export function keeperOf({ reports, id }: GroupView | GroupInstance): PeerId {
   const leads = ({ role }: GroupMembership): number => Number(role === "leader");
-  const keepers = [...reports]
-    .filter(([, { me, members }]) => members[me]?.kind !== "witness")
-    .sort(
-      ([, a], [, b]) =>
-        leads(b) - leads(a) || b.term - a.term || Number(b.online) - Number(a.online),
-    );
+  const keepers = [...reports].sort(
+    ([, a], [, b]) => leads(b) - leads(a) || b.term - a.term || Number(b.online) - Number(a.online),
+  );
   const keeper = keepers[0]?.[0];
   if (keeper !== undefined) return keeper;
   throw new CliError(
