@@ -2,6 +2,8 @@ import { type GroupId, type Infer, summarizeValue } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { type Action, defineAction, defineSection, type Section } from "@mosaik/transport/advanced";
 import * as v from "valibot";
+import { GroupSnapshotSection, SnapshotExport } from "./backup/snapshot-export.ts";
+import { SnapshotUploads } from "./backup/snapshot-import.ts";
 import type { GroupStatus } from "./groups.ts";
 import type { MachineDefinition } from "./machine-definition.ts";
 import type { AnyMember, JoinedGroup } from "./member/joined-group.ts";
@@ -9,8 +11,6 @@ import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
 import { settingNames, settingsOf } from "./raft/limits.ts";
 import type { RaftEntry } from "./raft/log.ts";
 import type { MemberId } from "./raft/membership.ts";
-import { GroupSnapshotSection, SnapshotExport } from "./snapshots/snapshot-export.ts";
-import { SnapshotUploads } from "./snapshots/snapshot-import.ts";
 import type { Hash } from "./storage/records.ts";
 
 const text = v.pipe(v.string(), v.maxLength(512));

@@ -8,6 +8,8 @@
  *
  * @module
  */
+
+export { GroupSnapshotSection } from "./backup/snapshot-export.ts";
 export {
   type GroupTimings,
   type GroupTuning,
@@ -49,7 +51,6 @@ export type {
 } from "./groups.ts";
 export type { GroupPolicy, MachineDefinition, MachineVersion } from "./machine-definition.ts";
 export { groupsMetrics } from "./member/metrics.ts";
-export { Sessions, type SessionsCapture } from "./member/sessions.ts";
 export { writerOf } from "./peers/frames.ts";
 export type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 export type { GroupSettings } from "./raft/limits.ts";
@@ -62,6 +63,7 @@ export {
   peerOf,
 } from "./raft/membership.ts";
 export type { RoleName, StoredState } from "./raft/node.ts";
+export { Sessions, type SessionsCapture } from "./replica/sessions.ts";
 export { type GroupsOptions, groups } from "./service.ts";
 export {
   downloadSnapshot,
@@ -71,7 +73,6 @@ export {
   uploadSnapshot,
   verifySnapshot,
 } from "./snapshot.ts";
-export { GroupSnapshotSection } from "./snapshots/snapshot-export.ts";
 export type { SnapshotHead } from "./snapshots/snapshot-file.ts";
 export { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
 export {

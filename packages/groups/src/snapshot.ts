@@ -9,10 +9,10 @@ import {
 } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import { GroupSnapshotSection } from "./backup/snapshot-export.ts";
 import { RestoreAction } from "./diagnostics.ts";
 import type { MachineDefinition } from "./machine-definition.ts";
-import { SnapshotRestore } from "./member/replica.ts";
-import { GroupSnapshotSection } from "./snapshots/snapshot-export.ts";
+import { SnapshotRestore } from "./replica/replica.ts";
 import {
   decodeHead,
   emptyChain,

@@ -1,5 +1,6 @@
 import { systemSha256 } from "@mosaik/primitives/system";
 import { expect, test } from "vitest";
+import { snapshotOfStopped } from "../src/backup/stopped-member.ts";
 import {
   downloadSnapshot,
   type MachineDefinition,
@@ -7,7 +8,6 @@ import {
   readSnapshot,
   uploadSnapshot,
 } from "../src/index.ts";
-import { snapshotOfStopped } from "../src/snapshots/stopped-member.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, inCluster, peersOf } from "./cluster.ts";
 import {

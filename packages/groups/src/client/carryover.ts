@@ -1,9 +1,9 @@
 import { backoffMs, type Clock, equalBytes, type Timer } from "@mosaik/primitives";
 import { submitBytesMax } from "../config.ts";
 import type { MachineDefinition } from "../machine-definition.ts";
-import { type Applied, type Outcome, Replica } from "../member/replica.ts";
 import { decodeCommandFrame } from "../peers/frames.ts";
 import type { RaftEntry } from "../raft/log.ts";
+import { type Applied, type Outcome, Replica } from "../replica/replica.ts";
 
 /** A command frame of the former log, with its results there. */
 interface Carried {

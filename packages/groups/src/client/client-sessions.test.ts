@@ -2,7 +2,7 @@ import type { PeerId } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
 import { defineMachine } from "../define-machine.ts";
-import { Replica } from "../member/replica.ts";
+import { Replica } from "../replica/replica.ts";
 import { type ClientSession, ClientSessions } from "./client-sessions.ts";
 
 const Texts = defineMachine("texts", {

@@ -1,8 +1,8 @@
 import { backoffMs, type MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
 import { commandsBytesMax, commandsMax, submitBytesMax } from "../config.ts";
-import type { AnyReplica } from "../member/apply-queue.ts";
-import type { Applied, Outcome } from "../member/replica.ts";
 import { commandFrameSize, encodeCommandFrames, sessionKey } from "../peers/frames.ts";
+import type { AnyReplica } from "../replica/apply-queue.ts";
+import type { Applied, Outcome } from "../replica/replica.ts";
 import { Proposer } from "./proposer.ts";
 import {
   closedInFlight,

@@ -6,7 +6,6 @@ import {
   sharedFrameCommandsMax,
   submitBytesMax,
 } from "../config.ts";
-import type { Applied } from "../member/replica.ts";
 import {
   type CommandFrame,
   commandFrameBytes,
@@ -15,6 +14,7 @@ import {
   sessionKey,
 } from "../peers/frames.ts";
 import type { Refusal } from "../raft/node.ts";
+import type { Applied } from "../replica/replica.ts";
 import {
   commandRejected,
   noQuorum,

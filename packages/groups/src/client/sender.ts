@@ -1,7 +1,7 @@
 import { type Clock, MosaikError, type PeerId, type Random } from "@mosaik/primitives";
 import { commandsBytesMax, commandsMax } from "../config.ts";
-import type { Applied } from "../member/replica.ts";
 import type { Refusal } from "../raft/node.ts";
+import type { Applied } from "../replica/replica.ts";
 
 /** What the replicated state remembers of a frame. */
 export type Recalled<Result> = Applied<Result> | "forgotten" | "unseen";

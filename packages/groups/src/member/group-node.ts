@@ -27,19 +27,19 @@ import {
 } from "../raft/membership.ts";
 import type { InstallSnapshot } from "../raft/messages.ts";
 import type { Input, ProposalOutcome, RaftEvent, ReadOutcome } from "../raft/node.ts";
+import { ApplyQueue } from "../replica/apply-queue.ts";
+import { Checkpoints } from "../replica/checkpoints.ts";
+import { ConsistencyCheck } from "../replica/consistency-check.ts";
+import { type Applied, Replica, type StateHashRecord } from "../replica/replica.ts";
+import type { StoredMachine } from "../replica/stored-state.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
-import { ApplyQueue } from "./apply-queue.ts";
-import { Checkpoints } from "./checkpoints.ts";
-import { ConsistencyCheck } from "./consistency-check.ts";
 import { Departure, type Predecessor } from "./departure.ts";
 import { type Conflict, DepartedNodes, DuplicateWatch, mayBeMember } from "./instances.ts";
 import { MemberZones } from "./member-zones.ts";
 import { OperatorActions } from "./operator-actions.ts";
 import { createRaftNode, RaftDriver, type RaftNodeInit } from "./raft-driver.ts";
-import { type Applied, Replica, type StateHashRecord } from "./replica.ts";
 import { commandTime, countStorageError, GroupStatusSource, logWriteTime } from "./status.ts";
 import { StorageWatch } from "./storage-watch.ts";
-import type { StoredMachine } from "./stored-state.ts";
 
 const snapshotAlarm = "taking snapshots fails";
 

@@ -13,16 +13,16 @@ import type { PeerLinks } from "../peers/peer-links.ts";
 import { hasReplaced, type InstanceId, isMemoryInstance, noInstance } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
+import { CrashNote } from "../replica/crash-note.ts";
+import type { OpenMachine } from "../replica/machine-folder.ts";
+import { openStoredMachine, type StoredMachine } from "../replica/stored-state.ts";
 import type { GroupLog, LogStorage } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
-import { CrashNote } from "./crash-note.ts";
 import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
 import { type Conflict, decideMove, type Mover } from "./instances.ts";
-import type { OpenMachine } from "./machine-folder.ts";
 import { countStorageError, reportChanges } from "./status.ts";
-import { openStoredMachine, type StoredMachine } from "./stored-state.ts";
 
 /** A member with any state machine. */
 // biome-ignore lint/suspicious/noExplicitAny: the machine's type follows from the group's id

@@ -24,11 +24,11 @@ import {
   type RaftStatus,
   type ReadOutcome,
 } from "../raft/node.ts";
+import type { CrashNote } from "../replica/crash-note.ts";
 import type { GroupLog } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 import type { GroupProtocol } from "../wire.ts";
 import { AppendPacer } from "./append-pacer.ts";
-import type { CrashNote } from "./crash-note.ts";
 
 /** Effects that the driver leaves to its owner, in the order in which they are called. */
 export interface DriverListener {

@@ -7,8 +7,8 @@ import {
   verifyEveryMs,
   verifyFirstMs,
 } from "../config.ts";
+import type { Checkpoints } from "../replica/checkpoints.ts";
 import type { GroupLog } from "../storage/port.ts";
-import type { Checkpoints } from "./checkpoints.ts";
 import type { GroupStatusSource } from "./status.ts";
 
 /** The alarm of a disk that is too slow. */

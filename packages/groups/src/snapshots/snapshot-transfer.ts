@@ -18,7 +18,7 @@ import {
   snapshotProgressMs,
 } from "../config.ts";
 import type { SnapshotProgress } from "../member/catch-up.ts";
-import { TimeSlicer } from "../member/time-slicer.ts";
+import { TimeSlicer } from "./time-slicer.ts";
 import type { Frame, SnapshotName } from "../peers/frames.ts";
 import type { MemberId, MemberKind } from "../raft/membership.ts";
 import type { InstallSnapshot } from "../raft/messages.ts";

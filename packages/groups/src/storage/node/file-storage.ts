@@ -21,7 +21,7 @@ import { archiveDirectory, deleteDirectory, openDirectory } from "@mosaik/primit
 import { systemClock, systemRandom, systemSha256 } from "@mosaik/primitives/system";
 import { type GroupKey, groupIdentity } from "../../group-key.ts";
 import type { MachineDefinition } from "../../machine-definition.ts";
-import { type StoredSnapshot, snapshotOfStopped } from "../../snapshots/stopped-member.ts";
+import { type StoredSnapshot, snapshotOfStopped } from "../../backup/stopped-member.ts";
 import { FileLogBackend, storageFailure } from "../backend.ts";
 import type { LogStorage } from "../port.ts";
 import { openWriteAheadLog } from "../write-ahead-log.ts";

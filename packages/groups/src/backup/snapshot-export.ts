@@ -5,9 +5,9 @@ import * as v from "valibot";
 import { captureIdleMs, capturePendingMs, capturesMax } from "../config.ts";
 import { hasStopped } from "../groups.ts";
 import type { AnyMember } from "../member/joined-group.ts";
+import { emptyChain, extendChain } from "../snapshots/snapshot-file.ts";
 import type { SnapshotSource } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
-import { emptyChain, extendChain } from "./snapshot-file.ts";
 
 const text = v.pipe(v.string(), v.maxLength(512));
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));

@@ -1,12 +1,18 @@
 import { type Clock, type GroupId, MosaikError, silentLogger } from "@mosaik/primitives";
 import type { MachineDefinition } from "../machine-definition.ts";
-import { Checkpoints, type SnapshotLoader } from "../member/checkpoints.ts";
-import { CrashNote } from "../member/crash-note.ts";
-import { Replica } from "../member/replica.ts";
-import { openStoredMachine, type StoredMachine } from "../member/stored-state.ts";
+import { Checkpoints, type SnapshotLoader } from "../replica/checkpoints.ts";
+import { CrashNote } from "../replica/crash-note.ts";
+import { Replica } from "../replica/replica.ts";
+import { openStoredMachine, type StoredMachine } from "../replica/stored-state.ts";
+import {
+  emptyChain,
+  encodeHead,
+  extendChain,
+  framed,
+  type SnapshotHead,
+} from "../snapshots/snapshot-file.ts";
 import type { GroupLog, SnapshotSource } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
-import { emptyChain, encodeHead, extendChain, framed, type SnapshotHead } from "./snapshot-file.ts";
 
 /** What a snapshot of a stopped member contains. */
 export interface StoredSnapshot {

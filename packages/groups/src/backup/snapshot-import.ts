@@ -1,11 +1,11 @@
 import { type Clock, detached, encodeHex, type Timer } from "@mosaik/primitives";
 import { captureIdleMs } from "../config.ts";
-import type { SnapshotLoader } from "../member/checkpoints.ts";
 import type { AnyMember } from "../member/joined-group.ts";
-import { SnapshotRestore } from "../member/replica.ts";
+import type { SnapshotLoader } from "../replica/checkpoints.ts";
+import { SnapshotRestore } from "../replica/replica.ts";
+import { emptyChain, extendChain } from "../snapshots/snapshot-file.ts";
 import type { SnapshotStage } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
-import { emptyChain, extendChain } from "./snapshot-file.ts";
 
 /** A part of a state that an operator sends to a member. */
 export interface SnapshotPart {

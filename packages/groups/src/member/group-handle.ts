@@ -11,18 +11,18 @@ import {
   WatchSource,
   waitOptions,
 } from "@mosaik/primitives";
-import type { ClientSession, PendingCommand } from "./client/client-sessions.ts";
-import { commandRejected } from "./client/sender.ts";
-import { batchCommandsMax } from "./config.ts";
-import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from "./groups.ts";
-import type { MachineDefinition } from "./machine-definition.ts";
-import { MachineUpgrade, VersionCommand } from "./machine-versions.ts";
-import type { GroupNode } from "./member/group-node.ts";
-import type { JoinedGroup } from "./member/joined-group.ts";
-import type { Outcome } from "./member/replica.ts";
-import { commandFrameSize } from "./peers/frames.ts";
-import type { GroupSettings } from "./raft/limits.ts";
-import { type MemberId, peerOf } from "./raft/membership.ts";
+import type { ClientSession, PendingCommand } from "../client/client-sessions.ts";
+import { commandRejected } from "../client/sender.ts";
+import { batchCommandsMax } from "../config.ts";
+import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from "../groups.ts";
+import type { MachineDefinition } from "../machine-definition.ts";
+import { MachineUpgrade, VersionCommand } from "../machine-versions.ts";
+import { commandFrameSize } from "../peers/frames.ts";
+import type { GroupSettings } from "../raft/limits.ts";
+import { type MemberId, peerOf } from "../raft/membership.ts";
+import type { Outcome } from "../replica/replica.ts";
+import type { GroupNode } from "./group-node.ts";
+import type { JoinedGroup } from "./joined-group.ts";
 
 interface Wait {
   readonly signal?: AbortSignal;

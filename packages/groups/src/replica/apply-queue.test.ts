@@ -9,10 +9,10 @@ import {
   snapshotSliceMsMax,
 } from "../config.ts";
 import type { RaftEntry } from "../raft/log.ts";
+import { TimeSlicer } from "../snapshots/time-slicer.ts";
 import { VolatileLog } from "../storage/memory/memory-storage.ts";
 import { type AnyReplica, ApplyQueue } from "./apply-queue.ts";
 import type { Applied } from "./replica.ts";
-import { TimeSlicer } from "./time-slicer.ts";
 
 /** A queue with a replica that records the applied entries. */
 function scene() {

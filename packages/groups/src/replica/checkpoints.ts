@@ -6,6 +6,7 @@ import {
   verifyPauseFactor,
 } from "../config.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
+import { TimeSlicer } from "../snapshots/time-slicer.ts";
 import { type GroupLog, type SnapshotSource, snapshotBufferBytes } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 import { type AnyPersistentMachine, type OpenState, stateClosed } from "./machine-folder.ts";
@@ -17,7 +18,6 @@ import {
   type SnapshotSink,
 } from "./replica.ts";
 import { encodeRecord, type StoredMachine } from "./stored-state.ts";
-import { TimeSlicer } from "./time-slicer.ts";
 
 export interface CheckpointsInit {
   readonly stored: StoredMachine;
