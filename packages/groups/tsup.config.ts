@@ -3,7 +3,7 @@ import { library } from "../../tooling/config/tsup.shared.ts";
 const entries = {
   index: "src/index.ts",
   memory: "src/storage/memory/index.ts",
-  node: "src/storage/node/file-storage.ts",
+  node: "src/node.ts",
 };
 
 export default library(entries, [[entries.index, entries.memory]]);

@@ -81,6 +81,7 @@ export const adapters: readonly string[] = [
   "packages/adapters/src/express-session/",
   "packages/cli/", // a program
   "packages/discovery/src/tickets/", // JWTs, by `jose`
+  "packages/groups/src/backup/node/",
   "packages/groups/src/storage/memory/",
   "packages/groups/src/storage/node/",
   "packages/store/src/engine/disk/memory/",

@@ -1,9 +1,7 @@
 import { caughtUpMs, fallenBehindMs } from "../config.ts";
 import type { CatchUpProgress } from "../groups.ts";
 import type { RaftStatus } from "../raft/node.ts";
-
-/** How far a member is with a snapshot, or `undefined` if it is neither downloading nor restoring a snapshot. */
-export type SnapshotProgress = CatchUpProgress | undefined;
+import type { SnapshotProgress } from "../snapshots/snapshot-transfer.ts";
 
 /** What a member knows about its position at one moment. */
 export interface CatchUpFacts {

@@ -20,7 +20,8 @@ import {
 } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import { lostDataObstacle, type RaftStatus } from "../raft/node.ts";
-import { CatchUp, type SnapshotProgress } from "./catch-up.ts";
+import type { SnapshotProgress } from "../snapshots/snapshot-transfer.ts";
+import { CatchUp } from "./catch-up.ts";
 import type { GroupProblems } from "./group-problems.ts";
 import { groupsMetrics } from "./metrics.ts";
 

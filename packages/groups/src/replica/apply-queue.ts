@@ -4,13 +4,13 @@ import { UnknownVersion } from "../machine-versions.ts";
 import { raftLimits } from "../raft/limits.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import { entryBytes, rangeBytes, writesPerLogByte } from "../raft/log.ts";
+import type { SnapshotProgress } from "../snapshots/snapshot-transfer.ts";
+import { TimeSlicer } from "../snapshots/time-slicer.ts";
 import { type GroupLog, snapshotBufferBytes } from "../storage/port.ts";
 import { writeBuffers } from "../write-buffers.ts";
-import type { SnapshotProgress } from "../member/catch-up.ts";
 import type { Checkpoints, SnapshotLoader } from "./checkpoints.ts";
 import type { CrashNote } from "./crash-note.ts";
 import type { Applied, Replica, StateHashRecord } from "./replica.ts";
-import { TimeSlicer } from "../snapshots/time-slicer.ts";
 
 /** The part of a replica that does not depend on the machine's type. */
 export type AnyReplica<Result> = Pick<

@@ -17,8 +17,7 @@ import {
   snapshotDiskChunks,
   snapshotProgressMs,
 } from "../config.ts";
-import type { SnapshotProgress } from "../member/catch-up.ts";
-import { TimeSlicer } from "./time-slicer.ts";
+import type { CatchUpProgress } from "../groups.ts";
 import type { Frame, SnapshotName } from "../peers/frames.ts";
 import type { MemberId, MemberKind } from "../raft/membership.ts";
 import type { InstallSnapshot } from "../raft/messages.ts";
@@ -33,6 +32,10 @@ import {
 import type { Hash } from "../storage/records.ts";
 import { writeBuffers } from "../write-buffers.ts";
 import { ChunkScheduler } from "./chunk-scheduler.ts";
+import { TimeSlicer } from "./time-slicer.ts";
+
+/** How far a member is with a snapshot, or `undefined` if it is neither downloading nor restoring a snapshot. */
+export type SnapshotProgress = CatchUpProgress | undefined;
 
 /** A message about snapshots. */
 export type SnapshotFrame = Extract<Frame, { kind: `snapshot-${string}` }>;
