@@ -1,7 +1,8 @@
+import { ByteWriter } from "@mosaik/primitives/binary";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { allAnswersBytesMax, answerBytesMax, sessionsMax, stateChunkBytesMax } from "../config.ts";
-import type { CommandFrame } from "../peers/frames.ts";
+import { type CommandFrame, writeSession } from "../peers/frames.ts";
 import { Sessions, type SessionsCapture } from "./sessions.ts";
 
 function frame(
@@ -59,6 +60,32 @@ describe("sessions", () => {
     expect(sessions.admit(frame("a", 1), 9)).toBe("duplicate");
     expect(sessions.lookUp("a".padEnd(8), 1)).toEqual(answer);
     expect(copy(sessions).lookUp("a".padEnd(8), 1)).toEqual(answer);
+  });
+
+  it("a result for any frame but the fresh one breaks an invariant", () => {
+    const sessions = new Sessions();
+    const answer = (sequence: number): void =>
+      sessions.answer(frame("a", sequence).session, { sequence, position: 1, outcomes: [] });
+    expect(() => answer(1)).toThrow("has a session");
+    sessions.admit(frame("a", 1), 1);
+    expect(() => answer(2)).toThrow("in the order");
+    answer(1);
+    expect(() => answer(1)).toThrow("at most once");
+  });
+
+  it("a record is refused if it repeats a session, or has results out of order", () => {
+    const record = (last: number, ...answered: number[]): Uint8Array => {
+      const writer = new ByteWriter();
+      writeSession(writer, frame("a", 1).session);
+      writer.position(last).position(1).u32(answered.length);
+      for (const sequence of answered) writer.position(sequence).position(1).u16(0);
+      return writer.finish();
+    };
+    const sessions = new Sessions();
+    expect(sessions.add(record(2, 2, 1))).toBe(false);
+    expect(sessions.add(record(2, 1, 3))).toBe(false);
+    expect(sessions.add(record(2, 1, 2))).toBe(true);
+    expect(sessions.add(record(2, 1, 2))).toBe(false);
   });
 
   it("a command that arrives before its predecessor is not applied", () => {

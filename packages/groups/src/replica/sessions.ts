@@ -1,3 +1,4 @@
+import { invariant } from "@mosaik/primitives";
 import { type ByteReader, ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
 import { allAnswersBytesMax, answerBytesMax, commandsMax, sessionsMax } from "../config.ts";
 import { type CommandFrame, readSession, writeSession } from "../peers/frames.ts";
@@ -83,14 +84,16 @@ export class Sessions {
   }
 
   /**
-   * Remembers the result of a fresh frame.
+   * Remembers the result of a fresh frame. It must be called before the next frame is admitted.
    *
    * @param count - how many sequence numbers the frame has used, if its client numbers each write.
    * The writes after those can follow in another frame. With 0, the frame is fresh again.
    */
   answer(key: string, answer: SessionAnswer, count = 1): void {
     const known = this.#sessions.get(key);
-    if (known === undefined) return;
+    invariant(known !== undefined, "an answered frame has a session");
+    checkIsFresh(known, answer.sequence);
+    invariant(count >= 0, "a session never goes back behind an applied frame");
     const session = owned(known);
     if (session !== known) this.#sessions.set(key, session);
     session.last += count - 1;
@@ -101,6 +104,8 @@ export class Sessions {
     this.#answerBytes += bytes;
     if (session.answerBytes > answerBytesMax) this.#answerBytes -= forget(session, 0);
     if (this.#answerBytes > allAnswersBytesMax) this.#forgetOldestAnswers();
+    invariant(session.answerBytes <= answerBytesMax, "the results of a session are bounded");
+    invariant(this.#answerBytes <= allAnswersBytesMax, "the results of all sessions are bounded");
   }
 
   /**
@@ -126,7 +131,17 @@ export class Sessions {
   /** Captures the current content. It takes one step per session, however large the results are. */
   capture(): SessionsCapture {
     const sessions = [...this.#sessions];
-    for (const [, session] of sessions) session.isShared = true;
+    let answerBytes = 0;
+    for (const [, session] of sessions) {
+      session.isShared = true;
+      answerBytes += session.answerBytes;
+    }
+    // A member that restores the capture counts again, and must forget the same results as we do.
+    invariant(
+      answerBytes === this.#answerBytes,
+      "the size of all results is the sum of the sessions",
+    );
+    invariant(sessions.length <= sessionsMax, "the number of sessions is bounded");
     return { size: sessions.length, horizon: this.#horizon, records: written(sessions) };
   }
 
@@ -138,12 +153,14 @@ export class Sessions {
     this.#horizon = horizon;
   }
 
-  /** Adds a captured session; false if the record is malformed. Never throws. */
+  /** Adds a captured session; false if the record is malformed or repeated. Never throws. */
   add(record: Uint8Array): boolean {
     const known = decodeTotal(record, readRecord);
     if (known === undefined || this.#sessions.size >= sessionsMax) return false;
-    this.#sessions.set(...known);
-    this.#answerBytes += known[1].answerBytes;
+    const [key, session] = known;
+    if (this.#sessions.has(key) || !isOrdered(session)) return false;
+    this.#sessions.set(key, session);
+    this.#answerBytes += session.answerBytes;
     this.#latest = undefined;
     return true;
   }
@@ -154,12 +171,29 @@ export class Sessions {
     this.#latest = key;
     if (this.#sessions.size <= sessionsMax) return;
     for (const [oldest, { usedAt, answerBytes }] of this.#sessions) {
+      invariant(oldest !== key, "the session in use is never forgotten");
       this.#answerBytes -= answerBytes;
       this.#sessions.delete(oldest);
       this.#horizon = Math.max(this.#horizon, usedAt);
       return;
     }
   }
+}
+
+/** Asserts that a frame is the last one that its session has admitted, and has no result yet. */
+function checkIsFresh({ last, answers }: Session, sequence: number): void {
+  invariant(sequence === last, "frames are applied in the order of their session");
+  invariant(sequence > (answers.at(-1)?.sequence ?? 0), "a frame is applied at most once");
+}
+
+/** True if a session has results only for applied frames, once each and in their order. */
+function isOrdered({ last, answers }: Session): boolean {
+  let previous = 0;
+  for (const { sequence } of answers) {
+    if (sequence <= previous) return false;
+    previous = sequence;
+  }
+  return previous <= last;
 }
 
 /** A session that may be changed. */
@@ -201,6 +235,7 @@ function readRecord(reader: ByteReader): [string, Session] {
 
 /** Removes the results up to a sequence, and further old ones while there are too many bytes. Returns the bytes freed. */
 function forget(session: Session, upTo: number): number {
+  invariant(!session.isShared, "a captured session never changes");
   const { answers, answerBytes: before } = session;
   let count = 0;
   for (const answer of answers) {

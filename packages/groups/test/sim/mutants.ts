@@ -117,6 +117,12 @@ const hastyBootstrap: Patch = {
   to: "if (joined.value || !joined.value) return undefined; return",
 };
 
+/** Removes the checks of the sessions themselves, so that the model has to find their bugs. */
+const uncheckedSessions: readonly Patch[] = [
+  { from: "checkIsFresh(known, answer.sequence);", to: "" },
+  { from: " || !isOrdered(session)", to: "" },
+];
+
 /** All planted bugs. The numbers refer to a table of known bugs of other systems. */
 export const mutants: readonly Mutant[] = [
   coreBug("1", withElections("ring", "kill")),
@@ -180,6 +186,7 @@ export const mutants: readonly Mutant[] = [
     name: "14a",
     bug: "a command that is sent again takes effect again",
     patches: [
+      ...uncheckedSessions,
       {
         from: "const verdict = this.#sessions.admit(frame, entry.index);",
         to: 'this.#sessions.admit(frame, entry.index); const verdict = "fresh" as const;',
@@ -202,9 +209,10 @@ export const mutants: readonly Mutant[] = [
     name: "14c",
     bug: "commands of a session are sent out of order, and applied in that order",
     patches: [
+      ...uncheckedSessions,
       {
         from: 'if (sequence <= session.last) return "duplicate";',
-        to: 'if (sequence <= settled || session.answers.has(sequence)) return "duplicate";',
+        to: 'if (sequence <= settled || session.answers.some((one) => one.sequence === sequence)) return "duplicate";',
       },
       { from: "sequence > session.last + 1 || sequence - settled", to: "sequence - settled" },
       {
