@@ -114,14 +114,14 @@ export function onAppendReply(core: Core, from: MemberId, message: AppendReply):
   if (role.state !== "leader" || message.term !== core.term) return;
   const progress = role.progress.get(from);
   if (!progress) return;
-  noteContact(core, progress);
+  progress.heard(core.now, core.limits.electionMinMs);
   if (message.accepted) {
     // We never sent this position. Counting it would later commit entries without that copy (R14).
     if (message.index > log.lastIndex)
       return core.refuseMessage(from, "confirms what is not there");
     const hasCaughtUp = progress.state !== "replicate";
     progress.matched(message.index);
-    progress.confirmedMs = core.now;
+    progress.confirmed(core.now);
     advanceCommit(core);
     // `advanceCommit` may have made us step down, which is why the role is checked again.
     if (hasCaughtUp && core.role === role && core.leaving.size > 0) reviewMembers(core, role);
@@ -149,10 +149,10 @@ export function onHeartbeatReply(core: Core, from: MemberId, message: HeartbeatR
   if (role.state !== "leader" || message.term !== core.term) return;
   const progress = role.progress.get(from);
   if (!progress) return;
-  noteContact(core, progress);
+  progress.heard(core.now, core.limits.electionMinMs);
   // The member is alive, so allow another probe in case the last probe was lost.
-  progress.probing = false;
-  if (progress.match >= core.log.lastIndex) progress.confirmedMs = core.now;
+  progress.allowProbe();
+  if (progress.match >= core.log.lastIndex) progress.confirmed(core.now);
   // A reply to an earlier round may have been sent before the read arrived, and so does not show
   // that we still led at that time (R10).
   if (role.roundIndex !== undefined && message.round === role.round) {
@@ -163,13 +163,6 @@ export function onHeartbeatReply(core: Core, from: MemberId, message: HeartbeatR
   if (progress.state === "replicate" && progress.match < core.log.lastIndex) {
     askForEnd(core, from, progress);
   }
-}
-
-function noteContact(core: Core, progress: Progress): void {
-  if (core.now - progress.lastContactMs > core.limits.electionMinMs)
-    progress.steadySinceMs = core.now;
-  progress.lastContactMs = core.now;
-  progress.answered = true;
 }
 
 /** Commits the entries that a majority has. Our own copy counts once it is durable (R4). */
@@ -276,9 +269,8 @@ export function onLeaderTick(core: Core, leader: Leader): void {
   // While a majority answers, the check of the quorum then needs no tick of its own.
   leader.quorumDeadlineMs = Math.max(leader.quorumDeadlineMs, quorumDeadlineMs(core, leader));
   for (const [id, progress] of leader.progress) {
-    const late = progress.state === "snapshot" && core.now >= progress.snapshotDeadlineMs;
     // The transfer has stalled. Without a new probe, the member would wait for it forever.
-    if (late) progress.probeFrom(progress.match + 1);
+    if (progress.isSnapshotLate(core.now)) progress.probeFrom(progress.match + 1);
     sendHeartbeat(core, leader, id, progress);
   }
   leader.throttle.review(core, leader);

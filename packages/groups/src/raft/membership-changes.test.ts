@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { raftLimits } from "./limits.ts";
 import { configuration, type MemberId, memberId } from "./membership.ts";
 import { planChange } from "./membership-changes.ts";
+import { Progress } from "./progress.ts";
 import type { Core, Leader } from "./state.ts";
 
 const now = 1_000_000;
@@ -30,9 +31,10 @@ function votersWhenSilent(silentMs: ReadonlyMap<MemberId, number>): readonly Mem
     membership: { latest, latestIndex: 1, isConfirmed: true },
   };
   const progress = [b, c, copy].map((id) => {
-    const lastContactMs = now - (silentMs.get(id) ?? 0);
-    const state = { answered: true, match: 9, matchSeen: 9, laggingSinceMs: now, steadySinceMs: 0 };
-    return [id, { ...state, lastContactMs }] as const;
+    const member = new Progress(10, 0);
+    member.matched(9);
+    member.heard(now - (silentMs.get(id) ?? 0), Number.POSITIVE_INFINITY);
+    return [id, member] as const;
   });
   const leader = { firstIndex: 1, joins: new Map(), progress: new Map(progress) };
   const next = planChange(core as unknown as Core, leader as unknown as Leader) ?? latest;

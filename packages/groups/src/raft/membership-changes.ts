@@ -331,13 +331,9 @@ const surplus: Plan = function* (core, leader, current) {
 /** True if a member is silent, or answers without making progress. */
 function isSilent(core: Core, progress: Progress): boolean {
   const { demoteAfterMs } = core.limits;
-  if (progress.match >= core.commit || progress.match > progress.matchSeen) {
-    progress.matchSeen = progress.match;
-    progress.laggingSinceMs = core.now;
-  }
   // A member with a stuck disk still answers heartbeats, but is no more use to a quorum than a dead
   // member.
-  const stuck = core.now - progress.laggingSinceMs >= demoteAfterMs;
+  const stuck = progress.measureStallMs(core.commit, core.now) >= demoteAfterMs;
   return stuck || core.now - progress.lastContactMs >= demoteAfterMs;
 }
 

@@ -338,7 +338,7 @@ export class RaftNode {
   #awaitSnapshot(to: MemberId): void {
     const { role, now, limits, observer, feed } = this.#core;
     const progress = role.state === "leader" ? role.progress.get(to) : undefined;
-    if (progress?.snapshot) progress.snapshotDeadlineMs = now + limits.snapshotTimeoutMs;
+    progress?.extendSnapshot(now + limits.snapshotTimeoutMs);
     observer?.progressed(this.#core);
     feed.progressed(this.#core, to);
   }

@@ -322,17 +322,14 @@ export class ObserverFeed implements Feeding {
 
   /** Records progress of a snapshot transfer to an observer. */
   progressed(core: Core, observer: MemberId): void {
-    const progress = this.#followers.get(observer);
-    if (progress?.snapshot) progress.snapshotDeadlineMs = core.now + core.limits.snapshotTimeoutMs;
+    this.#followers.get(observer)?.extendSnapshot(core.now + core.limits.snapshotTimeoutMs);
   }
 
   /** Ends a snapshot transfer to an observer, and sends the entries it needs now. */
   retry(observer: MemberId): void {
     const progress = this.#followers.get(observer);
     if (progress?.state !== "snapshot") return;
-    const offered = progress.snapshot;
-    progress.matched(progress.match);
-    progress.snapshot = offered; // the same snapshot is offered again, so that its download continues
+    progress.retrySnapshot();
     this.#isAsked = true;
   }
 
@@ -376,7 +373,7 @@ export class ObserverFeed implements Feeding {
     const message = statusMessage(core);
     for (const observer of this.#observers) core.send(observer, message);
     for (const [id, progress] of this.#followers) {
-      if (now >= progress.snapshotDeadlineMs) this.retry(id);
+      if (progress.isSnapshotLate(now)) this.retry(id);
     }
   }
 }

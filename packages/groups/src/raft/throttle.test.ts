@@ -36,7 +36,7 @@ function admittedWith(
       state.now += 100;
       for (let count = 0; count < 10; count++)
         if (throttle.admits(state.now, entrySize)) state.commit++;
-      progress.lastContactMs = state.now;
+      progress.heard(state.now, raftLimits.electionMinMs);
       act(progress, state.now / 100);
       throttle.review(core, leader);
     }
@@ -47,7 +47,7 @@ function admittedWith(
 const slowed = (admitted: readonly number[]): number[] => admitted.filter((count) => count < 500);
 
 it("leaves writers a quarter of their rate, and gives a hopeless member up after three held logs", () => {
-  const admitted = admittedWith((progress) => progress.match++);
+  const admitted = admittedWith((progress) => progress.matched(progress.match + 1));
   expect(slowed(admitted)).toEqual(Array(17).fill(125));
   expect(admitted.at(-1)).toBe(500);
 });
@@ -56,7 +56,9 @@ it("does not slow down for a member that gains, stands still, or can never vote"
   const gain = (progress: Progress, step: number): void => progress.matched(12 * step);
   expect(slowed(admittedWith(gain).slice(0, 10))).toEqual([]);
   expect(slowed(admittedWith(() => {}))).toEqual([]);
-  expect(slowed(admittedWith((progress) => progress.match++, true))).toEqual([]);
+  expect(slowed(admittedWith((progress) => progress.matched(progress.match + 1), true))).toEqual(
+    [],
+  );
 });
 
 it("slows down for the second snapshot of a member, but not for its first", () => {
