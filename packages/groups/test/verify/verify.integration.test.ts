@@ -49,12 +49,12 @@ describe("exploring small worlds", () => {
   );
 
   // All are hunted by `pnpm verify --mutants`.
-  test.each(
-    ["5", "R18c", "11c", "11e", "1", "3", "7", "9b", "16b", "17", "R18a", "R18b"].slice(
-      0,
-      inject("casesMax"),
-    ),
-  )("planted bug %s is found", async (name) => {
-    expect((await hunt(name)).violation).toBeDefined();
+  test.each([
+    ["1", "election safety: two leaders"],
+    ["11c", "strong reads"],
+    ["17", "durability"],
+    ["R18c", "a genesis record before that is durable"],
+  ])("planted bug %s is found: %s", async (name, violation) => {
+    expect((await hunt(name)).violation).toContain(violation);
   });
 });

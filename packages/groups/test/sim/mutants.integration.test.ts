@@ -1,0 +1,18 @@
+import { invariant } from "@mosaik/primitives";
+import { expect, it } from "vitest";
+import { hunt } from "./hunt.ts";
+import { mutants } from "./mutants.ts";
+
+// All are hunted by `pnpm sim raft --mutants`.
+it.each([
+  ["11a", "not linearizable"],
+  ["13", "but its result is"],
+  ["14a", "is applied twice"],
+])("seed 1 fails with planted bug %s, and passes without it", async (name, violation) => {
+  const mutant = mutants.find((one) => one.name === name);
+  invariant(mutant !== undefined, "the planted bug exists");
+  expect(await hunt(mutant, 1)).toMatchObject({
+    killed: true,
+    violation: expect.stringContaining(violation),
+  });
+});
