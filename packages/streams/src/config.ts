@@ -380,29 +380,3 @@ export const egressBurstMs = 50;
  * This is a few items, or part of a batch.
  */
 export const egressChunkBytes = 16 * 1024;
-
-/**
- * The limits of a low-priority producer, whose data should not delay other streams on the same
- * connection.
- */
-export const lowPriority = {
-  /**
-   * The smallest window, in bytes. If it is too small, the consumer returns credit every few items.
-   * If it is too large, other streams wait behind it on slow connections.
-   */
-  windowBytes: 64 * 1024,
-  /**
-   * The time between two measurements of the round trip to a consumer, as a multiple of one
-   * measurement's duration and as an upper limit. Each measurement shrinks the window to its
-   * minimum. If the interval is too long, a measurement from a busy moment lets a queue grow until
-   * the next measurement.
-   */
-  measureIntervalFactor: 32,
-  measureIntervalMaxMs: 10_000,
-  /**
-   * The bytes sent in one turn of the event loop, so that other streams get their turn soon. With
-   * four times as many, other streams waited two to three times as long, and bulk data took a third
-   * less CPU time.
-   */
-  turnBytesMax: 64 * 1024,
-} as const;

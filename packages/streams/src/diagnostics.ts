@@ -35,12 +35,11 @@ const produced = v.object({
   incarnation: text,
   sequence: count,
   lag: v.object({ policy: text, itemsMax: count, bytesMax: count }),
-  /** The bandwidth limits, in total and for each consumer, and the priority. */
+  /** The bandwidth limits, in total and for each consumer. */
   egress: v.optional(
     v.object({
       bytesPerSecond: v.optional(count),
       bytesPerSecondEach: v.optional(count),
-      priority: v.optional(text),
     }),
   ),
   /** The consumers by peer. The `waiting…` fields describe each consumer's send queue. */

@@ -96,8 +96,6 @@ const Accepted = v.object({
   ageMs: v.optional(count(0)),
   /** The version of the items, if it differs from `version` in `subscribe`. */
   version: v.optional(version),
-  /** A smaller window than `subscribe` asked for, if the stream has low priority. */
-  window: v.optional(count(windowBytesMin)),
   /** True if the items have trace contexts, see `item-trace.ts`. */
   traces: v.optional(v.boolean()),
   /** True if the producer applies the filter of `subscribe`. Otherwise the consumer does. */

@@ -27,14 +27,14 @@ it("an item arrives with its trace context, also through a filter and at a node 
     expect(tracer.ended).toEqual(["request > send orders", received, received]);
   }));
 
-it("members of consumer groups get trace contexts, also with low priority", () =>
+it("members of consumer groups get trace contexts", () =>
   inCluster(async (cluster) => {
     const tracer = new NamingTracer();
     const [n0, n1] = await Promise.all([
       cluster.nodeWith({ tracer }),
       cluster.nodeWith({ tracer }),
     ]);
-    const producer = n0.streams.produce(Orders, { priority: "low" });
+    const producer = n0.streams.produce(Orders);
     const handled: unknown[] = [];
     n1.streams.work(Orders, (item) => handled.push([item, tracer.active]), { group: "workers" });
     await cluster.until(() => producer.consumers.length === 1);

@@ -41,7 +41,7 @@ function creditBatch(window: number): number {
 
 /** The producer's side of a flow-control window. See {@link itemCost}. */
 export class SendCredit {
-  #window: number;
+  readonly #window: number;
   #outstanding = 0;
 
   constructor(window: number) {
@@ -51,14 +51,6 @@ export class SendCredit {
   /** The cost of the sent items whose credit has not been returned yet. */
   get outstanding(): number {
     return this.#outstanding;
-  }
-
-  /**
-   * Changes the window. The consumer must return credit often enough for the new size: see
-   * {@link ReceiveCredit.narrow}.
-   */
-  resize(window: number): void {
-    this.#window = window;
   }
 
   /** True if items with this total cost may be sent. */
@@ -116,7 +108,7 @@ export class SendCredit {
 
 /** The consumer's side of a flow-control window. See {@link itemCost}. */
 export class ReceiveCredit {
-  #creditBatch: number;
+  readonly #creditBatch: number;
   readonly #heldMax: number;
   #held = 0;
   #taken = 0;
@@ -136,11 +128,6 @@ export class ReceiveCredit {
   /** Cost of the items that were received and not taken by the application. */
   get waiting(): number {
     return this.#held - this.#taken;
-  }
-
-  /** Returns credit more often from now on, to suit a smaller window. */
-  narrow(window: number): void {
-    this.#creditBatch = Math.min(this.#creditBatch, creditBatch(window));
   }
 
   /** Counts received items. Returns false if the producer cannot have had credit for them. */

@@ -94,11 +94,10 @@ const policies: ReadonlyMap<string, string> = new Map([
 
 /** The limits of a producer in words. */
 function limitsOf({ egress = {} }: ObservedProducer): string {
-  const { bytesPerSecond: all, bytesPerSecondEach: each, priority } = egress;
+  const { bytesPerSecond: all, bytesPerSecondEach: each } = egress;
   const limits = [
     all === undefined ? "" : `${formatBytes(all)}/s to all`,
     each === undefined ? "" : `${formatBytes(each)}/s to each`,
-    priority === undefined ? "" : `${priority} priority`,
   ].filter((limit) => limit !== "");
   return limits.join(", ") || "none";
 }

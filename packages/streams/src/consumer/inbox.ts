@@ -17,7 +17,7 @@ export const emptyInbox: unique symbol = Symbol("emptyInbox");
 
 /**
  * Small items are acknowledged together until they reach this cost. If it is too large, the
- * producer gets its credit in bursts, and bulk data delays other streams.
+ * producer gets its credit in bursts.
  */
 const acknowledgedBytesMin = 16 * 1024;
 

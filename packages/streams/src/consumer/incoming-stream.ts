@@ -554,7 +554,6 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   #start(accepted: Accepted): void {
     this.#filters = accepted.filters === true;
     this.#traces = accepted.traces === true;
-    if (accepted.window !== undefined) this.#credit.narrow(accepted.window);
     this.#version = accepted.version ?? this.#version;
     this.#incarnation = encodeHex(accepted.incarnation);
     this.#hasBacklog = accepted.backlog !== undefined;

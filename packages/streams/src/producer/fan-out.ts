@@ -5,7 +5,6 @@ import type { ServiceContext } from "@mosaik/transport";
 import { frameHeaderBytes, payloadBytes } from "@mosaik/transport/advanced";
 import {
   flushesBeforePause,
-  lowPriority,
   type StreamsEnvironment,
   stallMs,
   stallWarningMs,
@@ -129,8 +128,7 @@ export class FanOut {
     this.#settings = producerSettings(options, clock, tracer !== undefined);
     this.traces = this.#settings.traces;
     this.isPlain = !this.traces;
-    const bytesLeft = this.#settings.isLow ? lowPriority.turnBytesMax : turnBytesMax;
-    this.#budget = new SendBudget({ itemsLeft: turnItemsMax, bytesLeft });
+    this.#budget = new SendBudget({ itemsLeft: turnItemsMax, bytesLeft: turnBytesMax });
     const { initialState } = options;
     const { recent, traces } = this.#settings;
     if (recent !== undefined || initialState !== undefined) {

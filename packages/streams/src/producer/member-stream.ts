@@ -5,7 +5,6 @@ import { frameHeaderBytes, itemCost } from "@mosaik/transport/advanced";
 import { assignedItemsMax } from "../config.ts";
 import { joinBytes } from "../join-bytes.ts";
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../wire.ts";
-import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
 import { MemberPace } from "./member-pace.ts";
 import type { FramedItem, GroupItem, WorkQueue } from "./work-queue.ts";
@@ -37,8 +36,6 @@ export interface JoiningMember {
   /** How many handlers the member runs at a time. */
   readonly concurrency: number;
   readonly windowBytes: number;
-  /** The part of the window that a low-priority stream uses. */
-  readonly bulk: BulkWindow | undefined;
   /** Limits of the bytes per second. */
   readonly limits: PaceLimits;
   /**
@@ -134,9 +131,9 @@ export class MemberStream implements LinkListener<StreamMessage> {
 
   /** True if the member can take a parcel now. */
   get hasRoom(): boolean {
-    const { link, concurrency, bulk, windowBytes } = this.#member;
+    const { link, concurrency, windowBytes } = this.#member;
     if (this.#isBusy || this.#isPaced || link.full || link.closed) return false;
-    if (this.#cost >= (bulk?.bytes ?? windowBytes)) return false;
+    if (this.#cost >= windowBytes) return false;
     // Long parcels must not use up the room while handlers are idle: each parcel keeps only one of them busy.
     return this.#parcels < concurrency || this.#assigned.size < concurrency + this.#pace.limit;
   }
@@ -159,8 +156,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const allowance = this.#egress?.allowance() ?? Number.POSITIVE_INFINITY;
     this.#isPaced = allowance <= 0;
     if (this.#isPaced) return false;
-    const { bulk, windowBytes, convert } = this.#member;
-    const costMax = Math.min(this.#cost + allowance, bulk?.bytes ?? windowBytes);
+    const { windowBytes, convert } = this.#member;
+    const costMax = Math.min(this.#cost + allowance, windowBytes);
     const sinceMs = this.#clock.monotonic();
     const batch = new OutgoingParcels();
     const fits = (item: GroupItem | undefined): item is GroupItem =>
@@ -187,12 +184,10 @@ export class MemberStream implements LinkListener<StreamMessage> {
   }
 
   #send(batch: OutgoingParcels): void {
-    const { link, bulk } = this.#member;
+    const { link } = this.#member;
     const { sequences, lengths, failures } = batch;
-    const now = this.#clock.monotonic();
     this.#bytes += batch.bytes - sequences.length * frameHeaderBytes;
-    this.#pace.onSent(this.#sent, now);
-    if (bulk !== undefined && this.#cost >= bulk.bytes) bulk.onFull(this.#cost, now);
+    this.#pace.onSent(this.#sent, this.#clock.monotonic());
     this.#egress?.spend(batch.bytes);
     link.send({
       kind: "assign",
@@ -255,7 +250,6 @@ export class MemberStream implements LinkListener<StreamMessage> {
   /** Applies what the member reports. Returns false if it names an item that it cannot be working on. */
   #settle({ done = [], returned = [], isBusy = false }: Settle): boolean {
     const now = this.#clock.monotonic();
-    const costBefore = this.#cost;
     for (let at = 0; at < done.length; at += 2) {
       const first = done[at] ?? 0;
       const end = first + (done[at + 1] ?? 0);
@@ -265,7 +259,6 @@ export class MemberStream implements LinkListener<StreamMessage> {
     if (isBusy) this.#pace = new MemberPace(); // it had more than it could begin
     this.#isBusy = isBusy;
     this.#pace.onTaken(this.#sent - this.#assigned.size, now);
-    if (this.#cost < costBefore) this.#member.bulk?.onReturned(costBefore - this.#cost, now);
     return true;
   }
 

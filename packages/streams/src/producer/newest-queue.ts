@@ -91,10 +91,6 @@ export class NewestQueue implements OutgoingQueue {
     return this.#waiting.size > 0 && this.#credit.outstanding === 0;
   }
 
-  get outstanding(): number {
-    return this.#credit.outstanding;
-  }
-
   get itemsLeft(): number {
     return this.#lag.itemsMax - this.#waiting.size;
   }
@@ -158,10 +154,6 @@ export class NewestQueue implements OutgoingQueue {
 
   addCredit(cost: number): boolean {
     return this.#credit.restore(cost);
-  }
-
-  resizeWindow(bytes: number): void {
-    this.#credit.resize(bytes);
   }
 
   trim(): void {

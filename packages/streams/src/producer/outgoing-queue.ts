@@ -104,8 +104,6 @@ export interface OutgoingQueue extends QueueSpace {
   readonly isOverLimit: boolean;
   /** True if there is an item and credit for it. */
   readonly ready: boolean;
-  /** Cost of the items that were sent and for which the consumer returned no credit. */
-  readonly outstanding: number;
   /** Adds a batch at the end. */
   push(batch: EncodedBatch): void;
   /**
@@ -116,8 +114,6 @@ export interface OutgoingQueue extends QueueSpace {
   takeSkipped(): number;
   /** Adds credit that the consumer returned. Returns false if that is more than is outstanding. */
   addCredit(cost: number): boolean;
-  /** Changes the consumer's window. */
-  resizeWindow(bytes: number): void;
   /** Drops the oldest items until the queue is within its limits. */
   trim(): void;
 }

@@ -4,7 +4,6 @@ import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import { stallMs } from "../config.ts";
 import { type StreamLink, type StreamMessage, StreamProtocol, type Subscribe } from "../wire.ts";
-import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
 import { NewestQueue } from "./newest-queue.ts";
 import type { OutgoingQueue, TakenFrames } from "./outgoing-queue.ts";
@@ -41,7 +40,6 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   readonly #clock: Clock;
   readonly #since: number;
   readonly #pace: Pace | undefined;
-  readonly #bulk: BulkWindow | undefined;
   readonly #onProgress: () => void;
   readonly #onEnd: (stream: OutgoingStream, reason: CloseReason) => void;
   /**
@@ -69,8 +67,6 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     readonly selection: Selection | undefined;
     readonly lag: Subscribe["lag"];
     readonly isPlain: boolean;
-    /** The part of the consumer's window that a low-priority stream uses. */
-    readonly bulk: BulkWindow | undefined;
     readonly limits: PaceLimits;
     readonly version: number;
     readonly info: PeerInfo;
@@ -91,8 +87,6 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     this.selection = init.selection;
     this.lag = init.lag;
     this.isPlain = init.isPlain;
-    this.#bulk = init.bulk;
-    if (this.#bulk !== undefined) this.queue.resizeWindow(this.#bulk.bytes);
     this.#pace = createPace(init.clock, init.limits, () => this.drained());
     this.#onProgress = init.onProgress;
     this.#onEnd = init.onEnd;
@@ -141,7 +135,6 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
       const next = queue.take(bytesMax);
       if (next === undefined) {
         this.#needsCredit = true;
-        this.#bulk?.onFull(this.queue.outstanding, this.#clock.monotonic());
         return;
       }
       this.#pace?.spend(next.frames.byteLength);
@@ -222,14 +215,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
 
   message(message: StreamMessage): void {
     if (message.kind !== "credit") return this.#link.close("protocol-violation");
-    const cost = message.bytes;
-    if (!this.queue.addCredit(cost)) {
-      return this.#link.close("protocol-violation");
-    }
-    if (this.#bulk !== undefined) {
-      this.#bulk.onReturned(cost, this.#clock.monotonic());
-      this.queue.resizeWindow(this.#bulk.bytes);
-    }
+    if (!this.queue.addCredit(message.bytes)) return this.#link.close("protocol-violation");
     this.hasRead = true;
     this.#stuckAtMs = Infinity;
     this.#needsCredit = false;

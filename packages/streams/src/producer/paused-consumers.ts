@@ -172,10 +172,6 @@ class PausedQueue implements OutgoingQueue {
     return this.#own.bytes;
   }
 
-  get outstanding(): number {
-    return this.#own.outstanding;
-  }
-
   get position(): number {
     return Math.max(this.#own.position, this.#shared.queue.position);
   }
@@ -215,10 +211,6 @@ class PausedQueue implements OutgoingQueue {
     if (!this.#own.addCredit(cost)) return false;
     this.#onCredit();
     return true;
-  }
-
-  resizeWindow(bytes: number): void {
-    this.#own.resizeWindow(bytes);
   }
 
   take(): TakenFrames | undefined {

@@ -136,12 +136,6 @@ export interface ProduceOptions<Input = never> {
   readonly lag?: LagOptions;
   /** The bandwidth limits. Default: no limits. */
   readonly egress?: EgressOptions;
-  /**
-   * Use `"low"` for bulk data that shares a connection with urgent traffic. The producer then keeps
-   * just enough data in flight to fill the connection, so other streams hardly wait behind it.
-   * Default: `"normal"`.
-   */
-  readonly priority?: "normal" | "low";
 }
 
 const produceOptions: OptionNames<ProduceOptions> = {
@@ -153,7 +147,6 @@ const produceOptions: OptionNames<ProduceOptions> = {
   initialState: true,
   lag: true,
   egress: true,
-  priority: true,
 };
 
 const lagOptions: OptionNames<LagOptions> = {
@@ -199,8 +192,6 @@ export interface ProducerSettings {
   readonly pace: PaceLimits;
   /** The limits as they are shown to operators. */
   readonly egress: ProducedStream["egress"];
-  /** True if other streams on the same connection have priority. */
-  readonly isLow: boolean;
   /** True if the items have trace contexts, see `item-trace.ts`. */
   readonly traces: boolean;
 }
@@ -221,7 +212,6 @@ export function producerSettings(
   const { maxConsumersPerPeer = Math.min(consumersPerPeerMaxDefault, half) } = options;
   checkInteger("maxConsumersPerPeer", maxConsumersPerPeer, 1);
   const checked = checkedLag(lag);
-  const isLow = isLowPriority(options.priority);
   return {
     allow: options.allow,
     consumersMax: maxConsumers,
@@ -231,15 +221,9 @@ export function producerSettings(
     latestLag: { ...checked, policy: "latest", bytesMax: lag.bytesMax ?? latestBytesMaxDefault },
     allowsWait: lag.allowWait ?? checked.policy === "wait",
     pace: egressLimits(egress, clock),
-    egress: { ...egress, ...(isLow && { priority: "low" }) },
-    isLow,
+    egress: { ...egress },
     traces,
   };
-}
-
-function isLowPriority(priority: string = "normal"): boolean {
-  if (priority === "low" || priority === "normal") return priority === "low";
-  throw new RangeError(`unknown priority "${priority}": expected "normal" or "low"`);
 }
 
 function checkedLag(options: LagOptions): Lag {

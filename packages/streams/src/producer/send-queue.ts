@@ -105,10 +105,6 @@ export class SendQueue implements OutgoingQueue {
     return this.#credit.allowsOne(itemCost(frameLength(batch.frames, this.#goneBytes)));
   }
 
-  get outstanding(): number {
-    return this.#credit.outstanding;
-  }
-
   get itemsLeft(): number {
     return this.#lag.itemsMax - this.#waitingItems;
   }
@@ -168,10 +164,6 @@ export class SendQueue implements OutgoingQueue {
 
   addCredit(cost: number): boolean {
     return this.#credit.restore(cost);
-  }
-
-  resizeWindow(bytes: number): void {
-    this.#credit.resize(bytes);
   }
 
   trim(): void {

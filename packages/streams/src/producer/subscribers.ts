@@ -8,7 +8,6 @@ import type { StreamIdentity, Translation } from "../define-stream.ts";
 import { StreamRights } from "../rights.ts";
 import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
-import { BulkWindow } from "./bulk-window.ts";
 import { ItemForms } from "./item-forms.ts";
 import type { LateJoiner, LateJoiners, StreamBacklog } from "./late-joiners.ts";
 import { LiveGroups } from "./live-groups.ts";
@@ -158,7 +157,6 @@ export class Subscribers {
     this.#producer.distribute();
     const backlog = group ? undefined : this.#backlogFor(joiner, message, link.rttMs);
     if (typeof backlog === "string") return this.#refuse(link, backlog);
-    const bulk = settings.isLow ? new BulkWindow(windowBytes) : undefined;
     const sequence = this.#producer.sequence() - (backlog?.items ?? 0);
     // Earlier items of a known group went to its other members, or still wait for it.
     const isNewcomer = group === undefined || this.groups?.get(group.name) === undefined;
@@ -168,7 +166,6 @@ export class Subscribers {
           info,
           concurrency: group.concurrency,
           windowBytes,
-          bulk,
           limits: settings.pace,
           convert: ({ frames, from, to }) =>
             isSame
@@ -176,7 +173,7 @@ export class Subscribers {
               : this.forms.translate({ frames: frames.subarray(from, to), items: 1 }, version)
                   .frames,
         })
-      : this.#add(link, info, message, joiner, bulk, backlog);
+      : this.#add(link, info, message, joiner, backlog);
     stats.accept(link.peer);
     const selection = stream.selection?.state;
     link.send({
@@ -191,7 +188,6 @@ export class Subscribers {
       }),
       ...(stream.selection?.filter !== undefined && { filters: true }),
       ...(settings.traces && isSame && { traces: true }),
-      ...(bulk && !group && { window: bulk.bytes }),
     });
     if (backlog !== undefined && stream instanceof OutgoingStream) stream.flush();
     this.#producer.changed();
@@ -317,7 +313,6 @@ export class Subscribers {
     info: PeerInfo,
     message: Subscribe,
     { version, choice }: LateJoiner,
-    bulk: BulkWindow | undefined,
     backlog: StreamBacklog | undefined,
   ): OutgoingStream {
     const { definition, environment, settings } = this.#producer;
@@ -353,7 +348,6 @@ export class Subscribers {
       selection,
       lag: message.lag,
       isPlain: selection === undefined && version === definition.version,
-      bulk,
       // With any other policy, the consumer's interval would become the pace of the producer and of all its consumers.
       limits: { ...settings.pace, everyMs: isLatest ? message.lag?.everyMs : undefined },
       clock: environment.context.clock,
