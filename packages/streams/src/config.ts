@@ -193,13 +193,6 @@ export const stallMs = 1_000;
 export const stallWarningMs = 10_000;
 
 /**
- * How many times a consumer without credit is offered new items before it is paused. If this is too
- * small, consumers that are reading get paused briefly, which costs more than offering them a few
- * items.
- */
-export const flushesBeforePause = 32;
-
-/**
  * The maximum number of pending `send()` calls per producer. Further calls fail with `OVERLOADED`.
  */
 export const pendingSendsMax = 65_536;

@@ -111,7 +111,7 @@ describe("a consumer that does not read", () => {
 
   it.each([
     ["at once", 100],
-    ["one by one, so that the consumer is paused", 1],
+    ["one by one", 1],
   ])("delays a producer that is online without it for a second; items sent %s", (_, together) =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);

@@ -4,7 +4,6 @@ import { ByteWriter } from "@mosaik/primitives/binary";
 import type { ServiceContext } from "@mosaik/transport";
 import { frameHeaderBytes, payloadBytes } from "@mosaik/transport/advanced";
 import {
-  flushesBeforePause,
   type StreamsEnvironment,
   stallMs,
   stallWarningMs,
@@ -197,8 +196,7 @@ export class FanOut {
 
   /** The state of the producer for diagnostics. */
   describe(): ProducedStream {
-    const { all = [], groups, paused } = this.#subscribers ?? {};
-    paused?.countLost();
+    const { all = [], groups } = this.#subscribers ?? {};
     const { id: stream, name, codec, version, sensitive = false } = this.definition;
     return {
       name,
@@ -408,9 +406,9 @@ export class FanOut {
     const subscribers = this.#subscribers;
     if (batch !== undefined) this.#lateJoiners?.push(batch);
     if (subscribers === undefined) return batch?.buffer?.release();
-    const { active, groups, paused, selections } = subscribers;
+    const { direct, groups, selections } = subscribers;
     const selected = selections.empty ? undefined : selections.takeBatches(batch);
-    if (batch === undefined) return this.#distributeSelected(active, selected);
+    if (batch === undefined) return this.#distributeSelected(direct, selected);
     this.#stats.bytes.add(payloadBytes(batch.frames, batch.items));
     this.#environment.queueMemory.count(batch.frames.byteLength);
     if (this.#sampler?.active) {
@@ -418,7 +416,7 @@ export class FanOut {
       this.#sampler.take(undefined, batch, sequence, this.traces);
     }
     // All queues get the batch before any link sends: a consumer that leaves meanwhile changes nothing.
-    for (const { queue, isPlain, selection, version } of active) {
+    for (const { queue, isPlain, selection, version } of direct) {
       if (isPlain) queue.push(batch);
       else if (selection === undefined) queue.push(subscribers.forms.translate(batch, version));
       else {
@@ -426,10 +424,9 @@ export class FanOut {
         if (own !== undefined) queue.push(own);
       }
     }
-    paused?.push(batch);
     if (this.#hasGroups) groups?.push(batch, this.#sequence - batch.items, this.#keys);
     this.#keys = [];
-    for (const stream of active) stream.flush();
+    for (const stream of direct) stream.flush();
     if (this.#hasGroups) groups?.share();
     batch.buffer?.release();
     this.#applyLag(subscribers);
@@ -438,44 +435,37 @@ export class FanOut {
 
   /** Tells the consumers about a batch in which no filter matched any item. */
   #distributeSelected(
-    active: ReadonlySet<OutgoingStream>,
+    direct: ReadonlySet<OutgoingStream>,
     selected: ReadonlyMap<Selection, EncodedBatch> | undefined,
   ): void {
     if (selected === undefined || selected.size === 0) return;
-    for (const { queue, selection } of active) {
+    for (const { queue, selection } of direct) {
       const own = selection && selected.get(selection);
       if (own !== undefined) queue.push(own);
     }
-    for (const stream of active) stream.flush();
+    for (const stream of direct) stream.flush();
     this.#resolveFlushes();
   }
 
   #applyLag(subscribers: Subscribers): void {
-    for (const stream of subscribers.active) {
+    for (const stream of subscribers.direct) {
       const { queue } = stream;
       const before = queue.dropped;
       if (queue.policy === "drop-oldest" || queue.policy === "latest") queue.trim();
       const trimmed = queue.dropped - before;
       this.#stats.countLost(trimmed);
       if (trimmed > 0 && queue.policy === "latest") this.#stats.warnOfLostKeys(stream.info.peer);
-      if (stream.flushesWithoutCredit >= flushesBeforePause) subscribers.pause(stream);
     }
     for (const stream of this.#overrun) {
-      if (!stream.queue.isOverLimit || !subscribers.active.has(stream)) continue;
+      if (!stream.queue.isOverLimit || !subscribers.direct.has(stream)) continue;
       this.#stats.countTooSlow(stream.info.peer);
       this.#stats.countLost(stream.queue.waiting.items);
       stream.close("too-slow");
     }
   }
 
-  /** The consumers that the lag policies look at. */
-  #lagging(): ReadonlySet<OutgoingStream> {
-    const subscribers = this.#subscribers;
-    return (subscribers?.paused?.size ? subscribers.lagging : subscribers?.active) ?? noStreams;
-  }
-
   #updateOutcome(): void {
-    const consumers = this.#lagging();
+    const consumers = this.#subscribers?.direct ?? noStreams;
     const space = this.#space(consumers);
     this.#overrun = hasSpace(space) ? [...consumers].filter(holdsUp) : [];
     const groups = this.#hasGroups ? this.#subscribers?.groups : undefined;
@@ -507,7 +497,7 @@ export class FanOut {
     return clock.after(this.#needsNoOthers ? stallMs : stallWarningMs, () => {
       this.#isStalled = this.#needsNoOthers;
       if (this.#isStalled) return this.#updateOutcome();
-      const slow = this.#subscribers?.direct.find(holdsUp);
+      const slow = [...(this.#subscribers?.direct ?? [])].find(holdsUp);
       if (slow !== undefined) this.#stats.warnOfStall(slow.info.peer);
     });
   }
@@ -521,7 +511,7 @@ export class FanOut {
   #resolveFlushes(): void {
     if (!this.#flushes?.size) return;
     const { direct = [], groups } = this.#subscribers ?? {};
-    const positions = direct.map(({ position }) => position);
+    const positions = [...direct].map(({ position }) => position);
     const sent = Math.min(...positions, groups?.position ?? Number.POSITIVE_INFINITY);
     for (const flush of this.#flushes) if (sent >= flush.call) flush.resolve();
   }

@@ -54,7 +54,7 @@ export class LateJoiners {
   readonly #translation: Translation;
   readonly #traces: boolean;
   /** The recent items are a queue that nobody reads, and that drops its oldest items. */
-  readonly #recent: { readonly queue: SendQueue; readonly lag: Lag } | undefined;
+  readonly #recent: SendQueue | undefined;
 
   constructor(init: {
     readonly environment: StreamsEnvironment;
@@ -72,28 +72,26 @@ export class LateJoiners {
     this.#translation = init.translation;
     this.#traces = init.traces;
     const lag = init.recent;
-    this.#recent = lag && { lag, queue: new SendQueue({ lag, windowBytes: 0, sequence: 0 }) };
+    this.#recent = lag && new SendQueue({ lag, windowBytes: 0, sequence: 0 });
   }
 
   /** The sequence of the oldest recent item. It is infinite if the producer keeps none. */
   get oldest(): number {
-    return this.#recent?.queue.position ?? Number.POSITIVE_INFINITY;
+    return this.#recent?.position ?? Number.POSITIVE_INFINITY;
   }
 
   /** Adds the producer's next batch to the recent items. */
   push({ frames, items }: EncodedBatch): void {
     // A copy, because a small batch would otherwise keep a whole send buffer in memory.
-    this.#recent?.queue.push({ frames: new Uint8Array(frames), items });
-    this.#recent?.queue.trim();
+    this.#recent?.push({ frames: new Uint8Array(frames), items });
+    this.#recent?.trim();
   }
 
   /** Returns the recent items from a sequence on, which must not be before {@link oldest}. */
   recentFrom(sequence: number, { peer, version, choice }: LateJoiner): StreamBacklog | undefined {
     if (this.#recent === undefined) return undefined;
-    const rest = new SendQueue({ lag: this.#recent.lag, windowBytes: 0, sequence });
-    rest.copy(this.#recent.queue);
-    const { items } = rest.waiting;
-    const { batches: waiting } = rest;
+    const waiting = this.#recent.batchesFrom(sequence);
+    const items = waiting.reduce((sum, batch) => sum + batch.items, 0);
     PLANTED: if (globalThis.plantedBug === "recent-out-of-order") waiting.reverse();
     const all = { kind: "recent", batches: waiting, items, selected: items } as const;
     if (choice === undefined && version === this.definition.version) {

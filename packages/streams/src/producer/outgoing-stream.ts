@@ -20,10 +20,8 @@ export interface QueuedBacklog {
 
 /** The producer's end of a subscription: sends the items of its queue over its link. */
 export class OutgoingStream implements LinkListener<StreamMessage> {
-  queue: OutgoingQueue;
+  readonly queue: OutgoingQueue;
   readonly backlog: QueuedBacklog | undefined;
-  /** How many times there was something to send since the consumer ran out of credit. */
-  flushesWithoutCredit = 0;
   /** True if the consumer has ever returned credit. */
   hasRead = false;
   /** The items that the consumer gets, or `undefined` if it gets all items. */
@@ -123,10 +121,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   }
 
   #send(): void {
-    if (this.#needsCredit) {
-      this.flushesWithoutCredit++;
-      return;
-    }
+    if (this.#needsCredit) return;
     for (let queue = this.#nextQueue(); !queue.empty; queue = this.#nextQueue()) {
       if (this.#link.full) return;
       const bytesMax = this.#pace && queue.ready ? this.#pace.allowance() : undefined;
@@ -219,7 +214,6 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     this.hasRead = true;
     this.#stuckAtMs = Infinity;
     this.#needsCredit = false;
-    this.flushesWithoutCredit = 0;
     this.drained();
   }
 

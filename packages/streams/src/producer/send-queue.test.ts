@@ -8,6 +8,7 @@ import {
 } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { hasSpace } from "./lag-policies.ts";
 import type { Lag } from "./outgoing-queue.ts";
 import { SendQueue } from "./send-queue.ts";
 
@@ -99,7 +100,7 @@ describe("a send queue", () => {
     const queue = queueOf({ bytesMax: 10 });
     queue.push(batch(0, 1, 100));
     queue.trim();
-    expect([queue.isOverLimit, queue.hasRoom, queue.empty]).toEqual([false, false, false]);
+    expect([queue.isOverLimit, hasSpace(queue), queue.empty]).toEqual([false, false, false]);
   });
 
   it("accounts for every pushed item as sent, dropped or waiting", () => {

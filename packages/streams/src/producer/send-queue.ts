@@ -83,12 +83,22 @@ export class SendQueue implements OutgoingQueue {
     return { items: this.#waitingItems, bytes: this.#waitingBytes };
   }
 
-  /** The waiting items of a queue that no filter applies to. */
-  get batches(): EncodedBatch[] {
-    const [first, ...others] = this.#batches.slice(this.#head).filter((each) => each !== undefined);
-    if (first === undefined) return [];
-    const frames = first.frames.subarray(this.#goneBytes);
-    return [{ frames, items: first.items - this.#goneItems }, ...others];
+  /** Returns the waiting items from a sequence number on. No filter may apply to the queue. */
+  batchesFrom(sequence: number): EncodedBatch[] {
+    const batches: EncodedBatch[] = [];
+    let unwanted = this.#goneItems + Math.max(0, sequence - this.#position);
+    for (const batch of this.#batches.filter((each) => each !== undefined)) {
+      const { frames, items } = batch;
+      if (unwanted === 0) batches.push(batch);
+      else if (unwanted < items) {
+        let at = 0;
+        for (let item = 0; item < unwanted; item++)
+          at += frameHeaderBytes + frameLength(frames, at);
+        batches.push({ frames: frames.subarray(at), items: items - unwanted });
+      }
+      unwanted = Math.max(0, unwanted - items);
+    }
+    return batches;
   }
 
   get position(): number {
@@ -111,10 +121,6 @@ export class SendQueue implements OutgoingQueue {
 
   get bytesLeft(): number {
     return this.#lag.bytesMax - this.#waitingBytes;
-  }
-
-  get hasRoom(): boolean {
-    return this.itemsLeft > 0 && this.bytesLeft > 0;
   }
 
   get isStarving(): boolean {
@@ -174,47 +180,6 @@ export class SendQueue implements OutgoingQueue {
       this.#gap++;
       this.#dropped++;
       this.#advance(bytes, 1);
-    }
-  }
-
-  /**
-   * Removes all waiting items without counting them, and sets the sequence number of the next item.
-   */
-  clear(position: number): void {
-    for (const batch of this.#batches.slice(this.#head)) batch?.buffer?.release();
-    this.#batches = [];
-    this.#head = 0;
-    this.#goneBytes = 0;
-    this.#goneItems = 0;
-    this.#waitingItems = 0;
-    this.#waitingBytes = 0;
-    this.#position = position;
-  }
-
-  /**
-   * Copies into this empty queue the waiting items of another queue that this queue has not seen.
-   * Items that the other queue no longer has count as dropped.
-   */
-  copy(other: SendQueue): void {
-    const dropped = Math.max(0, other.#position - this.#position);
-    this.#gap += dropped;
-    this.#dropped += dropped;
-    let had = this.#position + dropped - other.#position;
-    this.#batches = other.#batches.slice(other.#head);
-    for (const batch of this.#batches) batch?.buffer?.hold();
-    this.#goneBytes = other.#goneBytes;
-    this.#goneItems = other.#goneItems;
-    this.#waitingItems = other.#waitingItems;
-    this.#waitingBytes = other.#waitingBytes;
-    this.#position = other.#position;
-    for (let batch = this.#batches[0]; had > 0 && batch; batch = this.#batches[this.#head]) {
-      const left = batch.items - this.#goneItems;
-      const isWhole = left <= had;
-      const bytes = isWhole
-        ? batch.frames.byteLength - this.#goneBytes
-        : frameHeaderBytes + frameLength(batch.frames, this.#goneBytes);
-      this.#advance(bytes, isWhole ? left : 1);
-      had -= isWhole ? left : 1;
     }
   }
 

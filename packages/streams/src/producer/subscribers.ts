@@ -15,7 +15,6 @@ import type { MemberStream } from "./member-stream.ts";
 import { NewestQueue } from "./newest-queue.ts";
 import type { Lag, MemoryShare } from "./outgoing-queue.ts";
 import { OutgoingStream } from "./outgoing-stream.ts";
-import { PausedConsumers } from "./paused-consumers.ts";
 import { type ProducerSettings, policyFor } from "./produce-options.ts";
 import type { ProducerStats } from "./producer-stats.ts";
 import {
@@ -61,17 +60,15 @@ export interface SubscribedProducer {
 }
 
 /**
- * The consumers of a producer. Each gets its items in one of three ways: from its own queue, from
- * the queue that paused consumers share, or as a member of a group.
+ * The consumers of a producer. Each gets its items from its own queue, or as a member of a group.
  */
 export class Subscribers {
-  /** The consumers that get each batch. The others are paused, or members of groups. */
-  readonly active = new Set<OutgoingStream>();
+  /** The consumers that have their own queue. The others are members of groups. */
+  readonly direct = new Set<OutgoingStream>();
   /** The choices of consumers that do not want all items. */
   readonly selections: Selections;
   /** Converts batches for consumers that get the items in another form. */
   readonly forms: ItemForms;
-  paused: PausedConsumers<OutgoingStream> | undefined;
   groups: LiveGroups | undefined;
   readonly #producer: SubscribedProducer;
   readonly #admission: ConsumerAdmission;
@@ -104,20 +101,10 @@ export class Subscribers {
     return [...this.direct, ...(this.groups?.members ?? [])];
   }
 
-  /** The consumers with a queue: active or paused. */
-  get direct(): readonly OutgoingStream[] {
-    return [...this.active, ...(this.paused?.streams ?? [])];
-  }
-
-  /** The consumers that the lag policies look at. */
-  get lagging(): ReadonlySet<OutgoingStream> {
-    return new Set([...this.active, ...(this.paused?.examples ?? [])]);
-  }
-
   get queuedBytes(): number {
     let bytes = this.groups?.queuedBytes ?? 0;
     let sharedBytes = 0;
-    for (const { queue, isPlain } of this.lagging) {
+    for (const { queue, isPlain } of this.direct) {
       if (isPlain) sharedBytes = Math.max(sharedBytes, queue.waiting.bytes);
       else bytes += queue.waiting.bytes;
     }
@@ -199,7 +186,6 @@ export class Subscribers {
   review(): void {
     const { all } = this;
     if (all.length === 0) return;
-    this.paused?.countLost();
     for (const stream of all) {
       const { discovery, context } = this.#producer.environment;
       const { peer } = stream.info;
@@ -212,19 +198,9 @@ export class Subscribers {
     this.#producer.changed();
   }
 
-  /** Pauses a consumer, if that is possible now. */
-  pause(stream: OutgoingStream): void {
-    this.paused ??= new PausedConsumers(this.#lag, {
-      onResume: (resumed) => this.active.add(resumed),
-      onLost: (items) => this.#producer.stats.countLost(items),
-    });
-    if (this.paused.add(stream)) this.active.delete(stream);
-  }
-
   /** Ends each subscription once its consumer has received everything. */
   finish(): void {
-    this.paused?.resumeAll();
-    for (const stream of [...this.active]) stream.finish();
+    for (const stream of [...this.direct]) stream.finish();
     this.groups?.finish();
   }
 
@@ -233,7 +209,7 @@ export class Subscribers {
     const { stats } = this.#producer;
     const members = this.groups?.members ?? [];
     const mayDrop = new Set<unknown>();
-    for (const stream of this.direct) {
+    for (const stream of [...this.direct]) {
       const { policy, waiting } = stream.queue;
       stream.sendLastGap();
       // With `latestBy`, each waiting item is the only value that the consumer would have received
@@ -244,7 +220,7 @@ export class Subscribers {
       if (!wantsWaiting || policy === "drop-oldest") mayDrop.add(stream);
     }
     this.groups?.close(); // it has a warning of its own
-    const unfinished = this.direct.filter((stream) => !mayDrop.has(stream));
+    const unfinished = [...this.direct].filter((stream) => !mayDrop.has(stream));
     stats.warnOfUnfinished(unfinished.map(({ info }) => info.peer));
     for (const member of members) member.close(reason);
     for (const stream of this.all) stream.close(reason);
@@ -357,12 +333,12 @@ export class Subscribers {
         this.#remove(ended, reason.by === "transport" || reason.name === "too-slow");
       },
     });
-    this.active.add(stream);
+    this.direct.add(stream);
     return stream;
   }
 
   #remove(stream: OutgoingStream, isLost: boolean): void {
-    if (!this.active.delete(stream) && !this.paused?.delete(stream)) return;
+    if (!this.direct.delete(stream)) return;
     if (stream.selection !== undefined)
       this.selections.leave(stream.selection, stream.info.peer, isLost);
     this.#producer.changed();
