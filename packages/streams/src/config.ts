@@ -233,13 +233,18 @@ export const settledMax = 512;
 /** Largest `concurrency` of a member of a consumer group. */
 export const concurrencyMax = 65_536;
 
-/** Defaults of the options of `work()`. */
-export const workDefaults = {
-  attempts: 5,
-  firstMs: 100,
-  longestMs: 30_000,
-  closeTimeoutMs: 30_000,
-} as const;
+/** The default of `tuning.closeTimeoutMs` of `work()`. */
+export const workCloseTimeoutMsDefault = 30_000;
+
+/**
+ * How long an item waits after its handler has thrown, in milliseconds. If this is too short, a
+ * failing database gets no rest. If it is too long, a single error outlasts the deadline of a
+ * closing producer.
+ */
+export const redeliveryPauseMs = 1_000;
+
+/** How often handlers may throw on one item until its producer reports that as a problem. */
+export const failuresBeforeProblem = 5;
 
 /**
  * How long a member whose handlers are all busy holds waiting items before it gives them back, in

@@ -237,9 +237,13 @@ export class Streams implements Service {
 
   /**
    * Joins a consumer group, whose members share the items of a stream. An item is acknowledged when
-   * the handler returns. If the handler throws or the member dies, the item is redelivered, so it
+   * the handler returns. If its member leaves or dies before that, it goes to another member, so it
    * is handled at least once. With `partitionBy`, a producer's items with the same key are handled
    * one at a time and in order.
+   *
+   * If the handler throws, a warning is logged, and the group gets the item again after a pause of
+   * one second, however often it fails. Later items with the same key wait for it. To skip an item,
+   * catch the error in the handler.
    *
    * Each producer holds the group's items in its memory. **Items that are unfinished when their
    * producer stops are lost.** For a group that outlives its producers, use a consumer group of an
@@ -252,15 +256,13 @@ export class Streams implements Service {
    * const worker = node.streams.work(Orders, (order) => ship(order), {
    *   group: "shipping",
    *   concurrency: 8,
-   *   retry: { attempts: 3 },
-   *   onDeadLetter: (order, error) => console.error("cannot ship", order, error),
    * });
    * ```
    */
   work<Item>(
     definition: StreamDefinition<Item, never>,
     handler: ItemHandler<NoInfer<Item>>,
-    options: StreamWorkOptions<NoInfer<Item>>,
+    options: StreamWorkOptions,
   ): StreamWorker {
     checkDefinition(definition, "defineStream");
     const settings = workSettings(handler, options);

@@ -13,7 +13,7 @@ const examples: StreamMessage[] = [
     entry: new Uint8Array(500).fill(2),
   },
   { kind: "credit", bytes: 1_048_576 },
-  { kind: "settle", done: [0, 3], returned: [{ id: 3, reason: "failed", delayMs: 100 }] },
+  { kind: "settle", done: [0, 3], returned: [{ id: 3, reason: "failed" }] },
   { kind: "accepted", incarnation: new Uint8Array(8).fill(3), sequence: 2 ** 40 },
   { kind: "gap", count: 7 },
   { kind: "end" },

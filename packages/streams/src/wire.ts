@@ -133,8 +133,6 @@ const Assign = v.object({
 const ReturnedParcel = v.object({
   id: count(0),
   reason: v.picklist(["failed", "unreadable", "not-begun"]),
-  /** How long a failed item waits for its next attempt, in milliseconds. */
-  delayMs: v.optional(v.pipe(count(0), v.maxValue(2 ** 31 - 1))),
 });
 
 /**

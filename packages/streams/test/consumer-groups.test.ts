@@ -194,51 +194,46 @@ const forever = () => new Promise<void>(() => {});
 const ByDigit = defineStream<number>("by digit", { partitionBy: (number) => number % 10 });
 
 describe("a handler that throws", () => {
-  it("gets only that item again, after growing delays, until it is a dead letter", () =>
+  it("gets only that item again, each time after a second, and later items of its key wait", () =>
     inCluster(async (cluster) => {
       const producer = (await cluster.node()).streams.produce(ByDigit);
-      const events: (number | string)[] = [];
+      const done: number[] = [];
       const attempts: { attempt: number; atMs: number }[] = [];
       const handle = async (item: number, { attempt }: { attempt: number }) => {
-        if (item !== 9) return void events.push(item);
-        attempts.push({ attempt, atMs: cluster.world.clock().monotonic() });
-        throw new Error("poison");
+        if (item === 9) attempts.push({ attempt, atMs: cluster.world.elapsedMs });
+        if (item === 9 && attempt < 6) throw new Error("not yet");
+        done.push(item);
       };
       const workers = [await cluster.node(), await cluster.node()].map(({ streams }) =>
-        streams.work(ByDigit, handle, {
-          group,
-          retry: { attempts: 4, firstMs: 1_000 },
-          onDeadLetter: (item, error, run) => events.push(`${item}: ${error}, ${run.attempt}`),
-        }),
+        streams.work(ByDigit, handle, { group }),
       );
       for (const number of numbers(200)) await producer.send(number);
       await cluster.within(8_000, producer.flush());
-      const ofKey = numbers(200).filter((number) => number % 10 === 9);
-      expect(events.slice(180)).toEqual(["9: Error: poison, 4", ...ofKey.slice(1)]);
-      expect(new Set(events).size).toBe(200);
-      expect(attempts.map(({ attempt }) => attempt)).toEqual([1, 2, 3, 4]);
+      expect(done.slice(180)).toEqual(numbers(200).filter((number) => number % 10 === 9));
+      expect(new Set(done).size).toBe(200);
+      expect(attempts.map(({ attempt }) => attempt)).toEqual([1, 2, 3, 4, 5, 6]);
       for (const [index, { atMs }] of attempts.slice(1).entries()) {
-        expect(atMs - (attempts[index]?.atMs ?? 0)).toBeGreaterThanOrEqual(500 * 2 ** index);
+        const pauseMs = atMs - (attempts[index]?.atMs ?? 0);
+        expect(pauseMs).toBeGreaterThanOrEqual(1_000);
+        expect(pauseMs).toBeLessThan(1_050);
       }
-      const sum = (name: "done" | "failed" | "deadLetters") =>
+      const sum = (name: "done" | "failed") =>
         workers.reduce((all, { stats }) => all + stats[name], 0);
-      expect([sum("done"), sum("failed"), sum("deadLetters")]).toEqual([200, 4, 1]);
+      expect([sum("done"), sum("failed")]).toEqual([200, 5]);
     }));
 
-  it("reaches `onDeadLetter` as it was sent, although the handler has changed it", () =>
+  it("gets the item again as it was sent, although it has changed it", () =>
     inCluster(async (cluster) => {
       const Lines = defineStream<number[]>("lines");
       const node = await cluster.node();
-      const dead: number[][] = [];
+      const firstLines: unknown[] = [];
       const handle = (lines: number[]) => {
-        lines.shift();
-        throw new Error("poison");
+        if (firstLines.push(lines.shift()) === 1) throw new Error("not yet");
       };
-      const onDeadLetter = (lines: number[]) => dead.push(lines);
-      node.streams.work(Lines, handle, { group, retry: { attempts: 2 }, onDeadLetter });
+      node.streams.work(Lines, handle, { group });
       await node.streams.produce(Lines).send([1, 2]);
-      await cluster.until(() => dead.length > 0);
-      expect(dead).toEqual([[1, 2]]);
+      await cluster.until(() => firstLines.length === 2);
+      expect(firstLines).toEqual([1, 1]);
     }));
 
   it("does not slow down the other items", () =>
@@ -252,26 +247,81 @@ describe("a handler that throws", () => {
       };
       node.streams.work(Count, handle, { group });
       for (const number of numbers(1_000)) await producer.send(number);
-      await cluster.within(500, producer.flush());
+      await cluster.until(() => done.length === 950, 500);
+      await cluster.within(1_100, producer.flush());
       expect(done.sort((a, b) => a - b)).toEqual(numbers(1_000));
     }));
 
-  it.each([
-    ["there is no `onDeadLetter`", {}],
-    ["`onDeadLetter` throws", { onDeadLetter: () => Promise.reject(new Error("full")) }],
-  ])("keeps its item while %s", (_, options) =>
+  it("leaves time for the other items, even if its failures take longer than the pause", () =>
     inCluster(async (cluster) => {
-      const { log, lines } = warnings();
-      const node = await cluster.nodeWith({ log });
+      const node = await cluster.node();
       const producer = node.streams.produce(Count);
-      const handle = (_: number, { attempt }: { attempt: number }) => {
-        if (attempt < 12) throw new Error("the database is down");
+      const handle = async (item: number) => {
+        if (item >= 10) return;
+        await cluster.sleep(400);
+        throw new Error("timed out");
       };
-      const worker = node.streams.work(Count, handle, { group, ...options });
-      await producer.send(0);
-      await cluster.within(200_000, producer.flush());
-      expect(worker.stats).toMatchObject({ done: 1, failed: 11, deadLetters: 0 });
-      expect(lines[0]?.message).toBe("a handler threw an error; its item will be tried again");
+      const worker = node.streams.work(Count, handle, { group });
+      for (const number of numbers(50)) await producer.send(number);
+      await cluster.until(() => worker.stats.done === 40, 5_000);
+    }));
+});
+
+describe("an item that always fails", () => {
+  const error = new Error("poison");
+
+  /** Sends an item that fails, an item with the same key, and an item with another key. */
+  async function startFailing(cluster: Cluster) {
+    const [atHub, atMember] = [warnings(), warnings()];
+    const hub = await cluster.nodeWith({ log: atHub.log });
+    const node = await cluster.nodeWith({ log: atMember.log });
+    const producer = hub.streams.produce(ByDigit);
+    const handle = (item: number) => (item === 0 ? Promise.reject(error) : undefined);
+    const worker = node.streams.work(ByDigit, handle, { group });
+    for (const item of [0, 10, 1]) await producer.send(item);
+    await cluster.until(() => worker.stats.failed === 15, 20_000);
+    return { hub, node, producer, worker, atHub, atMember };
+  }
+
+  it("is logged by its member every ten seconds, and is a problem of its producer", () =>
+    inCluster(async (cluster) => {
+      const { hub, worker, atMember } = await startFailing(cluster);
+      expect(atMember.lines).toMatchObject([
+        { facts: { group, producer: hub.peer, sequence: 0, attempt: 1, error } },
+        { facts: { attempt: 11 } },
+      ]);
+      expect(hub.status.value.problems).toMatchObject([
+        { name: "stream.item-failing", facts: { stream: "by digit", group, sequence: 0 } },
+      ]);
+      expect(worker.stats.done).toBe(1);
+    }));
+
+  it.each(["worker", "node"])("lets its %s close at once, and goes to the next member", (closed) =>
+    inCluster(async (cluster) => {
+      const { hub, node, producer, worker } = await startFailing(cluster);
+      await cluster.within(100, (closed === "node" ? node : worker).close());
+      const done: number[] = [];
+      await hub.streams.work(ByDigit, (item) => done.push(item), { group }).when.subscribed();
+      await cluster.within(1_100, producer.flush());
+      expect(done).toEqual([0, 10]);
+      await cluster.until(() => hub.status.value.problems.length === 0, 6_000);
+    }),
+  );
+
+  it.each(["producer", "node"])("is reported as lost when the sending %s closes", (closed) =>
+    inCluster(async (cluster) => {
+      const { hub, producer, worker, atHub } = await startFailing(cluster);
+      const flushing = producer.flush();
+      await cluster.within(
+        2_100,
+        Promise.all([flushing, (closed === "node" ? hub : producer).close()]),
+      );
+      await cluster.until(() => worker.stats.gaps === 2);
+      expect(atHub.lines.at(-1)).toMatchObject({
+        message: expect.stringContaining("data loss"),
+        facts: { group, items: 2 },
+      });
+      expect(hub.status.value.problems).toEqual([]);
     }),
   );
 });
@@ -338,7 +388,7 @@ describe("a worker", () => {
     }),
   );
 
-  it("aborts a handler that outlasts the time for closing, and its item is no dead letter", () =>
+  it("aborts a handler that outlasts the time for closing, which does not count as a failure", () =>
     inCluster(async (cluster) => {
       const node = await cluster.node();
       const producer = node.streams.produce(Count);
@@ -350,7 +400,7 @@ describe("a worker", () => {
             events.push("begun");
             signal.onabort = () => reject(events.push("aborted"));
           }),
-        { group, retry: { attempts: 1 }, onDeadLetter: () => events.push("dead") },
+        { group },
       );
       await producer.send(0);
       await cluster.until(() => events.length > 0);
@@ -358,6 +408,7 @@ describe("a worker", () => {
       await cluster.within(30_001, old.close());
       await producer.flush();
       expect(events).toEqual(["begun", "aborted", "done"]);
+      expect(old.stats.failed).toBe(0);
     }));
 
   it("leaves items that it cannot read to a member that can, even to one that comes later", () =>
@@ -434,7 +485,6 @@ describe("a worker", () => {
       const { streams } = await cluster.node();
       const work = (options: object) => () => streams.work(Count, () => {}, options as never);
       expect(work({})).toThrow("needs the name of a consumer group");
-      expect(work({ group, retry: { attempts: 3 } })).toThrow("needs `onDeadLetter`");
       expect(work({ group, filter: {} })).toThrow('no option "filter"');
       expect(work({ group, concurrency: 0 })).toThrow(RangeError);
       expect(() => streams.consume(Count, { group } as never)).toThrow("needs a handler");

@@ -172,19 +172,18 @@ describe("time", () => {
     expect(node.now()).toBe(start + hour + day);
   });
 
-  test.each([4_000, hour])("no skip passes over a stream's retry after %d ms", async (ms) => {
+  test("no skip passes over the pause of a stream's failed item", async () => {
     await using node = await createTestNode();
     const times: number[] = [];
-    const retry = { firstMs: ms, longestMs: ms };
     const handler = (): void => {
       if (times.push(node.now()) < 2) throw new Error("not yet");
     };
-    node.streams.work(Numbers, handler, { group: "workers", retry });
+    node.streams.work(Numbers, handler, { group: "workers" });
     await node.streams.produce(Numbers).send(1);
     await node.advance(day);
     expect(times).toHaveLength(2);
-    expect(times[1]).toBeGreaterThan(start + ms / 4);
-    expect(times[1]).toBeLessThan(start + 2 * ms);
+    expect(times[1]).toBeGreaterThanOrEqual(start + 1_000);
+    expect(times[1]).toBeLessThan(start + 2_000);
   });
 
   test("advanceUntil() takes a promise or a condition, and gives up after withinMs", async () => {

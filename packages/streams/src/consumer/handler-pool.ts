@@ -1,5 +1,4 @@
 import {
-  backoffMs,
   detached,
   inSpan,
   isPromise,
@@ -43,21 +42,21 @@ interface Parcel {
 }
 
 /** The outcome of an attempt. */
-type Outcome = "done" | "failed";
+type Outcome = "done" | "failed" | "unreadable";
 
 /**
  * Runs the handler of a group member on the items that producers assign to it. To keep each key
  * in order, it only has to work through each parcel in order: see `work-queue.ts`.
  *
- * Invariant: an item is acknowledged only after the handler or `onDeadLetter` has returned for it.
+ * Invariant: an item is acknowledged only after the handler has returned for it.
  */
 export class HandlerPool<Item> implements MemberListener {
-  readonly counts = { done: 0, failed: 0, deadLetters: 0 };
+  readonly counts = { done: 0, failed: 0 };
   readonly #context: ServiceContext;
   readonly #log: Logger;
   readonly #definition: StreamDefinition<Item, never>;
   readonly #handler: ItemHandler<Item>;
-  readonly #options: StreamWorkOptions<Item>;
+  readonly #options: StreamWorkOptions;
   readonly #settings: WorkSettings;
   readonly #span: SpanDescription;
   readonly #sources = new Map<RawSource, Settlements>();
@@ -78,7 +77,7 @@ export class HandlerPool<Item> implements MemberListener {
     readonly context: ServiceContext;
     readonly definition: StreamDefinition<Item, never>;
     readonly handler: ItemHandler<Item>;
-    readonly options: StreamWorkOptions<Item>;
+    readonly options: StreamWorkOptions;
     readonly settings: WorkSettings;
   }) {
     this.#context = init.context;
@@ -184,7 +183,7 @@ export class HandlerPool<Item> implements MemberListener {
   #work(parcel: Parcel): void {
     while (parcel.at < parcel.end && !parcel.settlements.isOver) {
       if (this.#onIdle !== undefined) {
-        this.#giveBack(parcel, { reason: "not-begun" });
+        this.#giveBack(parcel, "not-begun");
         break;
       }
       const outcome = this.#attempt(parcel);
@@ -202,15 +201,14 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   /** Calls the handler with the next item of a parcel. Never throws or rejects. */
-  #attempt(parcel: Parcel): Outcome | "unreadable" | Promise<Outcome> {
+  #attempt(parcel: Parcel): Outcome | Promise<Outcome> {
     const { assignment, settlements, origin, at } = parcel;
     const sequence = assignment.sequences[at] ?? 0;
     const bytes = assignment.items[at] ?? new Uint8Array();
     const { traces, version } = settlements.source;
-    const read = () => decodeItem(this.#definition, traces ? itemOfTraced(bytes) : bytes, version);
     let item: Item;
     try {
-      item = read();
+      item = decodeItem(this.#definition, traces ? itemOfTraced(bytes) : bytes, version);
     } catch (error) {
       const text =
         "this member cannot read an item, and leaves it to the others: use the same definition on all nodes";
@@ -225,9 +223,9 @@ export class HandlerPool<Item> implements MemberListener {
     try {
       const result = detached(span === undefined ? handle : () => inSpan(span, handle));
       if (!isPromise(result)) return "done";
-      return Promise.resolve(result).then(done, (error: unknown) => this.#fail(read, error, run));
+      return Promise.resolve(result).then(done, (error: unknown) => this.#fail(error, run));
     } catch (error) {
-      return this.#fail(read, error, run);
+      return this.#fail(error, run);
     }
   }
 
@@ -239,51 +237,34 @@ export class HandlerPool<Item> implements MemberListener {
     return span;
   }
 
-  /** Decides what happens to an item whose handler has thrown. `read` decodes it again: the handler may have changed it. */
-  async #fail(read: () => Item, error: unknown, run: Run): Promise<Outcome> {
-    if (run.isAborted) return "failed"; // another member has the item, so it is no dead letter
-    const { onDeadLetter } = this.#options;
-    const { producer, sequence, attempt } = run;
+  /** Reports that a handler has thrown, unless its item has already gone to another member. */
+  #fail(error: unknown, { producer, sequence, attempt, isAborted }: Run): Outcome {
+    if (isAborted) return "failed";
     this.counts.failed++;
-    if (onDeadLetter === undefined || attempt < this.#settings.attempts) {
-      const text = "a handler threw an error; its item will be tried again";
-      this.#warn(text, { producer, sequence, attempt, error });
-      return "failed";
-    }
-    try {
-      await detached(() => onDeadLetter(read(), error, run));
-      this.counts.deadLetters++;
-      return "done";
-    } catch (cause) {
-      const text = "`onDeadLetter` threw an error; its item will be tried again";
-      this.#warn(text, { producer, sequence, attempt, error: cause });
-      return "failed";
-    }
+    const text =
+      "a handler threw an error, so its item will be tried again, and later items of the same key wait for it: to skip an item, catch the error in the handler";
+    this.#warn(text, { producer, sequence, attempt, error });
+    return "failed";
   }
 
-  #settle(parcel: Parcel, outcome: Outcome | "unreadable"): void {
+  #settle(parcel: Parcel, outcome: Outcome): void {
     const { assignment, settlements, at } = parcel;
     parcel.run = undefined;
     if (settlements.isOver) return;
-    if (outcome === "unreadable") return this.#giveBack(parcel, { reason: "unreadable" });
     PLANTED: if (globalThis.plantedBug === "throw-acknowledges") outcome = "done";
-    if (outcome === "failed") {
-      const { backoff } = this.#settings;
-      const delayMs = Math.ceil(backoffMs(backoff, parcel.failures + 1, this.#context.random));
-      return this.#giveBack(parcel, { reason: "failed", delayMs });
-    }
+    if (outcome !== "done") return this.#giveBack(parcel, outcome);
     this.counts.done++;
     parcel.at++;
     parcel.failures = 0;
     settlements.finish(assignment.firstId + at, itemCost(assignment.items[at]?.byteLength ?? 0));
   }
 
-  #giveBack(parcel: Parcel, why: Omit<ReturnedParcel, "id">): void {
+  #giveBack(parcel: Parcel, reason: ReturnedParcel["reason"]): void {
     const { assignment, settlements, at, end } = parcel;
     const rest = assignment.items.slice(at, end);
     const cost = rest.reduce((sum, item) => sum + itemCost(item.byteLength), 0);
     parcel.at = end;
-    settlements.giveBack({ id: assignment.firstId + at, ...why }, cost);
+    settlements.giveBack({ id: assignment.firstId + at, reason }, cost);
   }
 
   /** Gives back the waiting parcels once the oldest has waited too long: another member may be idle. */
@@ -303,7 +284,7 @@ export class HandlerPool<Item> implements MemberListener {
     this.#prefetchTimer?.cancel();
     this.#prefetchTimer = undefined;
     this.#setBusy(true);
-    for (const parcel of this.#takeWaiting()) this.#giveBack(parcel, { reason: "not-begun" });
+    for (const parcel of this.#takeWaiting()) this.#giveBack(parcel, "not-begun");
   }
 
   #takeWaiting(): Parcel[] {

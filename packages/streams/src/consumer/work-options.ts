@@ -1,12 +1,11 @@
 import {
-  type BackoffPolicy,
   checkInteger,
   checkOptions,
   checkType,
   type OptionNames,
   type PeerId,
 } from "@mosaik/primitives";
-import { concurrencyMax, workDefaults } from "../config.ts";
+import { concurrencyMax, workCloseTimeoutMsDefault } from "../config.ts";
 import type { ConsumeOptions } from "./raw-consumer.ts";
 
 /** One attempt to handle an item of a consumer group. */
@@ -35,12 +34,12 @@ export interface ItemRun {
 
 /**
  * Handles an item of a consumer group. The item is acknowledged when the handler returns or its
- * promise resolves. It is redelivered if the handler throws.
+ * promise resolves. If the handler throws, the item is redelivered after a pause of one second.
  */
 export type ItemHandler<Item> = (item: Item, run: ItemRun) => unknown;
 
 /** Options of {@link Streams.work}. */
-export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, "peers" | "own"> {
+export interface StreamWorkOptions extends Pick<ConsumeOptions, "peers" | "own"> {
   /**
    * The name of the consumer group, 1 to 128 characters. Workers with the same name share the
    * items.
@@ -51,27 +50,6 @@ export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, 
    * handled one at a time. Default: 1.
    */
   readonly concurrency?: number;
-  /**
-   * When to redeliver an item whose handler has thrown. The delay doubles after each attempt, with
-   * random jitter.
-   */
-  readonly retry?: {
-    /**
-     * The number of attempts after which the item goes to `onDeadLetter`. This option requires
-     * `onDeadLetter`. Default: 5.
-     */
-    readonly attempts?: number;
-    /** The delay after the first failure, in milliseconds. Default: 100. */
-    readonly firstMs?: number;
-    /** The longest delay, in milliseconds. Default: 30 seconds. */
-    readonly longestMs?: number;
-  };
-  /**
-   * Called with an item and its error after the last attempt has failed. The item is acknowledged
-   * when this function returns, so store the item first. If the function throws, the item is
-   * retried. Default: a failing item is retried forever.
-   */
-  readonly onDeadLetter?: (item: Item, error: unknown, run: ItemRun) => unknown;
   /**
    * Called if the group will never get some of a producer's items. `count` is `undefined` if the
    * producer has restarted and nobody knows whether its last items are missing, for example after a
@@ -94,16 +72,12 @@ export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, 
 /** The options of a member with their defaults. */
 export interface WorkSettings {
   readonly concurrency: number;
-  readonly attempts: number;
-  readonly backoff: BackoffPolicy;
   readonly closeTimeoutMs: number;
 }
 
 const workOptions: OptionNames<StreamWorkOptions> = {
   group: true,
   concurrency: true,
-  retry: true,
-  onDeadLetter: true,
   onGap: true,
   peers: true,
   own: "boolean",
@@ -120,34 +94,22 @@ const delayMsMax = 2 ** 31 - 1;
  */
 export function workSettings<Item>(
   handler: ItemHandler<Item>,
-  options: StreamWorkOptions<Item>,
+  options: StreamWorkOptions,
 ): WorkSettings {
   checkFunction("the handler of work()", handler);
   checkOptions("work()", options, workOptions);
   if (typeof options?.group !== "string") {
     throw new TypeError('work() needs the name of a consumer group, such as { group: "shipping" }');
   }
-  const { group, retry = {}, tuning = {}, onDeadLetter, onGap } = options;
+  const { group, tuning = {}, onGap } = options;
   checkInteger("the length of the group's name", group.length, 1, 128);
-  checkOptions("retry", retry, { attempts: true, firstMs: true, longestMs: true });
   checkOptions("tuning", tuning, { windowBytes: true, closeTimeoutMs: true });
   if (onGap !== undefined) checkFunction("onGap", onGap);
-  if (onDeadLetter !== undefined) checkFunction("onDeadLetter", onDeadLetter);
-  else if (retry.attempts !== undefined) {
-    throw new TypeError(
-      "`retry.attempts` needs `onDeadLetter`, which gets an item after its last attempt; without it the item would be lost",
-    );
-  }
   const { concurrency = 1 } = options;
-  const { attempts = workDefaults.attempts, firstMs = workDefaults.firstMs } = retry;
-  const { longestMs = Math.max(firstMs, workDefaults.longestMs) } = retry;
-  const { closeTimeoutMs = workDefaults.closeTimeoutMs } = tuning;
+  const { closeTimeoutMs = workCloseTimeoutMsDefault } = tuning;
   checkInteger("concurrency", concurrency, 1, concurrencyMax);
-  checkInteger("retry.attempts", attempts, 1);
-  checkInteger("retry.firstMs", firstMs, 0, delayMsMax);
-  checkInteger("retry.longestMs", longestMs, 0, delayMsMax);
   checkInteger("tuning.closeTimeoutMs", closeTimeoutMs, 0, delayMsMax);
-  return { concurrency, attempts, backoff: { firstMs, longestMs }, closeTimeoutMs };
+  return { concurrency, closeTimeoutMs };
 }
 
 function checkFunction(name: string, value: unknown): void {

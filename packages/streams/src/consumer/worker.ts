@@ -17,12 +17,10 @@ export interface WorkerTotals {
    * member of the group.
    */
   readonly gaps: number;
-  /** The number of items that this member has acknowledged, including dead letters. */
+  /** The number of items that this member has acknowledged. */
   readonly done: number;
   /** How often the handler has thrown. */
   readonly failed: number;
-  /** The number of items that `onDeadLetter` has accepted. */
-  readonly deadLetters: number;
 }
 
 /** A member of a consumer group, created by {@link Streams.work}. */

@@ -1,7 +1,12 @@
 import type { Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
-import { groupReviewMs, stuckMemberMs } from "../config.ts";
+import {
+  failuresBeforeProblem,
+  groupReviewMs,
+  redeliveryPauseMs,
+  stuckMemberMs,
+} from "../config.ts";
 import type { ReturnedParcel } from "../wire.ts";
 import { type JoiningMember, type MemberOwner, MemberStream } from "./member-stream.ts";
 import { type GroupItem, WorkQueue } from "./work-queue.ts";
@@ -43,12 +48,12 @@ export class LiveGroup implements MemberOwner {
   /** True once the group assigns no more items. */
   isStopped = false;
   readonly #init: LiveGroupInit;
-  /** The timers that end the backoff of failed items. */
-  readonly #backoffs = new Set<Timer>();
+  /** The timers that end the pause of failed items. */
+  readonly #pauses = new Set<Timer>();
   /** The number of lost items that have not been reported to a member. */
   #missed = 0;
-  /** The problems in the node's status: stuck members, and items that no member can read. */
-  readonly #problems = new Map<MemberStream | "unreadable", Disposable>();
+  /** The problems in the node's status: stuck members, a failing item, and unreadable items. */
+  readonly #problems = new Map<MemberStream | GroupItem | "unreadable", Disposable>();
   #review: Timer | undefined;
   #serves = 0;
   #isSharing = false;
@@ -130,7 +135,7 @@ export class LiveGroup implements MemberOwner {
     this.#isClosed = true;
     this.isStopped = true;
     this.#review?.cancel();
-    for (const timer of this.#backoffs) timer.cancel();
+    for (const timer of this.#pauses) timer.cancel();
     for (const problem of this.#problems.values()) problem[Symbol.dispose]();
   }
 
@@ -139,19 +144,20 @@ export class LiveGroup implements MemberOwner {
     this.#init.onProgress();
   }
 
-  onReturned(item: GroupItem, member: MemberStream, returned: Omit<ReturnedParcel, "id">): void {
-    if (returned.reason === "unreadable") {
+  onReturned(item: GroupItem, member: MemberStream, reason: ReturnedParcel["reason"]): void {
+    if (reason === "unreadable") {
       item.unreadableFor ??= new WeakSet();
       item.unreadableFor.add(member);
     }
-    if (returned.reason !== "failed" || this.#isClosed) return this.queue.release(item.lane);
+    if (reason !== "failed" || this.#isClosed) return this.queue.release(item.lane, "first");
     item.failures++;
-    const timer = this.#init.context.clock.after(returned.delayMs ?? 0, () => {
-      this.#backoffs.delete(timer);
-      this.queue.release(item.lane);
+    const timer = this.#init.context.clock.after(redeliveryPauseMs, () => {
+      this.#pauses.delete(timer);
+      // At the front, a few items that fail slowly could keep all handlers busy forever.
+      this.queue.release(item.lane, "last");
       this.onProgress();
     });
-    this.#backoffs.add(timer);
+    this.#pauses.add(timer);
   }
 
   onUnnoted(count: number): void {
@@ -193,6 +199,16 @@ export class LiveGroup implements MemberOwner {
       const text = `a member of a consumer group has been working on one item for ${stuckMemberMs / 1_000} seconds, and later items of the same key wait for it: give the handler a time limit, or restart the member`;
       const facts = { member: member.info.peer, sequence: item.sequence };
       this.#problems.set(member, this.#report("stream.member-stuck", text, facts));
+    }
+    // Only the oldest item is reported, because an outage makes all of them fail.
+    let failing = this.queue.oldest;
+    while (failing !== undefined && failing.failures < failuresBeforeProblem)
+      failing = failing.after;
+    if (failing !== undefined && !over.delete(failing)) {
+      const text =
+        "the handlers of a consumer group keep throwing on an item, and later items of the same key wait for it: read the error in the logs of the members, and fix its cause or catch it in the handler";
+      const facts = { sequence: failing.sequence };
+      this.#problems.set(failing, this.#report("stream.item-failing", text, facts));
     }
     if (this.queue.unreadable > 0 && !over.delete("unreadable")) {
       const text =

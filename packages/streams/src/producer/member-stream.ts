@@ -17,7 +17,7 @@ export interface MemberOwner {
   readonly name: string;
   readonly queue: WorkQueue;
   /** Called with the first item of a parcel that was taken back from the member. */
-  onReturned(item: GroupItem, member: MemberStream, returned: Omit<ReturnedParcel, "id">): void;
+  onReturned(item: GroupItem, member: MemberStream, reason: ReturnedParcel["reason"]): void;
   /** Called with the size of the gaps that the member has left without acknowledging. */
   onUnnoted(count: number): void;
   /** Called when the member can take more items, or has finished some. */
@@ -274,13 +274,13 @@ export class MemberStream implements LinkListener<StreamMessage> {
     return true;
   }
 
-  #takeBack({ id, ...returned }: ReturnedParcel): boolean {
+  #takeBack({ id, reason }: ReturnedParcel): boolean {
     const item = this.#firstOfParcel(id);
     if (item === undefined) return false;
     const count = this.#owner.queue.takeBack(item.lane);
     for (let each = id; each < id + count; each++) this.#forget(each);
     this.#parcels--;
-    this.#owner.onReturned(item, this, returned);
+    this.#owner.onReturned(item, this, reason);
     return true;
   }
 

@@ -174,7 +174,8 @@ export class Producer<Item, Input = Item> {
   /**
    * Waits until all items sent so far have been handed to the network, and until the consumer
    * groups of `streams.work()` that have members have finished them. It does not wait for consumers
-   * that disconnect in the meantime.
+   * that disconnect in the meantime. Pass a `signal` if the handler of a group may keep throwing on
+   * an item, because such an item is never finished.
    *
    * @throws The reason of `signal` if it aborts.
    * @example

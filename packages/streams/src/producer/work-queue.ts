@@ -154,9 +154,9 @@ export class WorkQueue {
     return count;
   }
 
-  /** Makes a lane that was taken back available again, ahead of all other lanes. */
-  release(lane: Lane): void {
-    if (lane.state === "held") this.#offer(lane, "first"); // otherwise its items were dropped meanwhile
+  /** Makes a lane that was taken back available again, ahead of all other lanes or behind them. */
+  release(lane: Lane, place: "first" | "last"): void {
+    if (lane.state === "held") this.#offer(lane, place); // otherwise its items were dropped meanwhile
   }
 
   /** Drops the oldest items that no member has, while `isTooMuch` says so. */

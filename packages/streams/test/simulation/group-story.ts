@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { defineStream, type Producer } from "../../src/index.ts";
+import { defineStream, type ItemRun, type Producer } from "../../src/index.ts";
 import type { Cluster, Node } from "../cluster.ts";
 
 /** An item of a producer, with its number there. */
@@ -17,7 +17,7 @@ const OrdersByCustomer = defineStream<Order>("orders by customer", {
 
 /** A record of the items that the members of a group worked on. */
 class Ledger {
-  /** How often each item was handled to its end, or became a dead letter. */
+  /** How often each item was handled to its end. */
   readonly acknowledged = new Map<string, number>();
   /** What happened out of order. */
   readonly disorder: string[] = [];
@@ -61,20 +61,19 @@ class Worker {
   constructor(cluster: Cluster, node: Node, ledger: Ledger, stream: typeof Orders, itemMs: number) {
     this.node = node;
     const random = cluster.world.random(`worker ${node.peer}`);
-    const handle = async (order: Order): Promise<void> => {
+    const handle = async (order: Order, { attempt }: ItemRun): Promise<void> => {
       if (this.isGone) return new Promise(() => {});
       const running = ledger.begin(order);
       await cluster.sleep(random.next() < 0.005 ? 10_000 : itemMs);
       running[Symbol.dispose]();
       if (this.isGone) return new Promise(() => {});
-      if (order.number % 97 === 13 || random.next() < 0.05) throw new Error("no luck");
+      if ((order.number % 97 === 13 && attempt <= 3) || random.next() < 0.05)
+        throw new Error("no luck");
       ledger.acknowledge(order);
     };
     const worker = node.streams.work(stream, handle, {
       group: "workers",
       concurrency: 1 + Math.floor(random.next() * 6),
-      retry: { attempts: 3 },
-      onDeadLetter: (order) => ledger.acknowledge(order),
     });
     this.#close = () => worker.close();
   }

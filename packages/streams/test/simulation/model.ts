@@ -31,7 +31,20 @@ export interface Run {
   readonly openedAt: number;
   sent: number;
   isOpen: boolean;
+  /** The number of the group's items that it has logged as lost. */
+  reportedLost: number;
 }
+
+/**
+ * The item of a run on which the handlers always throw, if any. Short queues have none, because its
+ * key would fill them and stop the group.
+ */
+export function poisonOf({ plan }: Run): number | undefined {
+  return plan.lag.itemsMax === ample ? 30 : undefined;
+}
+
+/** The promised pause before a failed item comes again. */
+const pauseMsMin = 1_000;
 
 /** Where a consumer is in the items of one producer. */
 interface Place {
@@ -124,7 +137,8 @@ export class ConsumerModel {
 
 /**
  * A consumer group handles each item at least once, and begins an item only when the earlier items
- * of its key are done. All members share one model.
+ * of its key are done. An item whose handler throws comes again after a pause, holds up only its own
+ * key, and is not given up without a warning. All members share one model.
  */
 export class GroupModel {
   /** False once a member may have been cut off without knowing it. */
@@ -137,24 +151,36 @@ export class GroupModel {
   readonly #latest = new Map<string, number>();
   /** The number of items in the gaps of each producer. */
   readonly #gaps = new Map<string, number>();
+  /** How often handlers have thrown on each item, and when they last did. */
+  readonly #failures = new Map<string, { readonly count: number; readonly at: number }>();
 
-  begin(run: Run, { n, key }: Order): string | undefined {
-    const lane = `${run.id}/${key}`;
+  begin(run: Run, { n, key }: Order, attempt: number, now: number): string | undefined {
+    const [name, lane] = [`${run.id}#${n}`, `${run.id}/${key}`];
     const isTaken = this.#running.has(lane);
     this.#running.add(lane);
     this.#first.set(run, Math.min(n, this.#first.get(run) ?? n));
     this.#latest.set(lane, Math.max(n, this.#latest.get(lane) ?? n));
+    if (run.plan.lag.itemsMax === ample && this.#isFailing(run, n - keys)) {
+      return `began ${name}, although #${n - keys} of its key has only failed`;
+    }
     if (!this.isUndisturbed) return undefined;
-    if (isTaken) return `began ${run.id}#${n} while another item of its key was running`;
-    return this.#done.has(`${run.id}#${n}`)
-      ? `got ${run.id}#${n} again without a failure`
-      : undefined;
+    if (isTaken) return `began ${name} while another item of its key was running`;
+    if (this.#done.has(name)) return `got ${name} again without a failure`;
+    const { count, at } = this.#failures.get(name) ?? { count: 0, at: -Infinity };
+    if (attempt !== count + 1) return `began attempt ${attempt} of ${name} after ${count} failures`;
+    return now - at < pauseMsMin ? `got ${name} again after only ${now - at} ms` : undefined;
   }
 
-  end(run: Run, { n, key }: Order, outcome: "done" | "failed"): string | undefined {
+  fail(run: Run, { n, key }: Order, now: number): void {
+    const name = `${run.id}#${n}`;
+    this.#running.delete(`${run.id}/${key}`);
+    this.#failures.set(name, { count: (this.#failures.get(name)?.count ?? 0) + 1, at: now });
+  }
+
+  finish(run: Run, { n, key }: Order): string | undefined {
     const [name, lane] = [`${run.id}#${n}`, `${run.id}/${key}`];
     this.#running.delete(lane);
-    if (outcome === "failed" || this.#done.has(name)) return undefined;
+    if (this.#done.has(name)) return undefined;
     this.#done.add(name);
     // A member that was cut off may still finish an item that a short queue has dropped since.
     const mayBeLate = !this.isUndisturbed && run.plan.lag.itemsMax < ample;
@@ -166,11 +192,36 @@ export class GroupModel {
     this.#gaps.set(peer, (this.#gaps.get(peer) ?? 0) + count);
   }
 
-  /** True if each item that a run owes the group is done or may be in a gap. */
+  /** The item of a run that always fails, once it has reached the group. */
+  blockedAt(run: Run): number | undefined {
+    const poison = poisonOf(run);
+    return poison !== undefined && this.#isFailing(run, poison) ? poison : undefined;
+  }
+
+  /** True if each item that a run owes the group is done, has a blocked key, or may be in a gap. */
   hasFinished(run: Run): boolean {
-    const owed = range(this.#first.get(run) ?? run.sent - 1, run.sent);
-    const open = owed.filter((n) => !this.#done.has(`${run.id}#${n}`));
+    const blockedAt = this.blockedAt(run) ?? run.sent;
+    const isBlocked = (n: number) => n >= blockedAt && n % keys === blockedAt % keys;
+    const open = this.#unfinished(run).filter((n) => !isBlocked(n));
     return open.length <= (run.plan.lag.itemsMax < ample ? (this.#gaps.get(run.peer) ?? 0) : 0);
+  }
+
+  /** Describes the items that a producer has given up without a warning when it closed, if any. */
+  checkClosed(run: Run): string | undefined {
+    // A short queue also drops items earlier, which gaps report.
+    if (run.plan.lag.itemsMax < ample || !this.#first.has(run)) return undefined;
+    const { length } = this.#unfinished(run);
+    if (length <= run.reportedLost) return undefined;
+    return `run ${run.id} gave up ${length} items of the group, but reported ${run.reportedLost}`;
+  }
+
+  #unfinished(run: Run): number[] {
+    const owed = range(this.#first.get(run) ?? run.sent - 1, run.sent);
+    return owed.filter((n) => !this.#done.has(`${run.id}#${n}`));
+  }
+
+  #isFailing(run: Run, n: number): boolean {
+    return this.#failures.has(`${run.id}#${n}`) && !this.#done.has(`${run.id}#${n}`);
   }
 }
 

@@ -1,7 +1,21 @@
 import { isMosaikError, sleep } from "@mosaik/primitives";
-import type { Dice, Process, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
-import { type Consumer, type ConsumerFrom, defineStream, type StreamStart } from "@mosaik/streams";
-import { ConsumerModel, GroupModel, type Order, orderOf, type Run, stateAfter } from "./model.ts";
+import type { Dice, Process, Program, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import {
+  type Consumer,
+  type ConsumerFrom,
+  defineStream,
+  type ItemRun,
+  type StreamStart,
+} from "@mosaik/streams";
+import {
+  ConsumerModel,
+  GroupModel,
+  type Order,
+  orderOf,
+  poisonOf,
+  type Run,
+  stateAfter,
+} from "./model.ts";
 import {
   type ConsumerPlan,
   type Plan,
@@ -17,6 +31,8 @@ const Orders = defineStream<Order>("simulated orders", { partitionBy: ({ key }) 
 const activeMs = 8_000;
 /** The time in which the processes must find each other again, and then read everything. */
 const settleMs = 60_000;
+/** The time in which a producer must close, whatever its consumers do. */
+const closeMs = 3_000;
 
 /** Live streams with their late consumers and a consumer group, through the public API. */
 export const streams: Workload<Plan> = {
@@ -50,7 +66,8 @@ class Story implements WorkloadRun {
   readonly #readers = new Map<Reader, Process>();
   /** Producers send bursts, then rest until all consumers are back, and then send their last items. */
   #phase: "active" | "resting" | "ending" = "active";
-  readonly #ended = new Set<Run>();
+  /** The runs that have sent their last items. */
+  readonly #ended = new Map<Run, { readonly process: Process; close(): Promise<void> }>();
 
   constructor(sim: Simulation, plan: Plan, dice: Dice) {
     this.#sim = sim;
@@ -92,20 +109,33 @@ class Story implements WorkloadRun {
     const hasGroup = this.#plan.processes.some(({ concurrency }) => concurrency > 0);
     const unfinished = () =>
       open().flatMap((run) => {
-        if (!this.#ended.has(run)) return `run ${run.id} cannot send its last items`;
+        const process = this.#ended.get(run)?.process;
+        if (process === undefined) return `run ${run.id} cannot send its last items`;
+        const blockedAt = this.#group.blockedAt(run);
+        if (blockedAt !== undefined && !reportsFailing(process, blockedAt)) {
+          return `run ${run.id} does not report that #${blockedAt} always fails`;
+        }
         const names = readers().flatMap(({ name, model }) => (model.hasFinished(run) ? [] : name));
         if (hasGroup && !this.#group.hasFinished(run)) names.push("the group");
         return names.map((name) => `${name} lacks items of run ${run.id}`);
       });
     await sim.until(() => unfinished().length === 0, settleMs);
     for (const problem of unfinished()) sim.violation(problem);
+
+    const blocked = new Set(open().filter((run) => this.#group.blockedAt(run) !== undefined));
+    sim.count("blockedRuns", blocked.size);
+    for (const [run, { close }] of this.#ended) {
+      if (blocked.has(run)) void close().then(() => blocked.delete(run));
+    }
+    await sim.until(() => blocked.size === 0, closeMs);
+    for (const { id } of blocked) sim.violation(`a failing item keeps run ${id} from closing`);
   }
 
   check(): string[] {
     return []; // the models judge each delivery at once
   }
 
-  #run(process: Process, { producer, consumers, concurrency }: ProcessPlan) {
+  #run(process: Process, { producer, consumers, concurrency }: ProcessPlan): Program {
     const runs: Run[] = [];
     const life = { isClosing: false };
     if (producer !== undefined) void this.#produce(process, producer, runs, life);
@@ -117,6 +147,10 @@ class Story implements WorkloadRun {
       close: async () => {
         life.isClosing = true;
       },
+      logged: (_, { group, items } = {}) => {
+        const run = runs.at(-1);
+        if (run && group !== undefined && typeof items === "number") run.reportedLost += items;
+      },
       ended: () => {
         for (const run of runs) run.isOpen = false;
       },
@@ -127,7 +161,15 @@ class Story implements WorkloadRun {
     const { node, dice } = process;
     while (!life.isClosing) {
       const id = this.#runs.length;
-      const run = { id, peer: node.peer, plan, openedAt: this.#sim.now, sent: 0, isOpen: true };
+      const run = {
+        id,
+        peer: node.peer,
+        plan,
+        openedAt: this.#sim.now,
+        sent: 0,
+        isOpen: true,
+        reportedLost: 0,
+      };
       this.#runs.push(run);
       runs.push(run);
       const initialState = () => stateAfter(run.sent).map((n) => orderOf(id, n));
@@ -142,6 +184,12 @@ class Story implements WorkloadRun {
           await producer.send(orderOf(id, run.sent));
         }
       };
+      const close = async (): Promise<void> => {
+        run.isOpen = false;
+        await producer.close();
+        const problem = this.#group.checkClosed(run);
+        if (problem !== undefined && process.isAlive) this.#sim.violation(problem);
+      };
       try {
         do {
           await send(dice.between(1, 12));
@@ -150,13 +198,12 @@ class Story implements WorkloadRun {
         if (this.#phase !== "active") {
           while (this.#phase === "resting") await sleep(process.clock, 100);
           await send(run.sent % 2 === 0 ? 1 : 2); // the last item matches the filter
-          return void this.#ended.add(run);
+          return void this.#ended.set(run, { process, close });
         }
       } catch (error) {
         if (!isMosaikError(error, "CLOSED")) throw error;
       }
-      run.isOpen = false;
-      await producer.close();
+      await close();
     }
   }
 
@@ -197,13 +244,15 @@ class Story implements WorkloadRun {
     const judge = (problem: string | undefined): void => {
       if (problem !== undefined) this.#sim.violation(`${process.machine.name} ${problem}`);
     };
-    const handle = async (order: Order): Promise<void> => {
+    const handle = async (order: Order, { attempt }: ItemRun): Promise<void> => {
       const run = this.#runs[order.run] as Run; // every item names its run
-      judge(this.#group.begin(run, order));
+      judge(this.#group.begin(run, order, attempt, this.#sim.now));
       await sleep(clock, dice.between(0, 30));
-      const outcome = dice.chance(0.05) ? "failed" : "done";
-      judge(this.#group.end(run, order, outcome));
-      if (outcome === "failed") throw new Error("the handler has failed");
+      if (dice.chance(0.05) || order.n === poisonOf(run)) {
+        this.#group.fail(run, order, this.#sim.now);
+        throw new Error("the handler has failed");
+      }
+      judge(this.#group.finish(run, order));
       this.#sim.count("handled");
     };
     node.streams.work(Orders, handle, {
@@ -212,6 +261,12 @@ class Story implements WorkloadRun {
       onGap: ({ producer, count = 0 }) => this.#group.countGap(producer, count),
     });
   }
+}
+
+function reportsFailing({ node }: Process, sequence: number): boolean {
+  return node.status.value.problems.some(
+    ({ name, facts }) => name === "stream.item-failing" && facts["sequence"] === sequence,
+  );
 }
 
 /** Says whether a process has begun to shut down. */

@@ -1,7 +1,7 @@
 import { defineStream } from "mosaik";
 import { z } from "zod";
 import type { Context } from "../context.ts";
-import { finishedConsumer } from "./streams.ts";
+import { finishedConsumer, context as streams } from "./streams.ts";
 
 const Quotes = defineStream("quotes", {
   schema: z.object({ symbol: z.string(), price: z.number() }),
@@ -9,6 +9,8 @@ const Quotes = defineStream("quotes", {
 const quote = { symbol: "EURUSD", price: 1.2 };
 
 export const context = {
+  Orders: streams.Orders,
+  ship: streams.ship,
   Quotes: () => Quotes,
   quotes: () => [quote],
   // Before `producer`, because a node has one producer for each stream at a time.
