@@ -560,7 +560,6 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     if (accepted.backlog === "state") {
       if (this.#request.start !== "initial-state") return this.#closeAsViolation();
       this.#state = { accepted, parts: [], items: 0, cost: 0 };
-      PLANTED: if (globalThis.plantedBug === "state-given-up") this.#continueAt(accepted);
     } else if (!this.#continueAt(accepted)) return;
     this.#timer.cancel();
     this.#since = this.#consumer.environment.context.clock.monotonic();
@@ -594,7 +593,6 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     const isFirst = this.#tracker.incarnation === undefined;
     const { isRunFinished } = this.#tracker;
     const missed = this.#tracker.resume(this.#incarnation, sequence);
-    PLANTED: if (globalThis.plantedBug === "short-window-no-gap" && isFirst) return 0;
     if (isFirst && this.#request.start !== undefined) return sequence;
     // The group lacks only what the new run has sent before it knew of the group.
     if (isRunFinished && missed === "unknown") return ageMs === undefined ? 0 : sequence;

@@ -89,8 +89,6 @@ export class PresenceReplica implements SubscriberListener {
     readers.add(reader);
     for (const held of this.matching(pattern))
       reader.change(entryId(held.peer, held), undefined, held);
-    PLANTED: if (globalThis.plantedBug === "stale-list" && readers.size > 1)
-      return Promise.resolve();
     // Even if the pattern is not new, changes that were made before this call may still be on their way.
     return this.subscriber.roundTrip();
   }

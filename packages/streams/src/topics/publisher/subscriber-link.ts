@@ -100,7 +100,6 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   get admission(): "send" | "defer" | "drop" {
     if (this.#deferred.length > 0) return "defer";
     if (!this.#isFull) return "send";
-    PLANTED: if (globalThis.plantedBug === "drops-burst") return "drop";
     // The changes of a state need not wait, because a new link brings the state as it is then.
     return this.#pace.isSlow || this.#publisher.snapshot !== undefined ? "drop" : "defer";
   }

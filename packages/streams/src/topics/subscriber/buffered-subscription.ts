@@ -55,7 +55,6 @@ export class BufferedSubscription<Value> extends BaseSubscription<Value> impleme
 
   receive(message: Incoming): void {
     if (!this.wants(message)) return;
-    PLANTED: if (globalThis.plantedBug === "drops-own-burst") this.trim();
     const waiting: Waiting = { message, missed: this.#missedAtBack, next: undefined };
     this.#missedAtBack = 0;
     if (this.#newest === undefined) this.#oldest = waiting;

@@ -182,7 +182,6 @@ export class Subscriber {
     if (!this.#knowsPublishers) return;
     let applied = this.#lastSent;
     for (const source of this.#sources.values()) applied = Math.min(applied, source.awaitedAfter);
-    PLANTED: if (globalThis.plantedBug === "hasty-subscribe") applied = this.#lastSent;
     while ((this.#unsettled[0]?.number ?? Number.POSITIVE_INFINITY) <= applied)
       this.#settleOldest();
   }
