@@ -32,20 +32,8 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   throw error;
 });
 
-const environment = processEnvironment(stop.signal);
-const args = process.argv.slice(2);
 const running = setInterval(() => {}, 60_000); // a command may wait for its deadline only, an unref'd timer
-// These are imported last, because their own imports may fail on an unsupported version of Node.js.
-const { backgroundWord, runInBackground, startBackground } = await import("./background/client.ts");
-if (args[0] === backgroundWord) {
-  const { serveBackground } = await import("./background/server.ts");
-  await serveBackground(environment);
-} else process.exitCode = (await runInBackground(args, environment)) ?? (await runHere());
+// This is imported last, because its own imports may fail on an unsupported version of Node.js.
+const { run } = await import("./program.ts");
+process.exitCode = await run(process.argv.slice(2), processEnvironment(stop.signal));
 clearInterval(running);
-
-async function runHere(): Promise<number> {
-  const { run } = await import("./program.ts");
-  const exitCode = await run(args, environment);
-  if (exitCode === 0) startBackground(args, environment);
-  return exitCode;
-}

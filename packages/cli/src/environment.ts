@@ -1,5 +1,3 @@
-import type { KeptNodes } from "./network/kept-nodes.ts";
-
 /** A stream that a command writes to. */
 export type Sink = NodeJS.WritableStream & {
   readonly isTTY?: boolean;
@@ -18,8 +16,6 @@ export interface Environment {
   readonly cwd: string;
   /** Aborts to stop the command. The reason is an `Interrupted`. */
   readonly signal: AbortSignal;
-  /** Nodes that commands share, in the background process. Default: each command starts its own. */
-  readonly nodes?: KeptNodes;
 }
 
 /** The environment of this process. */

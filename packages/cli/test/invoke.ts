@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { PassThrough, Readable } from "node:stream";
 import type { Environment } from "../src/environment.ts";
 import { Interrupted } from "../src/errors.ts";
-import type { KeptNodes } from "../src/network/kept-nodes.ts";
 import { run } from "../src/program.ts";
 import { authorityKey } from "./authority.ts";
 
@@ -31,8 +30,6 @@ export interface InvokeOptions {
   readonly onOut?: (text: string) => void;
   /** Called with everything that is written to stderr. */
   readonly onErr?: (text: string) => void;
-  /** Nodes that it shares with other commands. Default: it starts its own. */
-  readonly nodes?: KeptNodes;
 }
 
 /**
@@ -68,7 +65,6 @@ export async function invoke(
     env: { XDG_CONFIG_HOME: emptyFolder, MOSAIK_MDNS: "off", ...options.env },
     cwd: options.cwd ?? emptyFolder,
     signal,
-    ...(options.nodes && { nodes: options.nodes }),
   };
   const exitCode = await run(args, environment);
   return { exitCode, out: out.text(), err: err.text() };

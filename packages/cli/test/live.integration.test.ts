@@ -3,28 +3,23 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { readSnapshot } from "@mosaik/groups";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { KeptNodes } from "../src/network/kept-nodes.ts";
 import { type Cluster, startCluster } from "./cluster.ts";
 import { Counter } from "./counter.ts";
 import { asAuthority, emptyFolder, invoke } from "./invoke.ts";
 import { golden as goldenAt, type Run } from "./transcript.ts";
 
 let cluster: Cluster;
-const kept = new KeptNodes();
 beforeAll(async () => {
   cluster = await startCluster();
 });
-afterAll(async () => {
-  await kept.close();
-  await cluster[Symbol.asyncDispose]();
-});
+afterAll(() => cluster[Symbol.asyncDispose]());
 
 const key = { GOLDEN_KEY: "218ba46e5312d3b5c0a70bace4b41922" };
 
 /** Compares transcripts of commands in the cluster. */
 const golden = (name: string, ...runs: readonly (Run | readonly string[])[]) =>
   goldenAt(
-    { ...cluster, kept },
+    cluster,
     name,
     ...runs.map((run) => ({ env: key, ...("args" in run ? run : { args: run }) })),
   );
@@ -33,20 +28,18 @@ const golden = (name: string, ...runs: readonly (Run | readonly string[])[]) =>
 const lines = (count: number): Pick<Run, "until"> => ({ until: new RegExp(`(.*\n){${count}}`) });
 const writing = asAuthority;
 
-describe("before other commands are in the network, which these would show:", () => {
-  test("join", () =>
-    golden(
-      "join",
-      ["join", cluster.nodes[1]?.address ?? "", "--once"],
-      ["join", "mosaik:rubbish", "--once", "--network", "golden"],
-    ));
-  test("peers watch", () =>
-    golden("peers-watch", { args: ["peers", "watch"], ...lines(3) }, [
-      "peers",
-      "watch",
-      ...elsewhere("other"),
-    ]));
-});
+test("join", () =>
+  golden(
+    "join",
+    ["join", cluster.nodes[1]?.address ?? "", "--once"],
+    ["join", "mosaik:rubbish", "--once", "--network", "golden"],
+  ));
+test("peers watch", () =>
+  golden("peers-watch", { args: ["peers", "watch"], ...lines(3) }, [
+    "peers",
+    "watch",
+    ...elsewhere("other"),
+  ]));
 
 // before others subscribe, which it would show
 test("events", () =>

@@ -1,6 +1,4 @@
 import { expect } from "vitest";
-import { canRunInBackground } from "../src/background/protocol.ts";
-import { KeptNodes } from "../src/network/kept-nodes.ts";
 import type { ClusterNode } from "./cluster.ts";
 import { emptyFolder, type Invoked, type InvokeOptions, invoke } from "./invoke.ts";
 
@@ -20,8 +18,6 @@ export interface Site {
   readonly nodes: readonly Named[];
   /** Options that join it. */
   readonly join: readonly string[];
-  /** Nodes that commands which only look share in all its transcripts. Default: in each transcript. */
-  readonly kept?: KeptNodes;
 }
 
 /** For commands without a network. */
@@ -38,8 +34,7 @@ export interface Run extends InvokeOptions {
 
 /**
  * Compares the transcripts of a command with its golden file. Runs use a terminal; the first run is
- * repeated with `--json`, unless one run has that option. Runs that only look share a node, as those on a
- * terminal do: to join is most of their work.
+ * repeated with `--json`, unless one run has that option.
  */
 export async function golden(
   site: Site,
@@ -48,24 +43,21 @@ export async function golden(
 ): Promise<void> {
   const runs = given.map((one): Run => ("args" in one ? one : { args: one }));
   const transcripts: string[] = [];
-  const nodes = site.kept ?? new KeptNodes();
-  for (const one of runs) transcripts.push(await transcript(site, { columns: 200, ...one }, nodes));
+  for (const one of runs) transcripts.push(await transcript(site, { columns: 200, ...one }));
   const [first] = runs;
   if (first !== undefined && !runs.some(({ args }) => args.includes("--json"))) {
     const args = withOptions(first.args, ["--json"]);
-    transcripts.push(await transcript(site, { ...first, args }, nodes));
+    transcripts.push(await transcript(site, { ...first, args }));
   }
-  if (site.kept === undefined) await nodes.close();
   await expect(transcripts.join("\n")).toMatchFileSnapshot(`golden/${name}.txt`);
 }
 
 /** The transcript of a command, without values that differ between runs. */
-async function transcript(site: Site, run: Run, nodes: KeptNodes): Promise<string> {
+async function transcript(site: Site, run: Run): Promise<string> {
   const shown = run.args.map((arg) => (/[\s"{]/.test(arg) ? `'${arg}'` : arg)).join(" ");
   const args = run.args.includes("--network") ? run.args : withOptions(run.args, site.join);
   const env = { NO_COLOR: "1", ...run.env };
-  const isShared = canRunInBackground(args, { env }) && !args.includes("--timeout"); // which covers joining
-  const invoked = await invoke(args, { ...run, env, ...(isShared && { nodes }) });
+  const invoked = await invoke(args, { ...run, env });
   return `$ mosaik ${normalised(shown, site.nodes)}\n${text(site, run, invoked)}`;
 }
 

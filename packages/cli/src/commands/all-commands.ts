@@ -2,9 +2,7 @@
 //
 // To add a command, write a function in a file of this folder, and add an entry here. The function
 // gets the environment, the command's arguments in their order, and its options. Import it only
-// through `run`, so that help, completion and other commands start without loading its code. A
-// command that only reads can also be answered by the background process: see `readOnlyCommands`
-// in `background/protocol.ts`.
+// through `run`, so that help, completion and other commands start without loading its code.
 
 import {
   type CommandUnknownOpts as AnyCommand,

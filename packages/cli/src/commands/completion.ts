@@ -26,12 +26,8 @@ const namesByArea: Readonly<Record<string, string>> = {
   streams: "streams",
 };
 
-/**
- * Returns the shell command that asks the network for names. It starts the background process, so
- * later calls are fast.
- */
-const askFor = (kind: string): string =>
-  `MOSAIK_BACKGROUND=on command mosaik names ${kind} --timeout 3s 2>/dev/null`;
+/** Returns the shell command that asks the network for names. */
+const askFor = (kind: string): string => `command mosaik names ${kind} --timeout 3s 2>/dev/null`;
 
 const shells: Readonly<Record<string, (commands: readonly CompletedCommand[]) => string>> = {
   bash: bashCompletion,

@@ -8,7 +8,7 @@ import { CliError } from "../errors.ts";
 import { pageFolder } from "../inspector/page-files.ts";
 import { serveInspector } from "../inspector/serve.ts";
 import { readKeyOf } from "../network/inspect.ts";
-import { startCliNode, withCustomNode } from "../network/join.ts";
+import { withNode } from "../network/join.ts";
 import { notice, Printer } from "../output/printer.ts";
 import { whenTerminated } from "../output/repeat.ts";
 
@@ -33,7 +33,7 @@ export async function inspect(
   const key = await readKeyOf(environment, options);
   // Without the tag of a tool, the node would count as a member of the network that it only watches.
   const tag = [...new Set(["inspector", toolTag, ...(options.tag ?? [])])];
-  await withCustomNode(environment, { ...options, tag }, startCliNode, async ({ node, signal }) => {
+  await withNode(environment, { ...options, tag }, async ({ node, signal }) => {
     await using server = await serveInspector(node, { folder: () => folder, port, key });
     const url = server.oneTimeUrl();
     if (printer.format === "table") printer.value(`open this URL (it works once): ${url}`);

@@ -6,7 +6,7 @@ import { type RevokeFlags, requireOption } from "../config/options.ts";
 import { readSecretKey } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { type CliNode, type NodeSession, startCliNode, withCustomNode } from "../network/join.ts";
+import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { findPeer } from "../network/names.ts";
 import { confirm } from "../output/confirm.ts";
 import { peerLabel } from "../output/peer-label.ts";
@@ -61,7 +61,7 @@ async function revoke(
     ...options,
     authority: [...new Set([...(options.authority ?? []), authority])],
   };
-  await withCustomNode(environment, withAuthority, startCliNode, async (session) => {
+  await withNode(environment, withAuthority, async (session) => {
     const { of, done } = await choose(session);
     const { node } = session;
     const signed = issueRevocation({

@@ -71,7 +71,7 @@ export async function warnIfAdmittingAll(
 }
 
 /** The files with the key and tickets of a command's node. */
-export interface CredentialFiles {
+interface CredentialFiles {
   readonly keyFile?: string | undefined;
   readonly ticketFile?: string | undefined;
   readonly authorityKey?: string | undefined;
@@ -106,17 +106,6 @@ async function credentialsOf(
     lifetimeMs: operatorTicketMs,
   });
   return { secretKey, tickets: [...tickets, ticket] };
-}
-
-/**
- * Returns a digest of the files' contents, so that a kept node is never reused by a command with
- * different permissions.
- */
-export function credentialsDigest(environment: Environment, files: CredentialFiles): string {
-  const texts = [files.keyFile, files.ticketFile, files.authorityKey].map(
-    (file) => file && readText(environment, file),
-  );
-  return digest("mosaik/cli/credentials", JSON.stringify(texts));
 }
 
 /**

@@ -20,13 +20,7 @@ import { CliError } from "../errors.ts";
 import { learnNames } from "../output/peer-label.ts";
 import { whenAborted } from "../output/repeat.ts";
 import { jsonLog } from "../terminal/stderr-log.ts";
-import {
-  admissionOf,
-  type CredentialFiles,
-  credentialsDigest,
-  rememberRevocations,
-  warnIfAdmittingAll,
-} from "./admission.ts";
+import { admissionOf, rememberRevocations, warnIfAdmittingAll } from "./admission.ts";
 
 /** Options of a node without its services. */
 export type BaseInit = Omit<ComposeNodeOptions<object>, "services"> & {
@@ -239,19 +233,10 @@ export function deadlineOf(environment: Environment, options: JoinFlags): AbortS
  */
 export function withNode(
   environment: Environment,
-  options: JoinFlags & CredentialFiles,
+  options: JoinFlags,
   act: (session: NodeSession<ClientNode>) => Promise<void>,
 ): Promise<void> {
-  const { nodes } = environment;
-  if (nodes === undefined) return withCustomNode(environment, options, startCliNode, act);
-  const { listen, announce, mdns } = options;
-  const start = (init: BaseInit) => {
-    const { network, seeds, secret, tags, authorities } = init;
-    const own = [secret, tags, options.admit, authorities, credentialsDigest(environment, options)];
-    const key = JSON.stringify([network, seeds, ...own, listen, announce, mdns]);
-    return nodes.get(key, () => startCliNode(init));
-  };
-  return withCustomNode(environment, options, start, act);
+  return withCustomNode(environment, options, startCliNode, act);
 }
 
 /** Like {@link withNode}, with a node that the caller creates. */
@@ -302,7 +287,7 @@ async function findLocalKey(): Promise<string | undefined> {
 }
 
 /** Starts a node for inspecting others and for using the shared data, which offers nothing itself. */
-export function startCliNode(init: BaseInit): Promise<ClientNode> {
+function startCliNode(init: BaseInit): Promise<ClientNode> {
   return composeNode({
     ...init,
     services: {

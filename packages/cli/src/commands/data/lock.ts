@@ -2,7 +2,7 @@ import { isMosaikError, onAbort } from "@mosaik/primitives";
 import type { JoinFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, Exit, exitCodes } from "../../errors.ts";
-import { startCliNode, withCustomNode } from "../../network/join.ts";
+import { withNode } from "../../network/join.ts";
 import { notice } from "../../output/printer.ts";
 import { startCommand } from "../node/child-command.ts";
 
@@ -27,7 +27,7 @@ export async function runLocked(
   let exitCode: number = exitCodes.failed;
   // Ctrl-Z would suspend only this process, and the command would go on without the lock.
   const ignore = (): void => {};
-  await withCustomNode(environment, options, startCliNode, async ({ node, signal }) => {
+  await withNode(environment, options, async ({ node, signal }) => {
     notice(environment, options, `waiting for the lock '${name}'`);
     const lock = await node
       .lock(name, { waitMs, leaseMs, space, signal })
