@@ -145,20 +145,6 @@ describe("commands that change something", () => {
     expect(await item).toMatchObject({ item: { do: "reset" } });
   });
 
-  test("functions serve answers calls by a command until interrupted", async () => {
-    const stop = new AbortController();
-    const script = "process.stdin.on('data', (it) => console.log(JSON.parse(it).length))";
-    const options = ["--max-concurrent", "2", "--listen", "127.0.0.1:0", ...cluster.join];
-    const args = ["functions", "serve", "text.length", ...options];
-    const serving = invoke([...args, "--", process.execPath, "-e", script], {
-      signal: stop.signal,
-    });
-    const call = ["functions", "call", "text.length", '"hello"', ...cluster.join];
-    await vi.waitFor(async () => expect((await invoke(call)).out).toBe("5\n"), 60_000);
-    stop.abort(new Interrupted("SIGINT", 130));
-    expect(await serving).toMatchObject({ exitCode: 130 });
-  });
-
   test("join prints the peers, with an invite too", async () => {
     const made = await invoke(["ticket", "invite", ...cluster.join]);
     const args = ["join", made.out.trim(), "--once", "-o", "table"];

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { issueRevocation, issueTicket, jwtTickets } from "@mosaik/discovery/tickets";
 import { encodeHex } from "@mosaik/primitives";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
-import { createNode, defineFunction } from "mosaik";
+import { createNode } from "mosaik";
 import { expect, onTestFinished, test } from "vitest";
 import { authorities } from "./authority.ts";
 import { asAuthority, emptyFolder, invoke } from "./invoke.ts";
@@ -56,12 +56,12 @@ test("a command admits whom its context admits, and remembers the bans that it h
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const started = Promise.withResolvers<unknown>();
-  const serving = invoke("functions serve echo --listen 127.0.0.1:0 -- cat".split(" "), {
+  const watching = invoke("peers watch --listen 127.0.0.1:0".split(" "), {
     ...where,
     signal: stop.signal,
     onOut: started.resolve,
   });
-  await Promise.race([started.promise, serving.then(({ err }) => Promise.reject(new Error(err)))]);
+  await Promise.race([started.promise, watching.then(({ err }) => Promise.reject(new Error(err)))]);
   await seed.discovery.when.discovered({ atLeast: 1 });
   const [address = ""] = [...seed.discovery.catalog.value.peers.values()].flatMap(
     ({ addresses }) => addresses,
@@ -70,11 +70,9 @@ test("a command admits whom its context admits, and remembers the bans that it h
   await expect(ticketless.connect(address)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
   await expect(banned.connect(address)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
   await member.connect(address);
-  expect(await member.functions.call(defineFunction<string, string>("echo"), "hello")).toBe(
-    "hello",
-  );
+  await member.discovery.when.discovered({ tags: ["cli"] });
   stop.abort();
-  await serving;
+  await watching;
 
   // The banned peer is the only seed now, so no node could tell the command of the ban.
   const misled = await invoke(["peers", "ls", "--seed", banned.addresses[0] ?? ""], where);

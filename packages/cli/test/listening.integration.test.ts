@@ -20,12 +20,10 @@ async function joined(command: string, { hasSecret = false } = {}) {
     ...(hasSecret && { secret }),
   });
   const joining = ["--network", network, "--seed", seed.addresses[0] ?? "", "--timeout", "2m"];
-  const [own = "", executed] = command.split(" -- ");
   const args = [
-    ...own.split(" "),
+    ...command.split(" "),
     ...joining,
     ...(hasSecret ? ["--secret-env", "SECRET"] : []),
-    ...(executed === undefined ? [] : ["--", executed]),
   ];
   const child = spawn(process.execPath, ["--conditions=mosaik-source", program, ...args], {
     cwd: emptyFolder,
@@ -53,7 +51,7 @@ async function joined(command: string, { hasSecret = false } = {}) {
 
 const isLoopback = (address: string): boolean => address.startsWith("/ip4/127.0.0.1/");
 
-test.each(["node", "relay", "functions serve echo -- cat", "streams pub notes"])(
+test.each(["node", "relay", "streams pub notes"])(
   "without a secret, `%s` listens on this machine only, and says so",
   async (command) => {
     const { addresses, stderr } = await joined(command);

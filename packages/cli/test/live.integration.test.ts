@@ -217,22 +217,6 @@ describe("functions", () => {
       ["functions", "call", "no.function"],
     );
   });
-  test("serve", () => {
-    const serve = ["functions", "serve", "text.length"];
-    return golden(
-      "functions-serve",
-      { args: [...serve, "--", "wc", "-c"], ...lines(1) },
-      { args: [...serve, ...elsewhere("other"), "--", "wc", "-c"] },
-    );
-  });
-  test("bench", () => {
-    const bench = ["functions", "bench", "pricing.quote"];
-    return golden(
-      "functions-bench",
-      [...bench, '{"sku":"A1"}', "--duration", "300ms"],
-      [...bench, '{"sku":"B2"}'],
-    );
-  });
   test("ls", () =>
     golden("functions-ls", ["functions", "ls"], ["functions", "ls", ...elsewhere("other")]));
 });

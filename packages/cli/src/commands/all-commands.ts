@@ -326,7 +326,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./streams/pub.ts")).publish)),
     ]),
 
-    area("functions", "list, call, serve and benchmark functions", [
+    area("functions", "list and call functions", [
       command(
         "ls",
         listing,
@@ -341,30 +341,6 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--all", "call it on all nodes that serve it")
         .addHelpText("after", examples('mosaik functions call pricing.quote \'{"sku":"A1"}\''))
         .action(run(async () => (await import("./functions/call.ts")).callFunction)),
-      command(
-        "serve",
-        joining,
-        "serve a function with a command that reads JSON from stdin and prints JSON",
-      )
-        .argument("<name>", "name of the function")
-        .argument("<command...>", "command and its arguments, after --")
-        .option("--max-concurrent <number>", "maximum number of concurrent calls", parseCount)
-        .option("--function-version <number>", "version of the function (default: 1)", parseCount)
-        .addOption(
-          new Option("--codec <codec>", "encoding of values (default: superjson)").choices([
-            "superjson",
-            "json",
-            "msgpack",
-          ] as const),
-        )
-        .addHelpText("after", examples("mosaik functions serve text.length -- wc -c"))
-        .action(run(async () => (await import("./functions/serve.ts")).serveFunction)),
-      command("bench", calling, "call a function repeatedly, and print its throughput and latency")
-        .argument("<name>", "name of the function; the calls are real and have their usual effects")
-        .argument("[input]", "input of every call as JSON, or - for stdin")
-        .option("--pending <number>", "number of concurrent calls (default: 64)", parseCount)
-        .option("--duration <duration>", "how long to measure (default: 10s)", parseDuration)
-        .action(run(async () => (await import("./functions/bench.ts")).benchFunction)),
     ]),
 
     area("groups", "inspect and control replicated groups", [

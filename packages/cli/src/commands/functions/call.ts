@@ -23,11 +23,11 @@ import { type Column, jsonOf, Printer } from "../../output/printer.ts";
 import { codecOf } from "../streams/definition.ts";
 import { readFunctions } from "./list.ts";
 
-/** A node that can also call and serve functions. */
-export type FunctionNode = CliNode & { readonly functions: Functions };
+/** A node that can also call functions. */
+type FunctionNode = CliNode & { readonly functions: Functions };
 
 /** Starts a node with functions. */
-export function startFunctionNode(init: BaseInit): Promise<FunctionNode> {
+function startFunctionNode(init: BaseInit): Promise<FunctionNode> {
   return composeNode({
     ...init,
     services: { discovery: discovery(), diagnostics: diagnostics(), functions: functions() },
@@ -88,7 +88,7 @@ const answerColumns: readonly Column<AnswerRow>[] = [
 ];
 
 /** Builds the same function definition that the serving nodes use, without its schemas. */
-export async function findDefinition(
+async function findDefinition(
   environment: Environment,
   name: string,
   options: CallFlags,
@@ -120,7 +120,7 @@ export async function findDefinition(
 }
 
 /** The input that was given as an argument or on standard input. */
-export async function inputOf(
+async function inputOf(
   environment: Environment,
   definition: FunctionDefinition<unknown, unknown>,
   given: string | undefined,
@@ -142,7 +142,7 @@ async function* itemsFrom(
 }
 
 /** True if a function's result is a stream. */
-export function isIterable(value: unknown): value is AsyncIterable<unknown> {
+function isIterable(value: unknown): value is AsyncIterable<unknown> {
   return typeof value === "object" && value !== null && Symbol.asyncIterator in value;
 }
 
@@ -150,7 +150,7 @@ export function isIterable(value: unknown): value is AsyncIterable<unknown> {
  * Rethrows the error of a call in terms of its input, because the command line does not know the
  * schemas.
  */
-export function explained(error: unknown): never {
+function explained(error: unknown): never {
   const { declared, refusals } = isMosaikError(error) ? error.data : {};
   if (Object.values(refusals ?? {}).includes("incompatible")) {
     const hint = "compare it with the schema in the definition of the function";

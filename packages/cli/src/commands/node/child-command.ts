@@ -26,7 +26,7 @@ const pollMs = 20;
  * True on platforms where a `detached` child leads a process group, so that a signal also reaches
  * its subprocesses.
  */
-export const hasProcessGroups: boolean = process.platform !== "win32";
+const hasProcessGroups: boolean = process.platform !== "win32";
 
 /**
  * Starts a command with the standard streams, folder and environment of this process, plus the given
@@ -39,19 +39,13 @@ export function startCommand(
 ): ChildCommand {
   const env = { ...environment.env, ...more };
   const { cwd } = environment;
-  return supervise(
-    spawn(program, args, { stdio: "inherit", env, cwd, detached: hasProcessGroups }),
-  );
-}
-
-/** Takes charge of a child that was just spawned with `detached: hasProcessGroups`. */
-export function supervise(child: ChildProcess): ChildCommand {
+  const child = spawn(program, args, { stdio: "inherit", env, cwd, detached: hasProcessGroups });
   const watchdog = startWatchdog(child);
   let killing: NodeJS.Timeout | undefined;
   let isKilled = false;
   const closed = new Promise<number>((resolve, reject) => {
     child.once("error", (cause: NodeJS.ErrnoException) => {
-      const message = `${child.spawnfile} cannot be run: ${cause.code}`;
+      const message = `${program} cannot be run: ${cause.code}`;
       reject(new CliError("USAGE", message, { cause }));
     });
     child.once("close", (code, signal) =>

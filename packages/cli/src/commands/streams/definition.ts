@@ -21,7 +21,7 @@ export function startStreamNode(init: BaseInit): Promise<StreamNode> {
 }
 
 /** The codecs by their names in options. */
-export const codecs = {
+const codecs = {
   superjson: superjsonCodec,
   json: jsonCodec,
   msgpack: msgpackCodec,
