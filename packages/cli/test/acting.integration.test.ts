@@ -145,9 +145,9 @@ describe("commands that change something", () => {
     expect(await item).toMatchObject({ item: { do: "reset" } });
   });
 
-  test("join prints the peers, with an invite too", async () => {
+  test("an invite is enough to join the network", async () => {
     const made = await invoke(["ticket", "invite", ...cluster.join]);
-    const args = ["join", made.out.trim(), "--once", "-o", "table"];
+    const args = ["peers", "ls", "--network", made.out.trim(), "-o", "table"];
     const { exitCode, out } = await invoke(args);
     expect(exitCode).toBe(0);
     for (const { name } of cluster.nodes) expect(out).toContain(name);

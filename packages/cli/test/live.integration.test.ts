@@ -28,12 +28,6 @@ const golden = (name: string, ...runs: readonly (Run | readonly string[])[]) =>
 const lines = (count: number): Pick<Run, "until"> => ({ until: new RegExp(`(.*\n){${count}}`) });
 const writing = asAuthority;
 
-test("join", () =>
-  golden(
-    "join",
-    ["join", cluster.nodes[1]?.address ?? "", "--once"],
-    ["join", "mosaik:rubbish", "--once", "--network", "golden"],
-  ));
 test("peers watch", () =>
   golden("peers-watch", { args: ["peers", "watch"], ...lines(3) }, [
     "peers",
@@ -56,6 +50,7 @@ describe("peers", () => {
       ["peers", "ls"],
       ["peers", "ls", "--with-tag", "member-2"],
       ["peers", "ls", "--network", "golden"],
+      ["peers", "ls", "--network", "mosaik:rubbish"],
     ));
   test("show", () =>
     golden(

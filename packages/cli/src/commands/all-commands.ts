@@ -149,12 +149,6 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
       .action(run(async () => (await import("./gateway.ts")).runGateway)),
 
-    command("join", joining, "join a network and print its peers as they come and go")
-      .argument("[where]", "an invite, or the address of a node")
-      .option("--once", "print the current peers and exit")
-      .addHelpText("after", examples("mosaik join -n weather -s 10.0.0.1:4180"))
-      .action(run(async () => (await import("./peers/watch.ts")).joinNetwork)),
-
     command("keygen", printing, "generate a node key, a group key or a network secret")
       .option("--out <path>", "file to write the key to (mode 600); prints the peer id")
       .option("--group", "generate a group key")

@@ -1,6 +1,5 @@
 import type { DiscoveryEvent } from "@mosaik/discovery";
 import { isNameTag } from "@mosaik/primitives";
-import { isInvite } from "@mosaik/transport";
 import type { JoinFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { withNode } from "../../network/join.ts";
@@ -15,27 +14,8 @@ const styles: Readonly<Record<string, Style>> = {
   lagged: "yellow",
 };
 
-/** Joins the network of an invite or an address and prints its peers. */
-export function joinNetwork(
-  environment: Environment,
-  where: string | undefined,
-  options: JoinFlags & { readonly once?: true | undefined },
-): Promise<void> {
-  if (where === undefined) return watchPeers(environment, options);
-  const isWhole = isInvite(where) && options.network === undefined;
-  const seed = isWhole ? options.seed : [where, ...(options.seed ?? [])];
-  return watchPeers(environment, {
-    ...options,
-    ...(isWhole ? { network: where } : {}),
-    ...(seed === undefined ? {} : { seed }),
-  });
-}
-
 /** Prints each peer that joins, changes or leaves, until interrupted. */
-export async function watchPeers(
-  environment: Environment,
-  options: JoinFlags & { readonly once?: true | undefined },
-): Promise<void> {
+export async function watchPeers(environment: Environment, options: JoinFlags): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
   await withNode(environment, options, async ({ node, signal }) => {
     const print = (event: DiscoveryEvent): void => {
@@ -49,7 +29,6 @@ export async function watchPeers(
     for (const entry of known.sort((a, b) => (a.peer < b.peer ? -1 : 1))) {
       print({ kind: "discovered", entry });
     }
-    if (options.once) return;
     for await (const event of events) print(event);
     signal.throwIfAborted();
   });
