@@ -248,14 +248,14 @@ describe("completions", () => {
 describe("init", () => {
   test("writes only to an empty folder", async () => {
     const done = JSON.parse(
-      await output(["init", "hello", "--template", "stream", "--pm", "pnpm"]),
+      await output(["init", "hello", "--template", "minimal", "--pm", "pnpm"]),
     );
     expect(done).toMatchObject({ files: expect.arrayContaining(["package.json", "hello.ts"]) });
     expect(existsSync(join(cwd, "hello", "hello.ts"))).toBe(true);
     expect(JSON.parse(readFileSync(join(cwd, "hello", "package.json"), "utf8"))).toMatchObject({
       dependencies: { mosaik: expect.any(String) },
     });
-    const again = await invoke(["init", "hello", "--template", "stream"], { cwd });
+    const again = await invoke(["init", "hello", "--template", "minimal"], { cwd });
     expect(again).toMatchObject({ exitCode: 1, out: "" });
   });
 });

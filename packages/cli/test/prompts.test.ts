@@ -14,23 +14,23 @@ describe("init", () => {
     const cwd = folder();
     const screen = openTerminal(["init"], { cwd });
     await screen.shows(/In which folder should the project be created\?/);
-    screen.process.write(`counting${enter}`);
-    await screen.shows(/Which example\?/);
-    await screen.shows(/[●>] stream \(publish and subscribe\)/);
+    screen.process.write(`shop${enter}`);
+    await screen.shows(/Which template\?/);
+    await screen.shows(/[●>] minimal \(two nodes and a stream\)/);
     screen.process.write(down);
-    await screen.shows(/[●>] group \(three members that elect a leader\)/);
+    await screen.shows(/[●>] backend \(an HTTP API, workers and data nodes\)/);
     screen.process.write(enter);
     await screen.shows(/Which package manager\?/);
     screen.process.write(enter);
     expect(await screen.ended).toBe(0);
     await screen.shows(/npm install/);
-    const written = readdirSync(join(cwd, "counting"));
-    expect(written).toEqual(expect.arrayContaining(["counter.ts", "member.ts", "package.json"]));
+    const written = readdirSync(join(cwd, "shop"));
+    expect(written).toEqual(expect.arrayContaining(["src", "compose.yaml", "package.json"]));
   });
 
   test("writes nothing when interrupted, and exits with 130", async () => {
     const cwd = folder();
-    const screen = openTerminal(["init", "--template", "group"], { cwd });
+    const screen = openTerminal(["init", "--template", "minimal"], { cwd });
     await screen.shows(/In which folder should the project be created\?/);
     screen.process.write(controlC);
     expect(await screen.ended).toBe(130);

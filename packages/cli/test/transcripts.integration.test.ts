@@ -106,9 +106,9 @@ describe("setup and explanations", () => {
   test("init", () =>
     golden(
       "init",
-      ["init", "hello", "--template", "stream"],
+      ["init", "hello", "--template", "minimal"],
       ["init", "hello"],
-      ["init", "other", "--template", "group", "--json"],
+      ["init", "other", "--json"],
     ));
   test("completion", () =>
     golden(

@@ -27,7 +27,7 @@ function readArguments(): { dir: string; template: string } {
   try {
     const { values, positionals } = parseArgs({
       allowPositionals: true,
-      options: { template: { type: "string", default: "stream" } },
+      options: { template: { type: "string", default: "minimal" } },
     });
     const [dir, ...others] = positionals;
     if (dir !== undefined && others.length === 0) return { dir, template: values.template };

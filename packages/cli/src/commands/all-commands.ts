@@ -33,7 +33,6 @@ import {
   servingHttp,
 } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { tutorialNames } from "./init/templates.ts";
 
 const collectionText = "name of the collection";
 const keyText = "key as JSON or plain text (for a list, the index)";
@@ -59,14 +58,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
     command("init", printing, "create a project from a template")
       .argument("[dir]", "folder to create; must be empty or not exist yet")
       .addOption(
-        new Option("--template <name>", "template to use").choices([
-          "stream",
-          "group",
-          "collection",
-          "browser",
-          "backend",
-          ...tutorialNames,
-        ] as const),
+        new Option("--template <name>", "template to use").choices(["minimal", "backend"] as const),
       )
       .addOption(
         new Option("--pm <name>", "package manager").choices([

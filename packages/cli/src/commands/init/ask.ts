@@ -1,7 +1,7 @@
 import { isCancel, select, text } from "@clack/prompts";
 import type { Environment } from "../../environment.ts";
 import { Interrupted } from "../../errors.ts";
-import { type InitChoices, type PackageTool, type Template, tutorialNames } from "./templates.ts";
+import type { InitChoices, PackageTool, Template } from "./templates.ts";
 
 /** The choices that were given on the command line. */
 type Known = { readonly [Name in keyof InitChoices]: InitChoices[Name] | undefined };
@@ -28,18 +28,10 @@ export async function askChoices(environment: Environment, known: Known): Promis
     answered(
       await select<Template>({
         ...streams,
-        message: "Which example?",
+        message: "Which template?",
         options: [
-          { value: "stream", label: "stream", hint: "publish and subscribe" },
-          { value: "group", label: "group", hint: "three members that elect a leader" },
-          { value: "collection", label: "collection", hint: "a map shared by all nodes" },
-          { value: "browser", label: "browser", hint: "a web page that is a node" },
+          { value: "minimal", label: "minimal", hint: "two nodes and a stream" },
           { value: "backend", label: "backend", hint: "an HTTP API, workers and data nodes" },
-          ...tutorialNames.map((value) => ({
-            value,
-            label: value,
-            hint: "a tutorial from the documentation",
-          })),
         ],
       }),
     );

@@ -47,7 +47,7 @@ async function choose(
   const isThere = environment.stdin.isTTY === true && environment.stdout.isTTY === true;
   if ((dir !== undefined && template !== undefined) || !isThere) {
     if (dir === undefined) throw new CliError("USAGE", "no folder was given: run mosaik init DIR");
-    return { dir, template: template ?? "stream", pm: pm ?? "npm" };
+    return { dir, template: template ?? "minimal", pm: pm ?? "npm" };
   }
   const { askChoices: ask } = await import("./ask.ts");
   return ask(environment, { dir, template, pm });
