@@ -745,7 +745,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
     command("top", inspecting, "show a live dashboard of peers, streams and groups")
       .option("--every <duration>", "refresh interval (default: 1s)", parseDuration)
       .addHelpText("after", examples("mosaik top -n weather -s 10.0.0.1:4180"))
-      .action(run(async () => (await import("./top/top.ts")).top)),
+      .action(run(async () => (await import("./top.ts")).top)),
 
     command("events", inspecting, "stream events from all nodes (Ctrl-C to stop)")
       .option(

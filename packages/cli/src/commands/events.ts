@@ -8,7 +8,7 @@ import { type CliNode, withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { notice, Printer } from "../output/printer.ts";
 import { whenAborted } from "../output/repeat.ts";
-import type { Line } from "../terminal/text.ts";
+import type { Line } from "../output/text.ts";
 
 /** Options of `events`. */
 export type EventsOptions = InspectFlags & {

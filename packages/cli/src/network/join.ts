@@ -19,7 +19,7 @@ import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { learnNames } from "../output/peer-label.ts";
 import { whenAborted } from "../output/repeat.ts";
-import { jsonLog } from "../terminal/stderr-log.ts";
+import { jsonLog } from "../output/stderr-log.ts";
 import { admissionOf, rememberRevocations, warnIfAdmittingAll } from "./admission.ts";
 
 /** Options of a node without its services. */

@@ -1,7 +1,7 @@
 import { isBinary, sanitizeJson, sanitizeText, viewBytes } from "@mosaik/primitives";
 import type { formats, PrintFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { cell, type Line, paint, type Style, type TextSpan, widthOf } from "../terminal/text.ts";
+import { cell, type Line, paint, type Style, type TextSpan, widthOf } from "./text.ts";
 
 /** The first eight digits of an id with an ellipsis. */
 export function shortenId(id: string): string {

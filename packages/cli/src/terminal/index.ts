@@ -4,12 +4,13 @@
  *
  * @module
  */
+
+export { logLevels, stderrLog } from "../output/stderr-log.ts";
+export { cell, type Line, type Style, type TextSpan } from "../output/text.ts";
 export {
   type DashboardEnd,
   type DashboardOptions,
   showDashboard,
-} from "../commands/top/dashboard.ts";
-export type { DashboardPage } from "../commands/top/view.ts";
+} from "./dashboard.ts";
 export { clockOf, verdictLine } from "./overview.ts";
-export { logLevels, stderrLog } from "./stderr-log.ts";
-export { cell, type Line, type Style, type TextSpan } from "./text.ts";
+export type { DashboardPage } from "./view.ts";

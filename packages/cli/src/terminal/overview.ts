@@ -1,6 +1,6 @@
 import { earliestStart, formatMargin, formatRemedy, formatSpan, hasMargin } from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, Problem } from "mosaik/operations";
-import { cell, type Line, type Style, widthOf, wrap } from "./text.ts";
+import { cell, type Line, type Style, widthOf, wrap } from "../output/text.ts";
 
 /** The colours of the verdict. */
 export const stateStyles = { healthy: "green", degraded: "yellow", failing: "red" } as const;

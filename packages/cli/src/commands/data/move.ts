@@ -16,7 +16,7 @@ import { CliError } from "../../errors.ts";
 import { type ClientNode, deadlineOf, type NodeSession, withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { factLines, formatDuration, notice, Printer } from "../../output/printer.ts";
-import type { Line } from "../../terminal/text.ts";
+import type { Line } from "../../output/text.ts";
 import { connectToData, connectToSpaces, quoted } from "./data-nodes.ts";
 
 /** Options of `data move`. `drain` is in milliseconds. */

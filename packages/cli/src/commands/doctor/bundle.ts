@@ -18,7 +18,7 @@ import { systemCodeOf, unwritable } from "../../errors.ts";
 import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
 import { Printer } from "../../output/printer.ts";
-import { redacted } from "../../terminal/stderr-log.ts";
+import { redacted } from "../../output/stderr-log.ts";
 import { version } from "../../version.ts";
 
 /** Options of `debug bundle`. */

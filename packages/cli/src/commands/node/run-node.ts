@@ -12,7 +12,7 @@ import { readKeyOf } from "../../network/inspect.ts";
 import { baseInit, type CliNode } from "../../network/join.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { whenTerminated } from "../../output/repeat.ts";
-import type { Line } from "../../terminal/text.ts";
+import type { Line } from "../../output/text.ts";
 import { collectYoungBuffers } from "./young-buffers.ts";
 
 type Relay = NonNullable<Libp2pTransportOptions["relay"]>;

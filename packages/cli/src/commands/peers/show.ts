@@ -9,7 +9,7 @@ import { type CliNode, type NodeSession, withNode } from "../../network/join.ts"
 import { findPeer } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { factLines, formatDuration, Printer } from "../../output/printer.ts";
-import type { Line } from "../../terminal/text.ts";
+import type { Line } from "../../output/text.ts";
 
 /** The attempts of one peer to dial another, as it reports them. */
 interface Dials {

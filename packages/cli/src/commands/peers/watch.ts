@@ -5,7 +5,7 @@ import type { Environment } from "../../environment.ts";
 import { withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { type Facts, Printer } from "../../output/printer.ts";
-import type { Style } from "../../terminal/text.ts";
+import type { Style } from "../../output/text.ts";
 
 const styles: Readonly<Record<string, Style>> = {
   discovered: "green",

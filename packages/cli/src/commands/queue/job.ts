@@ -7,7 +7,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { type Column, factLines, formatDuration, layOut, Printer } from "../../output/printer.ts";
-import { firstLineOf, type Line, type Style } from "../../terminal/text.ts";
+import { firstLineOf, type Line, type Style } from "../../output/text.ts";
 import { type AnyJob, jobFacts, reachQueue } from "./show.ts";
 
 /** Prints one job with its attempts, its signals, the timeline of its steps, its log and its last error. */

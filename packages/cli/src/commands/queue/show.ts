@@ -6,7 +6,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { type Column, notice, Printer } from "../../output/printer.ts";
-import { firstLineOf } from "../../terminal/text.ts";
+import { firstLineOf } from "../../output/text.ts";
 import { printListing } from "../collections/list.ts";
 import { connectToData } from "../data/data-nodes.ts";
 

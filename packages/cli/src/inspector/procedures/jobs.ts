@@ -4,7 +4,7 @@ import { type ErrorChain, parseErrorChain } from "@mosaik/store/tools";
 import type { JobStep } from "mosaik/advanced";
 import { signalsOf } from "mosaik/internal";
 import * as v from "valibot";
-import { firstLineOf } from "../../terminal/text.ts";
+import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { type ShownValue, showValue } from "../show-value.ts";
 import { openQueue } from "./queues.ts";

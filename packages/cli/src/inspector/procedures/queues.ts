@@ -9,7 +9,7 @@ import {
 } from "@mosaik/store/tools";
 import type { QueueMinute } from "mosaik/advanced";
 import * as v from "valibot";
-import { firstLineOf } from "../../terminal/text.ts";
+import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 import { listMatching } from "./catalog.ts";

@@ -1,10 +1,10 @@
-import type { InspectFlags } from "../../config/options.ts";
-import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
-import { readKeyOf } from "../../network/inspect.ts";
-import { withNode } from "../../network/join.ts";
-import { hasColor } from "../../output/printer.ts";
-import { showDashboard } from "./dashboard.ts";
+import type { InspectFlags } from "../config/options.ts";
+import type { Environment } from "../environment.ts";
+import { CliError } from "../errors.ts";
+import { readKeyOf } from "../network/inspect.ts";
+import { withNode } from "../network/join.ts";
+import { hasColor } from "../output/printer.ts";
+import { showDashboard } from "../terminal/dashboard.ts";
 
 /** Options of `top`. */
 export type TopOptions = InspectFlags & { readonly every?: number | undefined };

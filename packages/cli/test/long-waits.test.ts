@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { deadlineOf } from "../network/join.ts";
-import { pause } from "./repeat.ts";
+import { deadlineOf } from "../src/network/join.ts";
+import { pause } from "../src/output/repeat.ts";
 
 const dayMs = 86_400_000;
 

@@ -1,8 +1,8 @@
 import { isTool } from "@mosaik/primitives";
 import { type NodeReport, watchNetwork } from "mosaik/operations";
-import { pause } from "../../output/repeat.ts";
-import { openScreen, type Screen } from "../../terminal/screen.ts";
-import { paint } from "../../terminal/text.ts";
+import { pause } from "../output/repeat.ts";
+import { paint } from "../output/text.ts";
+import { openScreen, type Screen } from "./screen.ts";
 import { initialState, press, rowsOf, type TopRows, type TopState } from "./state.ts";
 import { type DashboardPage, renderTop } from "./view.ts";
 

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { assessNetwork } from "mosaik/internal";
 import { describe, expect, it } from "vitest";
-import { paint, widthOf } from "../../terminal/text.ts";
+import { paint, widthOf } from "../output/text.ts";
 import { initialState, press, type TopRows, type TopState, tabs } from "./state.ts";
 import { renderTop } from "./view.ts";
 

@@ -1,10 +1,10 @@
 import { formatBytes } from "@mosaik/primitives";
 import { formatMargin } from "mosaik/internal";
 import type { NetworkHealth } from "mosaik/operations";
-import { type Column, formatDuration, layOut } from "../../output/printer.ts";
-import { marginStyle, overviewLines, stateStyles } from "../../terminal/overview.ts";
-import type { Line, TextSpan } from "../../terminal/text.ts";
-import type { StreamRow } from "../streams/list.ts";
+import type { StreamRow } from "../commands/streams/list.ts";
+import { type Column, formatDuration, layOut } from "../output/printer.ts";
+import type { Line, TextSpan } from "../output/text.ts";
+import { marginStyle, overviewLines, stateStyles } from "./overview.ts";
 import { type TopGroupRow, type TopPeerRow, type TopRows, type TopState, tabsOf } from "./state.ts";
 
 /** A tab that a program adds to the dashboard, with its own content and keys. */
