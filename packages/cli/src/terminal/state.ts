@@ -10,7 +10,7 @@ import {
   streamsOf,
 } from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, NodeReport } from "mosaik/operations";
-import { type StreamRow, streamRow } from "../commands/streams/list.ts";
+import { type StreamRow, streamRow } from "../output/stream-row.ts";
 
 /** The tables that `top` can show. */
 export const tabs = ["overview", "peers", "streams", "groups"] as const;

@@ -1,8 +1,8 @@
 import { formatBytes } from "@mosaik/primitives";
 import { formatMargin } from "mosaik/internal";
 import type { NetworkHealth } from "mosaik/operations";
-import type { StreamRow } from "../commands/streams/list.ts";
 import { type Column, formatDuration, layOut } from "../output/printer.ts";
+import type { StreamRow } from "../output/stream-row.ts";
 import type { Line, TextSpan } from "../output/text.ts";
 import { marginStyle, overviewLines, stateStyles } from "./overview.ts";
 import { type TopGroupRow, type TopPeerRow, type TopRows, type TopState, tabsOf } from "./state.ts";

@@ -6,7 +6,6 @@ import {
   type ObservedStream,
   type ObservedSubscription,
   streamsOf,
-  sumOf,
 } from "mosaik/internal";
 import type { NodeReport } from "mosaik/operations";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
@@ -25,6 +24,7 @@ import {
   shortenId,
 } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
+import { type StreamRow, streamRow } from "../../output/stream-row.ts";
 
 /** The streams of the nodes that allow inspection. */
 export interface StreamFacts {
@@ -45,42 +45,6 @@ export async function readStreams(
   const { answers, silent } = await readFromAll(environment, options, session, StreamsSection);
   const reports = answers.map(({ peer, readAt, value }) => ({ peer, readAt, streams: value }));
   return { streams: streamsOf(compareReports(reports, before?.reports)), reports, silent };
-}
-
-/** A stream of the network. */
-export interface StreamRow {
-  readonly [name: string]: unknown;
-  readonly name: string;
-  readonly stream: string;
-  readonly codec: string;
-  readonly version: number;
-  readonly producers: number;
-  readonly consumers: number;
-  /** Rate of all producers between two samples. */
-  readonly itemsPerSecond: number;
-  /** Rate of all subscriptions that are in both samples. */
-  readonly bytesPerSecond: number;
-  /** Items of the current subscriptions that the lag policy dropped. */
-  readonly dropped: number;
-  /** Largest number of items that wait for one consumer. */
-  readonly waitingItems: number;
-}
-
-/** Sums up the figures of a stream. */
-export function streamRow(stream: ObservedStream): StreamRow {
-  const { id, name, codec, version, producers, consumers, subscriptions } = stream;
-  return {
-    name,
-    stream: id,
-    codec,
-    version,
-    producers: producers.length,
-    consumers: consumers.length,
-    itemsPerSecond: Math.round(sumOf(producers.map((one) => one.itemsPerSecond)) ?? 0),
-    bytesPerSecond: Math.round(sumOf(subscriptions.map((one) => one.bytesPerSecond)) ?? 0),
-    dropped: subscriptions.reduce((sum, { dropped }) => sum + dropped, 0),
-    waitingItems: Math.max(0, ...subscriptions.map(({ waitingItems }) => waitingItems)),
-  };
 }
 
 /** Time between the two samples for a rate, ms. */
