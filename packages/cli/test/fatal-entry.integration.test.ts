@@ -1,6 +1,6 @@
 // Follows “An entry that ends the data nodes” in docs/operations/recovery.md, with three data nodes in processes of their own.
 
-import { type ChildProcess, fork } from "node:child_process";
+import { type ChildProcess, execFileSync, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,11 +8,11 @@ import { join } from "node:path";
 import { createNode, defineMap, type Node } from "mosaik";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { z } from "zod";
-import { withSources } from "../../groups/test/plant.ts";
 import { asAuthority, invoke } from "./invoke.ts";
 
 const Notes = defineMap("notes", { schema: z.string() });
 const folder = mkdtempSync(join(tmpdir(), "mosaik-fatal-"));
+const bundled = mkdtempSync(join(tmpdir(), "mosaik-fatal-program-"));
 const network = "fragile";
 const names = ["one", "two", "three"];
 const patience = { timeout: 240_000, interval: 1_000 };
@@ -24,8 +24,7 @@ let client: Node;
 
 function start(name: string): void {
   const args = [network, client.addresses[0] ?? "", join(folder, name)];
-  const options = { execArgv: ["--conditions=mosaik-source"], silent: true, env: withSources() };
-  const child = fork(new URL("./fragile-data-node.ts", import.meta.url), args, options);
+  const child = fork(join(bundled, "fragile-data-node.mjs"), args, { execArgv: [], silent: true });
   running.set(name, child);
   logs.set(name, "");
   child.stderr?.on("data", (text) => logs.set(name, `${logs.get(name)}${text}`));
@@ -61,6 +60,10 @@ function whenState(wanted: string, count: number): Promise<void> {
 }
 
 beforeAll(async () => {
+  // The data nodes start many times, and need classes that the bundled packages do not export.
+  const bundler = join(import.meta.dirname, "../../../tooling/scripts/processes/bundle.ts");
+  const program = join(import.meta.dirname, "fragile-data-node.ts");
+  execFileSync(process.execPath, [bundler, bundled, program]);
   client = await createNode({ network, listen: ["127.0.0.1:0"] });
   names.forEach(start);
   await whenState("ready", 3);
@@ -69,7 +72,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await client.close();
   await Promise.all(names.map(kill));
-  rmSync(folder, { recursive: true });
+  for (const path of [folder, bundled]) rmSync(path, { recursive: true });
 });
 
 test("an operator gets back to the state before an entry that ends the data nodes", async () => {

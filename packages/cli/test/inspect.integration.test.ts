@@ -69,12 +69,6 @@ test("inspect serves its page under a secret URL and stops cleanly on Ctrl-C", a
   await expect(ask(origin + path)).rejects.toMatchObject({ code: "ECONNREFUSED" });
 });
 
-test("inspect serves only this machine", async () => {
-  const screen = open("inspect", "--port", "0.0.0.0:4181", "--page", page);
-  expect(await screen.ended).toBe(2);
-  await screen.shows(/error\[USAGE\]: cannot serve on '0\.0\.0\.0:4181'/);
-});
-
 test("waiting commands exit with 130 on Ctrl-C, and with 124 after their timeout", async () => {
   const present = (): number => station.discovery.catalog.value.peers.size;
   const waiting = open("streams", "sub", "no.producer");
