@@ -19,11 +19,25 @@
  */
 
 export type { Executor, KeyspaceClient, WaitOptions } from "./client/client.ts";
+export {
+  type ClientFlow,
+  type ClientReport,
+  ClientSection,
+} from "./client/client-section.ts";
 export type { CollectionDefinition, TransactionExecutor } from "./client/definition.ts";
 export type { Keyspace } from "./client/keyspace.ts";
 export type { Lease } from "./client/leases.ts";
+export type { ElectionOptions } from "./client/lock/campaigns.ts";
+export type { Elections } from "./client/lock/elect.ts";
+export type { Leadership, Lock, LockOptions, Locks } from "./client/lock/lock.ts";
+export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./client/offers.ts";
 export type { Open } from "./client/open.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
+export type {
+  Transact,
+  Transaction,
+  TransactionOptions,
+} from "./client/transaction/transaction.ts";
 export type { ChangeStream } from "./collections/collection/local/feed.ts";
 export type { CollectionReplica } from "./collections/collection/local/replica.ts";
 export type {
@@ -102,27 +116,22 @@ export {
   type ReadOperation,
 } from "./engine/operation.ts";
 export type { ReadPoint, Written } from "./engine/requests.ts";
+export { keyspaceMachineName, spaceOfMachine } from "./engine/spaces/machine-names.ts";
+export {
+  attachedName,
+  checkSpace,
+  defaultSpace,
+  type SpaceOptions,
+} from "./engine/spaces/names.ts";
 export type { Entry, Key, Range } from "./engine/table.ts";
-export type { ElectionOptions } from "./lock/campaigns.ts";
-export type { Elections } from "./lock/elect.ts";
-export type { Leadership, Lock, LockOptions, Locks } from "./lock/lock.ts";
+export { checkReads } from "./engine/transaction/operations.ts";
+export type { Change } from "./engine/wire.ts";
 export type { DataNode, DataNodeOptions, ServedSpace } from "./server/data-node/data-node-api.ts";
 export { type Outlook, outlooksOf } from "./server/data-node/outlook.ts";
 export { checkServedSpaces, dataNode, keyspaceGroupKey } from "./server/data-node/service.ts";
-export {
-  type ClientFlow,
-  type ClientReport,
-  ClientSection,
-} from "./server/diagnostics/client-section.ts";
 export { keyspaceMetrics, logMetrics, queueMetrics } from "./server/diagnostics/metrics.ts";
 export { type DataNodeReport, DataNodeSection } from "./server/diagnostics/sections.ts";
 export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
-export { keyspaceMachineName, spaceOfMachine } from "./spaces/machine-names.ts";
-export { attachedName, checkSpace, defaultSpace, type SpaceOptions } from "./spaces/names.ts";
-export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./spaces/offers.ts";
-export { checkReads } from "./transaction/operations.ts";
-export type { Transact, Transaction, TransactionOptions } from "./transaction/transaction.ts";
-export type { Change } from "./wire.ts";
 export { parseGroupName } from "./work/event-log/group-names.ts";
 export type { ScheduledRunOptions, Schedules } from "./work/jobs/schedule/schedule.ts";
 export type {

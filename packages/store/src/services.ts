@@ -1,10 +1,10 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { ServiceFactory } from "@mosaik/transport";
 import { type Keyspace, keyspace } from "./client/keyspace.ts";
+import { type Elections, electService } from "./client/lock/elect.ts";
+import { type Locks, lockService } from "./client/lock/lock.ts";
 import { type Open, openService } from "./client/open.ts";
-import { type Elections, electService } from "./lock/elect.ts";
-import { type Locks, lockService } from "./lock/lock.ts";
-import { type Transact, transactionService } from "./transaction/transaction.ts";
+import { type Transact, transactionService } from "./client/transaction/transaction.ts";
 import { type Schedules, scheduleService } from "./work/jobs/schedule/schedule.ts";
 
 /** The members that give a node access to shared data. */

@@ -14,6 +14,7 @@ import type { Grant } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { groupIdentity } from "../../../groups/src/group-key.ts";
+import { dataNodeOffer, spaceOffer } from "../../../store/src/client/offers.ts";
 import { peerLimits } from "../../../store/src/config.ts";
 import { joinParts } from "../../../store/src/engine/commands.ts";
 import {
@@ -21,22 +22,21 @@ import {
   createCollection,
   dropCollection,
 } from "../../../store/src/engine/common-operations.ts";
-import type { CollectionRef } from "../../../store/src/engine/operation.ts";
-import { encodeWrite } from "../../../store/src/engine/requests.ts";
-import { readCounter } from "../../../store/src/engine/table.ts";
 import {
   abandonLease,
   holderOf,
   leasesCollection,
   releaseLease,
   renewLeases,
-} from "../../../store/src/lock/lease-operations.ts";
-import { locksCollection } from "../../../store/src/lock/operations.ts";
-import { defaultSpace } from "../../../store/src/spaces/names.ts";
-import { dataNodeOffer, spaceOffer } from "../../../store/src/spaces/offers.ts";
-import { checkReads } from "../../../store/src/transaction/operations.ts";
-import { reserveKeys } from "../../../store/src/transaction/reservation-operations.ts";
-import { type KeyspaceMessage, keyspaceProtocol } from "../../../store/src/wire.ts";
+} from "../../../store/src/engine/lock/lease-operations.ts";
+import { locksCollection } from "../../../store/src/engine/lock/operations.ts";
+import type { CollectionRef } from "../../../store/src/engine/operation.ts";
+import { encodeWrite } from "../../../store/src/engine/requests.ts";
+import { defaultSpace } from "../../../store/src/engine/spaces/names.ts";
+import { readCounter } from "../../../store/src/engine/table.ts";
+import { checkReads } from "../../../store/src/engine/transaction/operations.ts";
+import { reserveKeys } from "../../../store/src/engine/transaction/reservation-operations.ts";
+import { type KeyspaceMessage, keyspaceProtocol } from "../../../store/src/engine/wire.ts";
 import { checkRun, reportRuns } from "../../../store/src/work/jobs/queue/operations/completing.ts";
 import { decodeMail } from "../../../store/src/work/jobs/queue/operations/mailbox.ts";
 import { storeSchedule } from "../../../store/src/work/jobs/schedule/operations.ts";

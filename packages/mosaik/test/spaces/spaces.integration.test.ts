@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { z } from "zod";
-import { everySpaceOffer } from "../../../store/src/spaces/offers.ts";
+import { everySpaceOffer } from "../../../store/src/client/offers.ts";
 import {
   createLogger,
   createNode,

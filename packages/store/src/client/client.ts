@@ -3,10 +3,9 @@ import { abortable, backoffMs, MosaikError, onAbort, sleep } from "@mosaik/primi
 import type { ServiceContext } from "@mosaik/transport";
 import { moveBackoff, requestTimeoutMs } from "../config.ts";
 import { catalogCollection } from "../engine/common-operations.ts";
+import type { LeaseTerms } from "../engine/lock/lease-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import { decodeWriteOutcome, type ReadPoint, type Written } from "../engine/requests.ts";
-import type { LeaseTerms } from "../lock/lease-operations.ts";
-import type { ClientReport } from "../server/diagnostics/client-section.ts";
 import {
   defaultSpace,
   describeSubject,
@@ -14,8 +13,9 @@ import {
   type Subject,
   subjectOf,
   unitOf,
-} from "../spaces/names.ts";
-import { findWhereabouts, moveNoticeOf, movingError } from "../spaces/whereabouts.ts";
+} from "../engine/spaces/names.ts";
+import { findWhereabouts, moveNoticeOf, movingError } from "../engine/spaces/whereabouts.ts";
+import type { ClientReport } from "./client-section.ts";
 import { servedSpaces } from "./data-nodes.ts";
 import { Gatherer, type ListOperation } from "./gatherer.ts";
 import type { Lease } from "./leases.ts";

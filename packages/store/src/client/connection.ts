@@ -10,15 +10,15 @@ import {
 import type { ServiceContext } from "@mosaik/transport";
 import { candidatesMax, dataNodeDialTimeoutMs, dialBackoff, missedPingsMax } from "../config.ts";
 import { keepData } from "../engine/rights.ts";
-import { defaultSpace } from "../spaces/names.ts";
-import { nodesOffering, spaceOffer } from "../spaces/offers.ts";
+import { defaultSpace } from "../engine/spaces/names.ts";
 import {
   type DataNodeStatus,
   type KeyspaceLink,
   type KeyspaceMessage,
   keyspaceProtocol,
-} from "../wire.ts";
+} from "../engine/wire.ts";
 import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
+import { nodesOffering, spaceOffer } from "./offers.ts";
 
 /** A data node that the client has a link to, or is dialling. */
 interface Candidate {

@@ -2,14 +2,14 @@ import type { Discovery } from "@mosaik/discovery";
 import type { PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { keepData } from "../engine/rights.ts";
-import { defaultSpace } from "../spaces/names.ts";
+import { defaultSpace } from "../engine/spaces/names.ts";
 import {
   dataNodeOffer,
   nodesOffering,
   type Offer,
   offeredSpaces,
   spaceOfferKind,
-} from "../spaces/offers.ts";
+} from "./offers.ts";
 
 /** The nodes that make an offer and may keep data. Any other node could make up its answers. */
 export function dataNodesOffering(

@@ -1,7 +1,7 @@
 import { type Clock, isMosaikError, sleep } from "@mosaik/primitives";
 import { movePollMs, requestTimeoutMs } from "../config.ts";
-import { type Subject, subjectOf, unitOf, type Whereabouts } from "../spaces/names.ts";
-import { type MoveNotice, movingError } from "../spaces/whereabouts.ts";
+import { type Subject, subjectOf, unitOf, type Whereabouts } from "../engine/spaces/names.ts";
+import { type MoveNotice, movingError } from "../engine/spaces/whereabouts.ts";
 import { ByteBudget, collectionsOf, isOfOneCollection, type RoutedWrite } from "./requests.ts";
 import type { WriteSession } from "./write-session.ts";
 

@@ -5,11 +5,11 @@ import { inquiryLimits } from "../config.ts";
 import { catalogCollection } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
 import { decodeReadOutcome } from "../engine/requests.ts";
-import type { Subject, Whereabouts } from "../spaces/names.ts";
-import { spaceOffer } from "../spaces/offers.ts";
-import { findWhereabouts } from "../spaces/whereabouts.ts";
-import { keyspaceProtocol } from "../wire.ts";
+import type { Subject, Whereabouts } from "../engine/spaces/names.ts";
+import { findWhereabouts } from "../engine/spaces/whereabouts.ts";
+import { keyspaceProtocol } from "../engine/wire.ts";
 import { dataNodesOffering } from "./data-nodes.ts";
+import { spaceOffer } from "./offers.ts";
 
 interface Question {
   readonly subject: Subject;

@@ -9,11 +9,11 @@ import {
   readCatalog,
 } from "../engine/common-operations.ts";
 import { type CatalogQuery, type CollectionInfo, call } from "../engine/operation.ts";
+import { about, type SpaceOptions, spaceIn } from "../engine/spaces/names.ts";
 import { compareKeys } from "../engine/table.ts";
-import { ClientSection } from "../server/diagnostics/client-section.ts";
-import { about, type SpaceOptions, spaceIn } from "../spaces/names.ts";
 import { version } from "../version.ts";
 import { KeyspaceClient, type WaitOptions } from "./client.ts";
+import { ClientSection } from "./client-section.ts";
 import { searchSpaces } from "./search-spaces.ts";
 
 /**

@@ -8,8 +8,6 @@ import {
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { leaseSafeShare, renewalsPerLease } from "../config.ts";
-import { type Call, call } from "../engine/operation.ts";
-import type { Written } from "../engine/requests.ts";
 import {
   abandonLease,
   checkLease,
@@ -23,7 +21,9 @@ import {
   releaseLease,
   renewLeases,
   termsPrefix,
-} from "../lock/lease-operations.ts";
+} from "../engine/lock/lease-operations.ts";
+import { type Call, call } from "../engine/operation.ts";
+import type { Written } from "../engine/requests.ts";
 
 /** A lease that this node holds, and renews until it is released or lost. */
 export interface Lease {

@@ -2,7 +2,7 @@ import { checkOptions, isMosaikError, MosaikError, waitOptions } from "@mosaik/p
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { createCollection, exists } from "../engine/common-operations.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
-import { defaultSpace } from "../spaces/names.ts";
+import { defaultSpace } from "../engine/spaces/names.ts";
 import type { KeyspaceClient, WaitOptions } from "./client.ts";
 import { type CollectionDefinition, checkCollectionDefinition } from "./definition.ts";
 import type { Keyspace } from "./keyspace.ts";

@@ -19,11 +19,11 @@ import {
   subjectOfUnit,
   unitOf,
   type Whereabouts,
-} from "../spaces/names.ts";
-import { dataNodeOffer, everySpaceOffer, type Offer, spaceOffer } from "../spaces/offers.ts";
-import { findWhereabouts } from "../spaces/whereabouts.ts";
+} from "../engine/spaces/names.ts";
+import { findWhereabouts } from "../engine/spaces/whereabouts.ts";
 import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
 import { absentIfNotAllowed, Inquiry } from "./inquiry.ts";
+import { dataNodeOffer, everySpaceOffer, type Offer, spaceOffer } from "./offers.ts";
 import type { SpaceClient } from "./space-client.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { backoffMs, type MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
 import { readsInFlightMax, requestTimeoutMs, retryBackoff } from "../config.ts";
-import { inMessages, type Numbered } from "../wire.ts";
+import { inMessages, type Numbered } from "../engine/wire.ts";
 import { ByteBudget, type PendingRequest, type QueueHost } from "./requests.ts";
 
 /**

@@ -8,7 +8,7 @@ import {
 } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
 import { encodeRead, encodeWrite, type ReadPoint } from "../engine/requests.ts";
-import type { KeyspaceLink } from "../wire.ts";
+import type { KeyspaceLink } from "../engine/wire.ts";
 
 /** Options of every call that waits for the data nodes. */
 export interface WaitOptions {

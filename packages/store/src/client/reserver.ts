@@ -6,7 +6,7 @@ import type { CollectionKeys } from "../engine/head.ts";
 import { type Call, call } from "../engine/operation.ts";
 import type { Written } from "../engine/requests.ts";
 import { afterAllKeys } from "../engine/table.ts";
-import { endReservation, reserveKeys } from "../transaction/reservation-operations.ts";
+import { endReservation, reserveKeys } from "../engine/transaction/reservation-operations.ts";
 
 /** A reservation whose turn has come. Disposing of it ends it, unless a commit has done that. */
 export interface HeldReservation extends Disposable {

@@ -1,7 +1,7 @@
 import { onAbort } from "@mosaik/primitives";
 import { catalogCollection } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
-import { findWhereabouts } from "../spaces/whereabouts.ts";
+import { findWhereabouts } from "../engine/spaces/whereabouts.ts";
 import type { KeyspaceClient, WaitOptions } from "./client.ts";
 
 /**

@@ -27,10 +27,10 @@ import {
   versionOfOutcome,
   type Written,
 } from "../engine/requests.ts";
-import type { SpaceClientReport } from "../server/diagnostics/client-section.ts";
-import { defaultSpace, type Subject, subjectOf, unitOf } from "../spaces/names.ts";
-import { findWhereabouts, movingError } from "../spaces/whereabouts.ts";
-import type { DataNodeStatus, KeyspaceMessage } from "../wire.ts";
+import { defaultSpace, type Subject, subjectOf, unitOf } from "../engine/spaces/names.ts";
+import { findWhereabouts, movingError } from "../engine/spaces/whereabouts.ts";
+import type { DataNodeStatus, KeyspaceMessage } from "../engine/wire.ts";
+import type { SpaceClientReport } from "./client-section.ts";
 import { DataNodeConnection } from "./connection.ts";
 import { Detour, type DetourHost } from "./detour.ts";
 import { Leases } from "./leases.ts";

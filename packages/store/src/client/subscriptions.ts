@@ -2,9 +2,9 @@ import { MosaikError } from "@mosaik/primitives";
 import { watchesMax } from "../config.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import { decodeFailure } from "../engine/requests.ts";
+import { moveNoticeOf } from "../engine/spaces/whereabouts.ts";
 import type { Key } from "../engine/table.ts";
-import { moveNoticeOf } from "../spaces/whereabouts.ts";
-import { type Change, decodeChanges, type KeyspaceLink } from "../wire.ts";
+import { type Change, decodeChanges, type KeyspaceLink } from "../engine/wire.ts";
 
 /** The callbacks of a subscription. They are called synchronously, in order, and must not throw. */
 export interface ChangeListener {

@@ -1,6 +1,6 @@
 import { flowsMax } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
-import type { ClientFlow, ClientReport } from "../server/diagnostics/client-section.ts";
+import type { ClientFlow, ClientReport } from "./client-section.ts";
 
 type Counters = { -readonly [Field in Exclude<keyof ClientFlow, "name">]: ClientFlow[Field] };
 

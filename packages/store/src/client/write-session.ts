@@ -11,8 +11,8 @@ import {
 } from "../config.ts";
 import { type FrameFailure, joinParts, splitParts } from "../engine/commands.ts";
 import { decodeFailure, isRefusedOutcome } from "../engine/requests.ts";
-import { type MoveNotice, moveNoticeOf } from "../spaces/whereabouts.ts";
-import type { KeyspaceLink } from "../wire.ts";
+import { type MoveNotice, moveNoticeOf } from "../engine/spaces/whereabouts.ts";
+import type { KeyspaceLink } from "../engine/wire.ts";
 import { ByteBudget, type PendingRequest, type QueueHost, type RoutedWrite } from "./requests.ts";
 
 /** Writes that have their sequence numbers. They keep them however often they are sent. */

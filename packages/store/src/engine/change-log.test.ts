@@ -1,11 +1,11 @@
 import { randomInteger, seededRandom } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import { encodedKeyBytesMax, writeBytesMax } from "../config.ts";
-import type { Change } from "../wire.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import { memoryEngine } from "./engine.ts";
 import { Store } from "./store.ts";
 import type { Entry } from "./table.ts";
+import type { Change } from "./wire.ts";
 
 const store = new Store(memoryEngine());
 const even = store.create({ name: "even", kind: "map", codec: "bytes" });

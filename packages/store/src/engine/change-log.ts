@@ -1,9 +1,9 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import { changeLogLimits } from "../config.ts";
-import type { Change } from "../wire.ts";
 import type { StoredCollection } from "./stored-collection.ts";
 import { type Entry, type Key, LazyEntry, valueLength } from "./table.ts";
+import type { Change } from "./wire.ts";
 
 // A record:   kind u8 | length of the key u16 | key | the new entry, if any | what is kept u8 | the former entry
 // An entry:   length of the value u32 | value | version u64 | expiry u64

@@ -1,9 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { collectionNameMax, pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
-import { findWhereabouts } from "../spaces/whereabouts.ts";
-import { checkReads, fetchEntries, tieCollection } from "../transaction/operations.ts";
-import { endReservation, reserveKeys } from "../transaction/reservation-operations.ts";
 import {
   type AnyOperation,
   type CollectionInfo,
@@ -19,7 +16,10 @@ import {
   type WriteOperation,
 } from "./operation.ts";
 import { need, needToRead } from "./rights.ts";
+import { findWhereabouts } from "./spaces/whereabouts.ts";
 import { type Entry, type Key, keyAfter, keyRange, type Range } from "./table.ts";
+import { checkReads, fetchEntries, tieCollection } from "./transaction/operations.ts";
+import { endReservation, reserveKeys } from "./transaction/reservation-operations.ts";
 
 /** Reads one entry. */
 export const getEntry: ReadOperation<Key, Entry | undefined> = defineRead({

@@ -1,5 +1,5 @@
-import type { Move, PastMoves } from "../spaces/move.ts";
-import type { KeySpan } from "../transaction/range-set.ts";
+import type { Move, PastMoves } from "./spaces/move.ts";
+import type { KeySpan } from "./transaction/range-set.ts";
 
 /** How much one data node can hold, as it has told the others through the log. */
 export interface Capacity {

@@ -13,13 +13,6 @@ import {
   reservedPrefix,
   resultBytesMax,
 } from "../config.ts";
-import { withholdLock } from "../lock/operations.ts";
-import { noPastMoves } from "../spaces/move.ts";
-import { Moves, type WithMoves } from "../spaces/moves.ts";
-import type { Subject } from "../spaces/names.ts";
-import { checkReads } from "../transaction/operations.ts";
-import { allKeys, spanOf } from "../transaction/range-set.ts";
-import { encodeData } from "../wire.ts";
 import { Budget, costOfBytes } from "./budget.ts";
 import { type LoggedChange, outdated } from "./change-log.ts";
 import {
@@ -36,6 +29,7 @@ import {
 import { type Engine, isEngineFailure } from "./engine.ts";
 import { putEntry } from "./entry-operations.ts";
 import type { Head, Reservation } from "./head.ts";
+import { withholdLock } from "./lock/operations.ts";
 import {
   type CatalogQuery,
   type CollectionRef,
@@ -59,9 +53,15 @@ import { KeysByCollection, noReservations, Reservations } from "./reservations.t
 import { needsOfCall } from "./rights.ts";
 import { SizeCheck } from "./size-check.ts";
 import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
+import { noPastMoves } from "./spaces/move.ts";
+import { Moves, type WithMoves } from "./spaces/moves.ts";
+import type { Subject } from "./spaces/names.ts";
 import { type DueEntry, Store } from "./store.ts";
 import type { ReadonlyTable } from "./table.ts";
 import { TableView } from "./tables.ts";
+import { checkReads } from "./transaction/operations.ts";
+import { allKeys, spanOf } from "./transaction/range-set.ts";
+import { encodeData } from "./wire.ts";
 import { Write, type WriteOrigin, type WriteTarget } from "./write.ts";
 
 /** The client of a read. */

@@ -1,8 +1,8 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, LayoutError, layout } from "@mosaik/primitives/binary";
 import type { Grant, TicketLimits } from "@mosaik/transport";
-import type { Placed, Subject, Whereabouts } from "../spaces/names.ts";
 import type { CollectionKeys } from "./head.ts";
+import type { Placed, Subject, Whereabouts } from "./spaces/names.ts";
 import type { Entry, Key, Range, ReadonlyTable, Table } from "./table.ts";
 
 /** Names a collection, and says what its user expects to find there. */

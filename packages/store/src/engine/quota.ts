@@ -1,12 +1,8 @@
 import { formatBytes, MosaikError } from "@mosaik/primitives";
 import { quotaReserveBytesMin, quotaReserveShare, quotaWarningShare } from "../config.ts";
-import {
-  holdersCollection,
-  leasesCollection,
-  noticesCollection,
-} from "../lock/lease-operations.ts";
-import { electionsCollection, locksCollection, schedulersCollection } from "../lock/operations.ts";
 import type { Capacity, QuotaState } from "./head.ts";
+import { holdersCollection, leasesCollection, noticesCollection } from "./lock/lease-operations.ts";
+import { electionsCollection, locksCollection, schedulersCollection } from "./lock/operations.ts";
 import type { Store } from "./store.ts";
 import type { Footprint } from "./stored-collection.ts";
 import { compareKeys } from "./table.ts";

@@ -1,7 +1,6 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import type { ByteReader } from "@mosaik/primitives/binary";
 import { collectionNameMax, reservedPrefix } from "../config.ts";
-import { attachmentSeparator, parseAttachedName } from "../spaces/names.ts";
 import { commonOperations } from "./common-operations.ts";
 import {
   type AnyOperation,
@@ -11,6 +10,7 @@ import {
   type Kind,
 } from "./operation.ts";
 import type { CallTarget } from "./requests.ts";
+import { attachmentSeparator, parseAttachedName } from "./spaces/names.ts";
 
 /** Finds the kinds and operations that requests name, and checks the requests against them. */
 export class Registry {

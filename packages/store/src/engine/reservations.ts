@@ -1,8 +1,8 @@
 import { MosaikError } from "@mosaik/primitives";
 import { costs, reservationLimits, reservationMs } from "../config.ts";
-import { type KeySpan, RangeSet } from "../transaction/range-set.ts";
 import type { Budget } from "./budget.ts";
 import type { CollectionKeys, Head, Reservation, ReservationState } from "./head.ts";
+import { type KeySpan, RangeSet } from "./transaction/range-set.ts";
 
 export const noReservations: ReservationState = {
   queue: [],

@@ -1,7 +1,6 @@
 import { decodeUtf8, MosaikError } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
-import { parseAttachedName } from "../spaces/names.ts";
 import { parseGroupName } from "../work/event-log/group-names.ts";
 import type {
   Call,
@@ -11,6 +10,7 @@ import type {
   NeedScope,
   Requirement,
 } from "./operation.ts";
+import { parseAttachedName } from "./spaces/names.ts";
 import type { Key, Range } from "./table.ts";
 
 /** What a lock in the key space is used for. */

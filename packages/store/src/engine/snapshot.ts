@@ -2,11 +2,11 @@ import type { SessionsCapture } from "@mosaik/groups";
 import { inBatches } from "@mosaik/primitives";
 import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import { snapshotChunkBytes } from "../config.ts";
-import { decodeData, encodeData } from "../wire.ts";
 import type { CatalogHead } from "./catalog.ts";
 import type { Head } from "./head.ts";
 import { entryLayout, keyLayout } from "./operation.ts";
 import type { Entry, Key } from "./table.ts";
+import { decodeData, encodeData } from "./wire.ts";
 
 // Entries are nearly all of a large snapshot, so their chunks are written without CBOR, which leaves much garbage.
 // Such a chunk is this byte, followed by keys and entries in turn. The others are CBOR maps, which never begin with 0.

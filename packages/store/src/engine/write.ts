@@ -1,6 +1,4 @@
 import { spareBytes, spareTicketShare } from "../config.ts";
-import type { Moves, WithMoves } from "../spaces/moves.ts";
-import { attachmentSeparator, type Subject, unitOf, type Whereabouts } from "../spaces/names.ts";
 import type { Head } from "./head.ts";
 import type {
   Call,
@@ -15,6 +13,8 @@ import type {
 import { type Quota, reserveAbove } from "./quota.ts";
 import type { Registry } from "./registry.ts";
 import type { Reservations } from "./reservations.ts";
+import type { Moves, WithMoves } from "./spaces/moves.ts";
+import { attachmentSeparator, type Subject, unitOf, type Whereabouts } from "./spaces/names.ts";
 import type { Store } from "./store.ts";
 import type { Table } from "./table.ts";
 import { WritableTable } from "./tables.ts";

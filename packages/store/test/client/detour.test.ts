@@ -5,7 +5,7 @@ import type { RoutedWrite } from "../../src/client/requests.ts";
 import type { WriteSession } from "../../src/client/write-session.ts";
 import { readPage } from "../../src/engine/common-operations.ts";
 import { call } from "../../src/engine/operation.ts";
-import { moveNoticeOf, movingError } from "../../src/spaces/whereabouts.ts";
+import { moveNoticeOf, movingError } from "../../src/engine/spaces/whereabouts.ts";
 
 let lastPosition = 0;
 

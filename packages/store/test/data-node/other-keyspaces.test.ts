@@ -1,11 +1,11 @@
 import { memoryStorage } from "@mosaik/groups/memory";
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { describe, expect, test } from "vitest";
+import { dataNodeOffer, spaceOffer } from "../../src/client/offers.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
+import { defaultSpace } from "../../src/engine/spaces/names.ts";
+import { keyspaceProtocol } from "../../src/engine/wire.ts";
 import { call, getEntry } from "../../src/index.ts";
-import { defaultSpace } from "../../src/spaces/names.ts";
-import { dataNodeOffer, spaceOffer } from "../../src/spaces/offers.ts";
-import { keyspaceProtocol } from "../../src/wire.ts";
 import { type Client, type Cluster, inCluster, type Server } from "../cluster.ts";
 
 const prices = { name: "prices", kind: "map", codec: "raw" };

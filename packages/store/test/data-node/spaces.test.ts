@@ -1,8 +1,8 @@
 import { memoryStorage } from "@mosaik/groups/memory";
 import { describe, expect, test } from "vitest";
+import { everySpaceOffer, nodesOffering } from "../../src/client/offers.ts";
 import type { KeyspaceMember } from "../../src/server/data-node/member.ts";
 import { dataNode } from "../../src/server/data-node/service.ts";
-import { everySpaceOffer, nodesOffering } from "../../src/spaces/offers.ts";
 import { inCluster, type Server } from "../cluster.ts";
 
 const statusOf = ({ dataNode }: Server, space: string) =>

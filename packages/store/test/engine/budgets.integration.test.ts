@@ -28,7 +28,13 @@ import { commonOperations, createCollection } from "../../src/engine/common-oper
 import { encodeKey } from "../../src/engine/encoding/key-format.ts";
 import { type Engine, memoryEngine } from "../../src/engine/engine.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
-import { builtInKinds } from "../../src/engine/kinds.ts";
+import {
+  grantLease,
+  leasePrefix,
+  leasesCollection,
+  termsPrefix,
+} from "../../src/engine/lock/lease-operations.ts";
+import { claimLock, locksCollection } from "../../src/engine/lock/operations.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import {
   type AnyOperation,
@@ -40,13 +46,7 @@ import {
 import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeRead, encodeWrite } from "../../src/engine/requests.ts";
 import { type Entry, type Key, LazyEntry, leadingNumber, take } from "../../src/engine/table.ts";
-import {
-  grantLease,
-  leasePrefix,
-  leasesCollection,
-  termsPrefix,
-} from "../../src/lock/lease-operations.ts";
-import { claimLock, locksCollection } from "../../src/lock/operations.ts";
+import { builtInKinds } from "../../src/server/kinds.ts";
 import { blockLayout, blocksFrom } from "../../src/work/event-log/operations/log-layout.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { addJobs } from "../../src/work/jobs/queue/operations/adding.ts";

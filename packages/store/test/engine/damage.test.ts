@@ -1,6 +1,6 @@
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import { expect, test } from "vitest";
-import { holderOf } from "../../src/lock/lease-operations.ts";
+import { holderOf } from "../../src/engine/lock/lease-operations.ts";
 import { inCluster } from "../cluster.ts";
 
 test("a data node that meets damage while it replays its log starts all the same, and is repaired", () =>

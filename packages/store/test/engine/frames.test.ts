@@ -15,14 +15,17 @@ import {
   readPage,
 } from "../../src/engine/common-operations.ts";
 import { memoryEngine } from "../../src/engine/engine.ts";
-import { builtInKinds } from "../../src/engine/kinds.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import { call } from "../../src/engine/operation.ts";
 import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeRead, encodeWrite, readTarget } from "../../src/engine/requests.ts";
-import { defaultSpace } from "../../src/spaces/names.ts";
-import { endReservation, reserveKeys } from "../../src/transaction/reservation-operations.ts";
-import { type KeyspaceMessage, keyspaceProtocol } from "../../src/wire.ts";
+import { defaultSpace } from "../../src/engine/spaces/names.ts";
+import {
+  endReservation,
+  reserveKeys,
+} from "../../src/engine/transaction/reservation-operations.ts";
+import { type KeyspaceMessage, keyspaceProtocol } from "../../src/engine/wire.ts";
+import { builtInKinds } from "../../src/server/kinds.ts";
 
 const numRuns = inject("fuzzCases");
 const registry = new Registry(builtInKinds);

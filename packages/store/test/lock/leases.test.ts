@@ -6,16 +6,16 @@ import { diagnostics } from "@mosaik/transport";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { budgets, leaseBatchMax, longLocksMax } from "../../src/config.ts";
-import { call, countEntries, dataNode, keyspaceClient } from "../../src/index.ts";
 import {
   holderOf,
   holdersCollection,
   leasesCollection,
   noticesCollection,
   renewLeases,
-} from "../../src/lock/lease-operations.ts";
+} from "../../src/engine/lock/lease-operations.ts";
+import { call, countEntries, dataNode, keyspaceClient } from "../../src/index.ts";
 import { endLeases } from "../../src/server/tools/locks.ts";
-import { defineQueue } from "../../src/work/jobs/queue/define-queue.ts";
+import { defineQueue } from "../../src/work/jobs/define-queue.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 
 /** Starts a data node, an operator's connection to it, and a client. */

@@ -4,9 +4,9 @@ import { memoryStorage } from "@mosaik/groups/memory";
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { diagnostics } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
+import { leasesCollection } from "../../src/engine/lock/lease-operations.ts";
+import { claimLock, locksCollection } from "../../src/engine/lock/operations.ts";
 import { call, countEntries, dataNode, keyspaceClient, type Lock } from "../../src/index.ts";
-import { leasesCollection } from "../../src/lock/lease-operations.ts";
-import { claimLock, locksCollection } from "../../src/lock/operations.ts";
 import { type Client, inCluster, leaderOf } from "../cluster.ts";
 
 const alone = { founders: "this-node" } as const;

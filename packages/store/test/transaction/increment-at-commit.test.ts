@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
+import type { Transaction } from "../../src/client/transaction/transaction.ts";
 import { defineCell } from "../../src/collections/map/cell.ts";
 import { defineMap, type SharedMap, type TransactionMap } from "../../src/collections/map/map.ts";
-import type { Transaction } from "../../src/transaction/transaction.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 
 const Orders = defineMap("orders", { schema: z.string() });

@@ -1,12 +1,15 @@
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
+import type { Transaction } from "../../src/client/transaction/transaction.ts";
 import { defineMap } from "../../src/collections/map/map.ts";
 import { reservationLimits, reservationMs } from "../../src/config.ts";
 import { catalogCollection } from "../../src/engine/common-operations.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import { call } from "../../src/engine/operation.ts";
-import { endReservation, reserveKeys } from "../../src/transaction/reservation-operations.ts";
-import type { Transaction } from "../../src/transaction/transaction.ts";
+import {
+  endReservation,
+  reserveKeys,
+} from "../../src/engine/transaction/reservation-operations.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../cluster.ts";
 

@@ -2,8 +2,11 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import { describe, expect, test, vi } from "vitest";
+import { runTransaction } from "../../src/client/transaction/transaction.ts";
 import { clearEntries, deleteEntry, putEntry } from "../../src/engine/entry-operations.ts";
 import { defineWrite } from "../../src/engine/operation.ts";
+import { checkReads } from "../../src/engine/transaction/operations.ts";
+import { decodeData, encodeData } from "../../src/engine/wire.ts";
 import {
   type CollectionDefinition,
   call,
@@ -14,9 +17,6 @@ import {
   readPage,
   type Transaction,
 } from "../../src/index.ts";
-import { checkReads } from "../../src/transaction/operations.ts";
-import { runTransaction } from "../../src/transaction/transaction.ts";
-import { decodeData, encodeData } from "../../src/wire.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../cluster.ts";
 
 /** Adds to each key and keeps its TTL. It refuses a negative result, after it has changed the keys before that one. */

@@ -11,11 +11,11 @@ import {
 } from "@mosaik/store/tools";
 import type { Grant } from "@mosaik/transport";
 import { z } from "zod";
+import { dataNodeOffer, spaceOffer } from "../../../../store/src/client/offers.ts";
 import { hasEntry } from "../../../../store/src/collections/map/operations.ts";
 import { encodeReadOutcome } from "../../../../store/src/engine/requests.ts";
-import { defaultSpace } from "../../../../store/src/spaces/names.ts";
-import { dataNodeOffer, spaceOffer } from "../../../../store/src/spaces/offers.ts";
-import { keyspaceProtocol } from "../../../../store/src/wire.ts";
+import { defaultSpace } from "../../../../store/src/engine/spaces/names.ts";
+import { keyspaceProtocol } from "../../../../store/src/engine/wire.ts";
 import { defineEventLog, defineMap, defineQueue } from "../../../src/index.ts";
 import type { Scene, SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";

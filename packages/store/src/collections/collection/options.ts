@@ -14,7 +14,7 @@ import { ttlMsMax } from "../../config.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import type { KeySelection } from "../../engine/encoding/keys.ts";
 import type { CollectionLimit } from "../../engine/operation.ts";
-import { checkNoSeparator, type SpaceOptions } from "../../spaces/names.ts";
+import { checkNoSeparator, type SpaceOptions } from "../../engine/spaces/names.ts";
 import type { Lifetime } from "../map/operations.ts";
 
 /** The options that every collection with values accepts in its definition. */

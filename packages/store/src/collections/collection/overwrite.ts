@@ -1,11 +1,11 @@
 import { concatBytes, isMosaikError } from "@mosaik/primitives";
 import { type Executor, KeyspaceClient, type WaitOptions } from "../../client/client.ts";
+import { Attempt } from "../../client/transaction/attempt.ts";
+import { DraftTable } from "../../client/transaction/draft-table.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import type { UnknownFields } from "../../engine/encoding/unknown-fields.ts";
 import type { Call, WriteOperation } from "../../engine/operation.ts";
 import type { Key, Table } from "../../engine/table.ts";
-import { Attempt } from "../../transaction/attempt.ts";
-import { DraftTable } from "../../transaction/draft-table.ts";
 
 /** What is needed to find the unknown fields in the entries of a collection. */
 export interface Protection {

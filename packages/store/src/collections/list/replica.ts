@@ -1,6 +1,6 @@
 import { checkType } from "@mosaik/primitives";
 import type { Entry, Key } from "../../engine/table.ts";
-import type { Change } from "../../wire.ts";
+import type { Change } from "../../engine/wire.ts";
 import type { FrozenValues } from "../collection/local/frozen-values.ts";
 import { CollectionReplica, type ReplicaSource } from "../collection/local/replica.ts";
 import { firstItems, type ReplicaTable } from "../collection/local/replica-table.ts";

@@ -3,7 +3,7 @@ import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.
 import type { CollectionDefinition, TransactionExecutor } from "../../client/definition.ts";
 import type { Values } from "../../engine/encoding/values.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
-import { spaceIn } from "../../spaces/names.ts";
+import { spaceIn } from "../../engine/spaces/names.ts";
 import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
 import type { ChangeStream } from "../collection/local/feed.ts";
 import { FrozenValues } from "../collection/local/frozen-values.ts";

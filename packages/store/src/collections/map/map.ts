@@ -13,8 +13,8 @@ import { type CollectionKey, decodeKey } from "../../engine/encoding/key-format.
 import { Keys, type WatchedKeys } from "../../engine/encoding/keys.ts";
 import type { Values } from "../../engine/encoding/values.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
+import { attachedName, type Placed, spaceIn } from "../../engine/spaces/names.ts";
 import type { Entry, Key } from "../../engine/table.ts";
-import { attachedName, type Placed, spaceIn } from "../../spaces/names.ts";
 import { requestOverheadBytes } from "../collection/config.ts";
 import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
 import type { ChangeStream } from "../collection/local/feed.ts";

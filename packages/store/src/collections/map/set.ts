@@ -4,7 +4,7 @@ import type { CollectionDefinition } from "../../client/definition.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import { Keys, type WatchedKeys } from "../../engine/encoding/keys.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
-import { type SpaceOptions, spaceIn } from "../../spaces/names.ts";
+import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
 import type { ChangeStream } from "../collection/local/feed.ts";
 import { followCollection } from "../collection/local/replica.ts";
 import {

@@ -8,11 +8,11 @@ import {
   type OptionNames,
 } from "@mosaik/primitives";
 import { type Executor, KeyspaceClient } from "../../client/client.ts";
+import { runTransaction } from "../../client/transaction/transaction.ts";
 import { transactionTimeoutMs } from "../../config.ts";
 import { describePlace } from "../../engine/encoding/errors.ts";
 import type { Values } from "../../engine/encoding/values.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { runTransaction } from "../../transaction/transaction.ts";
 import { lifetimeOf, type TtlOptions, ttlOptions } from "../collection/options.ts";
 import { encodeToFit, type Slot } from "../collection/remote-values.ts";
 import { getValue, swapEntry } from "./operations.ts";

@@ -2,7 +2,7 @@ import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import type { Keys } from "../../engine/encoding/keys.ts";
 import type { Entry, Key, Range } from "../../engine/table.ts";
-import type { Change } from "../../wire.ts";
+import type { Change } from "../../engine/wire.ts";
 import type { FrozenValues } from "../collection/local/frozen-values.ts";
 import { CollectionReplica, type ReplicaSource } from "../collection/local/replica.ts";
 import { firstItems } from "../collection/local/replica-table.ts";

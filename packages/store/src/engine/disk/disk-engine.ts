@@ -2,7 +2,6 @@ import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
 import { allocateBytes } from "@mosaik/primitives/binary";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { bookkeepingBytes, type DiskLimits, largeValueBytes } from "../../config.ts";
-import { decodeData, encodeData } from "../../wire.ts";
 import type { Engine, EngineSnapshot } from "../engine.ts";
 import {
   afterAllKeys,
@@ -14,6 +13,7 @@ import {
   LazyEntry,
   type Range,
 } from "../table.ts";
+import { decodeData, encodeData } from "../wire.ts";
 import { type BlockBuffers, EntryBlock, type Pointer } from "./block.ts";
 import { damaged, type RowChange, type RowReader, type RowStore } from "./row-store.ts";
 import { overwrittenBytesMax, UnsavedValues } from "./unsaved-values.ts";

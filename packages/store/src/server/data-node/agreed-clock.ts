@@ -3,7 +3,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { clockRate, clockRoundMs, dataNodeDialTimeoutMs } from "../../config.ts";
 import type { Stamp } from "../../engine/commands.ts";
 import { keepData } from "../../engine/rights.ts";
-import { type KeyspaceLink, keyspaceProtocol } from "../../wire.ts";
+import { type KeyspaceLink, keyspaceProtocol } from "../../engine/wire.ts";
 
 /** A clock reading, and the monotonic time at which it was taken. */
 interface Reading {

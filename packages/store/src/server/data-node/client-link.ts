@@ -15,8 +15,8 @@ import type { Reservation } from "../../engine/head.ts";
 import { call, type Requirement } from "../../engine/operation.ts";
 import type { Registry } from "../../engine/registry.ts";
 import { encodeRead } from "../../engine/requests.ts";
-import type { Subject } from "../../spaces/names.ts";
-import { findWhereabouts } from "../../spaces/whereabouts.ts";
+import type { Subject } from "../../engine/spaces/names.ts";
+import { findWhereabouts } from "../../engine/spaces/whereabouts.ts";
 import {
   type DataNodeStatus,
   type KeyspaceLink,
@@ -25,7 +25,7 @@ import {
   numberedBytes,
   type Reply,
   type Request,
-} from "../../wire.ts";
+} from "../../engine/wire.ts";
 import { ClientRights, encodeRefusal, unmetError } from "./client-rights.ts";
 import type { LeaseAudits } from "./lease-audits.ts";
 import type { KeyspaceMember } from "./member.ts";

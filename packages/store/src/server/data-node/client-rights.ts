@@ -24,7 +24,7 @@ import {
 } from "../../engine/requests.ts";
 import { needsOfCall, needToRead } from "../../engine/rights.ts";
 import { type Key, prefixRange } from "../../engine/table.ts";
-import type { Numbered } from "../../wire.ts";
+import type { Numbered } from "../../engine/wire.ts";
 
 /** What the check of a frame has found. */
 export interface FrameVerdict {

@@ -2,7 +2,7 @@ import { every, isMosaikError, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { wasRefused } from "@mosaik/transport/advanced";
 import { crashCheck } from "../../config.ts";
-import { keyspaceProtocol } from "../../wire.ts";
+import { keyspaceProtocol } from "../../engine/wire.ts";
 import type { LeaseTimers, TimedHolder } from "./lease-timers.ts";
 
 /** The holder of non-exclusive leases, to which the leader has no connection. */

@@ -14,6 +14,7 @@ import { type LogFacts, OncePerTurn } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import type { ServiceContext } from "@mosaik/transport";
 import type { LocalReader } from "../../client/local-readers.ts";
+import { dataNodeOffer, nodesOffering, spaceOffer } from "../../client/offers.ts";
 import { logMemoryBytes, peerLimits } from "../../config.ts";
 import type { LoggedChange } from "../../engine/change-log.ts";
 import {
@@ -27,16 +28,15 @@ import {
 import { type DataEngine, DiskMachine } from "../../engine/disk/disk-machine.ts";
 import { isEngineFailure, memoryEngine, unlessEngineFails } from "../../engine/engine.ts";
 import type { Capacity, ReservationState } from "../../engine/head.ts";
-import { builtInKinds } from "../../engine/kinds.ts";
 import { KeyspaceMachine, type MachineHost } from "../../engine/machine.ts";
 import { Registry } from "../../engine/registry.ts";
 import { keepData } from "../../engine/rights.ts";
-import { keyspaceMachineName } from "../../spaces/machine-names.ts";
-import { defaultSpace } from "../../spaces/names.ts";
-import { dataNodeOffer, nodesOffering, spaceOffer } from "../../spaces/offers.ts";
-import { type DataNodeStatus, keyspaceProtocol } from "../../wire.ts";
+import { keyspaceMachineName } from "../../engine/spaces/machine-names.ts";
+import { defaultSpace } from "../../engine/spaces/names.ts";
+import { type DataNodeStatus, keyspaceProtocol } from "../../engine/wire.ts";
 import { ScheduleTimers } from "../../work/jobs/schedule/schedule-timers.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
+import { builtInKinds } from "../kinds.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
 import { ClientRights } from "./client-rights.ts";

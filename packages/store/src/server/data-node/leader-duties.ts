@@ -3,10 +3,10 @@ import type { ServiceContext } from "@mosaik/transport";
 import { clockRoundMs, frameWritesMax, recordOverheadBytes, retryBackoff } from "../../config.ts";
 import { type Stamp, splitParts } from "../../engine/commands.ts";
 import { unlessEngineFails } from "../../engine/engine.ts";
+import { expireLeases } from "../../engine/lock/ending-operations.ts";
+import { leasesCollection } from "../../engine/lock/lease-operations.ts";
 import { call } from "../../engine/operation.ts";
 import { decodeFailure, encodeWrite } from "../../engine/requests.ts";
-import { expireLeases } from "../../lock/ending-operations.ts";
-import { leasesCollection } from "../../lock/lease-operations.ts";
 import { schedulesCollection } from "../../work/jobs/schedule/record-operations.ts";
 import type { KeyspaceMember } from "./member.ts";
 

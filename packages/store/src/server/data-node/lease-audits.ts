@@ -2,6 +2,14 @@ import type { PeerId, Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { leaseAuditMs, leaseBatchMax } from "../../config.ts";
 import { unlessEngineFails } from "../../engine/engine.ts";
+import { revokeLease } from "../../engine/lock/ending-operations.ts";
+import {
+  leasePrefix,
+  leasesCollection,
+  needsOfLease,
+  noticesCollection,
+  readLease,
+} from "../../engine/lock/lease-operations.ts";
 import { call } from "../../engine/operation.ts";
 import type { Registry } from "../../engine/registry.ts";
 import { encodeWrite } from "../../engine/requests.ts";
@@ -13,14 +21,6 @@ import {
   type Range,
   take,
 } from "../../engine/table.ts";
-import { revokeLease } from "../../lock/ending-operations.ts";
-import {
-  leasePrefix,
-  leasesCollection,
-  needsOfLease,
-  noticesCollection,
-  readLease,
-} from "../../lock/lease-operations.ts";
 import { ClientRights, unmetError } from "./client-rights.ts";
 import type { KeyspaceMember } from "./member.ts";
 

@@ -3,9 +3,7 @@ import { leaseMsDefault, longLocksMax } from "../../config.ts";
 import type { LoggedChange } from "../../engine/change-log.ts";
 import type { LongLock, ReplacedState } from "../../engine/commands.ts";
 import { unlessEngineFails } from "../../engine/engine.ts";
-import type { KeyspaceMachine } from "../../engine/machine.ts";
-import { type Entry, prefixRange } from "../../engine/table.ts";
-import type { Silence } from "../../lock/ending-operations.ts";
+import type { Silence } from "../../engine/lock/ending-operations.ts";
 import {
   holderOf,
   holdersCollection,
@@ -14,7 +12,9 @@ import {
   readHolder,
   readLease,
   sortPrefix,
-} from "../../lock/lease-operations.ts";
+} from "../../engine/lock/lease-operations.ts";
+import type { KeyspaceMachine } from "../../engine/machine.ts";
+import { type Entry, prefixRange } from "../../engine/table.ts";
 
 /** A holder, with the version of the renewal that was timed. */
 export type TimedHolder = Pick<Silence, "holder" | "renewedAt">;

@@ -10,6 +10,7 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
+import { dataNodeOffer, spaceOffer } from "../../client/offers.ts";
 import {
   dataNodeDialTimeoutMs,
   lookAroundMs,
@@ -17,8 +18,7 @@ import {
   splitReportMs,
 } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
-import { dataNodeOffer, spaceOffer } from "../../spaces/offers.ts";
-import { type DataNodeStatus, keyspaceProtocol } from "../../wire.ts";
+import { type DataNodeStatus, keyspaceProtocol } from "../../engine/wire.ts";
 import type { KeyspaceGroup } from "./member.ts";
 
 /** What {@link OtherKeyspaces} needs of its data node. */

@@ -14,7 +14,7 @@ import { missingGrant, type ServiceContext, type ServiceFactory } from "@mosaik/
 import { localReaders } from "../../client/local-readers.ts";
 import { quotaBytesMin, servedSpacesMax } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
-import { checkSpace, defaultSpace } from "../../spaces/names.ts";
+import { checkSpace, defaultSpace } from "../../engine/spaces/names.ts";
 import { version } from "../../version.ts";
 import type { DataNode, DataNodeOptions } from "./data-node-api.ts";
 

@@ -1,14 +1,14 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { keepData } from "../../engine/rights.ts";
-import { defaultSpace } from "../../spaces/names.ts";
 import {
   dataNodeOffer,
   everySpaceOffer,
   offeredSpaces,
   spaceOfferKind,
-} from "../../spaces/offers.ts";
+} from "../../client/offers.ts";
+import { keepData } from "../../engine/rights.ts";
+import { defaultSpace } from "../../engine/spaces/names.ts";
 
 /**
  * Offers the default space in place of every other, until it sees a data node of another space. The offer never comes

@@ -1,7 +1,7 @@
 import { invariant } from "@mosaik/primitives";
 import { withFacts } from "@mosaik/transport/advanced";
 import { quotaBytesDefault } from "../../config.ts";
-import { defaultSpace } from "../../spaces/names.ts";
+import { defaultSpace } from "../../engine/spaces/names.ts";
 import type { Reporter } from "../diagnostics/reporter.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
 import { type DataNodeInit, type RunningSpace, startSpace } from "./data-node.ts";

@@ -3,9 +3,9 @@ import { messageBytesTarget, peerLimits } from "../../config.ts";
 import { changeBytes, type LoggedChange } from "../../engine/change-log.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import type { CollectionRef, Requirement } from "../../engine/operation.ts";
+import { subjectOf } from "../../engine/spaces/names.ts";
 import type { Key } from "../../engine/table.ts";
-import { subjectOf } from "../../spaces/names.ts";
-import { type Change, encodeChanges, type KeyspaceLink } from "../../wire.ts";
+import { type Change, encodeChanges, type KeyspaceLink } from "../../engine/wire.ts";
 
 /** One client's watch of the keys of a collection that begin with a prefix. */
 export interface ServedWatch {

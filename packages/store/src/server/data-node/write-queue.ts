@@ -2,8 +2,8 @@ import { type Clock, equalBytes, TokenBucket } from "@mosaik/primitives";
 import { ByteReader } from "@mosaik/primitives/binary";
 import { peerLimits } from "../../config.ts";
 import type { CommandResult, FrameFailure, WriteFrame } from "../../engine/commands.ts";
+import { renewLeases } from "../../engine/lock/lease-operations.ts";
 import { readCallCount, readTarget } from "../../engine/requests.ts";
-import { renewLeases } from "../../lock/lease-operations.ts";
 import { RequestRate } from "./request-rate.ts";
 
 /** The link over which frames have come. */

@@ -2,9 +2,9 @@ import { every } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { metricsIntervalMs } from "../../config.ts";
 import { unlessEngineFails } from "../../engine/engine.ts";
-import { leasesCollection } from "../../lock/lease-operations.ts";
-import { defaultSpace } from "../../spaces/names.ts";
-import type { DataNodeStatus } from "../../wire.ts";
+import { leasesCollection } from "../../engine/lock/lease-operations.ts";
+import { defaultSpace } from "../../engine/spaces/names.ts";
+import type { DataNodeStatus } from "../../engine/wire.ts";
 import { schedulePage } from "../../work/jobs/schedule/operations.ts";
 import {
   noNextMs,

@@ -1,8 +1,8 @@
 import { defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { servedSpacesMax } from "../../config.ts";
-import { movePhases } from "../../spaces/move.ts";
-import { isSpaceName } from "../../spaces/names.ts";
+import { movePhases } from "../../engine/spaces/move.ts";
+import { isSpaceName } from "../../engine/spaces/names.ts";
 import { reportLimits } from "./limits.ts";
 
 const spaceName = v.pipe(v.string(), v.check(isSpaceName));

@@ -1,8 +1,8 @@
 import { peekSnapshot } from "@mosaik/groups";
 import type { Head } from "../../engine/head.ts";
 import { readChunk } from "../../engine/snapshot.ts";
-import { spaceOfMachine } from "../../spaces/machine-names.ts";
-import { noPastMoves, type PastMoves } from "../../spaces/move.ts";
+import { spaceOfMachine } from "../../engine/spaces/machine-names.ts";
+import { noPastMoves, type PastMoves } from "../../engine/spaces/move.ts";
 import { keyspaceMachine } from "../data-node/data-node.ts";
 
 /** What a snapshot says about the space that it was taken of. */

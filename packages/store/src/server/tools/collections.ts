@@ -4,8 +4,8 @@ import { catalogPages, type Keyspace } from "../../client/keyspace.ts";
 import { reservedPrefix } from "../../config.ts";
 import { catalogCollection, dropCollection, probe } from "../../engine/common-operations.ts";
 import { type CollectionInfo, type CollectionRef, call } from "../../engine/operation.ts";
+import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
 import { isQueueOrLog } from "../../engine/stored-collection.ts";
-import { type SpaceOptions, spaceIn } from "../../spaces/names.ts";
 import { type FindOptions, findByName } from "./find.ts";
 import {
   type CollectionReport,

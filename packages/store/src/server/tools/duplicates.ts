@@ -1,10 +1,10 @@
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { catalogPages } from "../../client/keyspace.ts";
 import { reservedPrefix } from "../../config.ts";
-import { isInSet } from "../../spaces/move.ts";
-import { readMove } from "../../spaces/move-plan.ts";
-import { ownerOf, type Subject } from "../../spaces/names.ts";
+import { isInSet } from "../../engine/spaces/move.ts";
+import { ownerOf, type Subject } from "../../engine/spaces/names.ts";
 import { listSchedulesIn } from "../../work/jobs/schedule/schedule-records.ts";
+import { readMove } from "../mover/move-plan.ts";
 import { listLocks } from "./locks.ts";
 
 /** The most names that are compared for each space. */

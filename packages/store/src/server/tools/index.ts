@@ -8,19 +8,18 @@ export { catalogPages } from "../../client/keyspace.ts";
 export { requestTimeoutMs } from "../../config.ts";
 export { OpaqueValue } from "../../engine/encoding/any-value.ts";
 export type { LockSort } from "../../engine/rights.ts";
-export type { LockListing, LockReport } from "../../lock/listing-operations.ts";
-export type { Move, MoveSet } from "../../spaces/move.ts";
-export { type MovePlan, type MoveRequest, planMove, readMove } from "../../spaces/move-plan.ts";
+export type { Move, MoveSet } from "../../engine/spaces/move.ts";
+export type { ConsumerGroupReport } from "../../work/event-log/operations/group-report.ts";
+export { type ErrorChain, errorTitles, parseErrorChain } from "../../work/jobs/error-chain.ts";
+export { listSchedulesIn } from "../../work/jobs/schedule/schedule-records.ts";
+export { type MovePlan, type MoveRequest, planMove, readMove } from "../mover/move-plan.ts";
 export {
   cancelMove,
   type MoveOptions,
   type MoveProgress,
   type MoveResult,
   moveData,
-} from "../../spaces/mover.ts";
-export type { ConsumerGroupReport } from "../../work/event-log/operations/group-report.ts";
-export { type ErrorChain, errorTitles, parseErrorChain } from "../../work/jobs/error-chain.ts";
-export { listSchedulesIn } from "../../work/jobs/schedule/schedule-records.ts";
+} from "../mover/mover.ts";
 export {
   describeCollection,
   describeListed,
@@ -39,6 +38,7 @@ export {
   writeEntries,
 } from "./entries.ts";
 export { findByName } from "./find.ts";
+export type { LockListing, LockReport } from "./lock-operations.ts";
 export { countLeases, endLeases, type LeaseChoice, listLocks } from "./locks.ts";
 export {
   type NamedLog,

@@ -1,17 +1,17 @@
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { Keyspace } from "../../client/keyspace.ts";
+import { nameKey } from "../../client/lock/names.ts";
+import { revokeLease } from "../../engine/lock/ending-operations.ts";
+import { leasesCollection } from "../../engine/lock/lease-operations.ts";
 import { call } from "../../engine/operation.ts";
-import { revokeLease } from "../../lock/ending-operations.ts";
-import { leasesCollection } from "../../lock/lease-operations.ts";
+import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
 import {
   findLeases,
   type LockListing,
   type LockReport,
   lockCollections,
   readLocks,
-} from "../../lock/listing-operations.ts";
-import { nameKey } from "../../lock/names.ts";
-import { type SpaceOptions, spaceIn } from "../../spaces/names.ts";
+} from "./lock-operations.ts";
 import { findCollection, toolsCollection } from "./operations.ts";
 
 /**

@@ -14,14 +14,14 @@ import { anyValue } from "../../engine/encoding/any-value.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import { findCodec } from "../../engine/encoding/value-format.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
-import { spaceIn } from "../../spaces/names.ts";
+import { spaceIn } from "../../engine/spaces/names.ts";
 import type { ConsumerGroup } from "../../work/event-log/consumer-group.ts";
 import { EventFormat } from "../../work/event-log/event-format.ts";
 import { EventLog } from "../../work/event-log/event-log.ts";
 import { parseGroupName } from "../../work/event-log/group-names.ts";
 import { duplicateWindowMsDefault } from "../../work/jobs/config.ts";
-import { queueDefinition } from "../../work/jobs/queue/define-queue.ts";
-import type { Queue } from "../../work/jobs/queue/queue.ts";
+import { queueDefinition } from "../../work/jobs/define-queue.ts";
+import type { Queue } from "../../work/jobs/queue/base-queue.ts";
 import { type FindOptions, findByName } from "./find.ts";
 
 /** A queue that was opened by name. It has no `work`, because a worker stores the rules of its definition. */

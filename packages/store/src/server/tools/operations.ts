@@ -12,7 +12,6 @@ import {
   type ReadOperation,
 } from "../../engine/operation.ts";
 import { need, needToList } from "../../engine/rights.ts";
-import { findLeases, readLocks } from "../../lock/listing-operations.ts";
 import {
   type ConsumerGroupReport,
   describeGroup,
@@ -20,6 +19,7 @@ import {
 import { readLogHead } from "../../work/event-log/operations/log-layout.ts";
 import { jobStates } from "../../work/jobs/queue/operations/job-record.ts";
 import { type QueueStatus, readQueueStatus } from "../../work/jobs/queue/operations/queue-head.ts";
+import { findLeases, readLocks } from "./lock-operations.ts";
 
 /** A collection, a job queue, an event log or a consumer group, with its size and its status. */
 export interface CollectionReport {

@@ -2,8 +2,8 @@ import { checkInteger, checkOptions, checkType, inBatches, waitOptions } from "@
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { collectionNameMax } from "../../config.ts";
 import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
+import { checkNoSeparator } from "../../engine/spaces/names.ts";
 import type { Key } from "../../engine/table.ts";
-import { checkNoSeparator } from "../../spaces/names.ts";
 import { oneWrite } from "../jobs/queue/batches.ts";
 import { decodeJobId } from "../jobs/queue/job-format.ts";
 import { readJobPage } from "../jobs/queue/operations/listing.ts";

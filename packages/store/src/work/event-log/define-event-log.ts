@@ -18,7 +18,7 @@ import {
   type TransactionExecutor,
 } from "../../client/definition.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../spaces/names.ts";
+import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
 import { duplicateWindowMsDefault } from "../jobs/config.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
 import { withSpanContext } from "../jobs/spans.ts";

@@ -1,5 +1,5 @@
 import type { WaitOptions } from "../../client/client.ts";
-import type { Transaction, TransactionOptions } from "../../transaction/transaction.ts";
+import type { Transaction, TransactionOptions } from "../../client/transaction/transaction.ts";
 import type { JobRetry } from "../jobs/queue/job.ts";
 import type { WorkOptions } from "../jobs/worker/worker-api.ts";
 

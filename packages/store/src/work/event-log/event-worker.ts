@@ -7,11 +7,12 @@ import {
   type OptionNames,
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
+import { runTransaction } from "../../client/transaction/transaction.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { runTransaction } from "../../transaction/transaction.ts";
 import { PermanentError } from "../jobs/failure.ts";
 import { idempotencyKeyOf } from "../jobs/idempotency-key.ts";
 import { encodeJobId } from "../jobs/queue/job-format.ts";
+import type { EventFacts } from "../jobs/queue/operations/feed-record.ts";
 import { defaultQueueRules } from "../jobs/queue/operations/limits.ts";
 import { readSettings } from "../jobs/queue/settings.ts";
 import { type RunFormat, unlessAborted } from "../jobs/worker/run.ts";
@@ -19,7 +20,6 @@ import { readWorkOptions, Worker } from "../jobs/worker/worker.ts";
 import type { JobRun, JobWorker } from "../jobs/worker/worker-api.ts";
 import type { EventHandler, EventRun, WorkEventsOptions } from "./event-api.ts";
 import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
-import type { EventFacts } from "./operations/feed-record.ts";
 import { acknowledgeEvent, createGroup } from "./operations/group-operations.ts";
 
 /** The names of a log and of one of its groups, and the queue of that group. */

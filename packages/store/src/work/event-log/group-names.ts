@@ -1,5 +1,5 @@
 import type { CollectionRef } from "../../engine/operation.ts";
-import { companionOf, companionSeparator } from "../../spaces/names.ts";
+import { companionOf, companionSeparator } from "../../engine/spaces/names.ts";
 
 /** The queue of a consumer group, which is a companion of its log. */
 export function groupRef(log: CollectionRef, group: string): CollectionRef {

@@ -9,7 +9,6 @@
  * @module
  */
 
-export { PermanentError, RetryLaterError, type RetryLaterOptions } from "./failure.ts";
 export {
   defineQueue,
   type JobKeyLimits,
@@ -17,7 +16,15 @@ export {
   type JobRetention,
   type QueueDefinition,
   type QueueOptions,
-} from "./queue/define-queue.ts";
+} from "./define-queue.ts";
+export { PermanentError, RetryLaterError, type RetryLaterOptions } from "./failure.ts";
+export type {
+  JobScheduleOptions,
+  JobsPageOptions,
+  ListJobsOptions,
+  Queue,
+  QueueHistoryOptions,
+} from "./queue/base-queue.ts";
 export type {
   AddedJob,
   AddResult,
@@ -41,13 +48,6 @@ export type {
   QueueTotals,
 } from "./queue/operations/queue-head.ts";
 export type { WorkerInfo } from "./queue/operations/workers.ts";
-export type {
-  JobScheduleOptions,
-  JobsPageOptions,
-  ListJobsOptions,
-  Queue,
-  QueueHistoryOptions,
-} from "./queue/queue.ts";
 export type { TransactionQueue } from "./queue/transaction-queue.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./queue/watch.ts";
 export type { ThreadRun, ThreadWorkOptions } from "./thread/thread-api.ts";

@@ -4,7 +4,7 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import { checkCollectionName } from "../../client/definition.ts";
 import { collectionNameMax } from "../../config.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
-import { checkSpace, defaultSpace } from "../../spaces/names.ts";
+import { checkSpace, defaultSpace } from "../../engine/spaces/names.ts";
 import { logParts } from "../event-log/define-event-log.ts";
 import type { EventOptions } from "../event-log/event-api.ts";
 import { eventOptions } from "../event-log/event-format.ts";

@@ -8,9 +8,9 @@ import type {
   WorkloadRun,
 } from "@mosaik/simulator";
 import { z } from "zod";
+import type { Transaction } from "../../../src/client/transaction/transaction.ts";
 import { defineMap } from "../../../src/collections/map/map.ts";
 import { reservationLimits, reservationMs } from "../../../src/config.ts";
-import type { Transaction } from "../../../src/transaction/transaction.ts";
 import { contentionBugs } from "./planted-bugs.ts";
 
 /** The busy counter `views`, the `total` into which transactions move it, and the number of `orders`. */

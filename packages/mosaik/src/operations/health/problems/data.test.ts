@@ -1,6 +1,6 @@
 import type { DataNodeReport } from "@mosaik/store";
 import { expect, test } from "vitest";
-import { spaceOffer } from "../../../../../store/src/spaces/offers.ts";
+import { spaceOffer } from "../../../../../store/src/client/offers.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { assessNetwork } from "../verdict.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { ChangeListener } from "../../../client/subscriptions.ts";
-import type { Change } from "../../../wire.ts";
+import type { Change } from "../../../engine/wire.ts";
 import { Feed } from "./feed.ts";
 
 // Over one healthy link, pages and changes arrive in the order of their versions. After a change of data node, or if

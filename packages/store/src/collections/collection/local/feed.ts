@@ -3,7 +3,7 @@ import type { KeyspaceClient } from "../../../client/client.ts";
 import { readPage } from "../../../engine/common-operations.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import { type Entry, type Key, keyAfter, prefixRange, type Range } from "../../../engine/table.ts";
-import type { Change } from "../../../wire.ts";
+import type { Change } from "../../../engine/wire.ts";
 import { bufferedChangeBytes, loadBackoff } from "../config.ts";
 import { ReplicaTable } from "./replica-table.ts";
 

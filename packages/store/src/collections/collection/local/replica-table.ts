@@ -8,7 +8,7 @@ import {
   type Range,
   type ReadonlyTable,
 } from "../../../engine/table.ts";
-import type { Change } from "../../../wire.ts";
+import type { Change } from "../../../engine/wire.ts";
 
 /** A copy of the entries of a collection in this process. Like every table, it hides entries that have expired. */
 export class ReplicaTable implements ReadonlyTable {

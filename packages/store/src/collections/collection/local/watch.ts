@@ -9,7 +9,7 @@ import {
 import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
-import type { Change } from "../../../wire.ts";
+import type { Change } from "../../../engine/wire.ts";
 import { watchBufferBytesMax } from "../config.ts";
 import {
   type ChangeStream,

@@ -18,6 +18,7 @@ import { reserveRetryMs } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
 import type { Key, ReadonlyTable, Table } from "../../../engine/table.ts";
+import type { EventFacts, FeedRecord, Loan } from "../../jobs/queue/operations/feed-record.ts";
 import { ranks } from "../../jobs/queue/operations/job-index.ts";
 import type { JobRecord } from "../../jobs/queue/operations/job-record.ts";
 import { defaultQueueRules, queueLimits } from "../../jobs/queue/operations/limits.ts";
@@ -27,7 +28,6 @@ import type { QueueHead, QueueRules } from "../../jobs/queue/operations/queue-he
 import { noValue, valueKey } from "../../jobs/queue/operations/queue-keys.ts";
 import { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import { parseGroupName } from "../group-names.ts";
-import type { EventFacts, FeedRecord, Loan } from "./feed-record.ts";
 import { logLimits } from "./limits.ts";
 import {
   type Block,

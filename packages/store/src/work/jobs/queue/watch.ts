@@ -1,7 +1,7 @@
 import { onAbort } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
-import type { Change } from "../../../wire.ts";
+import type { Change } from "../../../engine/wire.ts";
 import { queueWatchBytesMax, watchedChangeBytes } from "../config.ts";
 import type { JobStatus } from "./job.ts";
 import { decodeJobId, type JobFormat } from "./job-format.ts";

@@ -18,6 +18,7 @@ import { type Layout, layout } from "@mosaik/primitives/binary";
 import { cronLengthMax, lockNameBytesMax, scheduleEveryMs } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import { type CollectionRef, collectionLayout, keyLayout } from "../../../engine/operation.ts";
+import type { Subject } from "../../../engine/spaces/names.ts";
 import {
   counterKey,
   type Entry,
@@ -25,7 +26,6 @@ import {
   type ReadonlyTable,
   type Table,
 } from "../../../engine/table.ts";
-import type { Subject } from "../../../spaces/names.ts";
 import {
   counterLayout,
   deadlineMsLayout,

@@ -1,10 +1,10 @@
 import { checkInteger, checkOptions, checkType } from "@mosaik/primitives";
 import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
+import { nameKey } from "../../../client/lock/names.ts";
 import { cronLengthMax, scheduleEveryMs } from "../../../config.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
+import { about } from "../../../engine/spaces/names.ts";
 import type { Key } from "../../../engine/table.ts";
-import { nameKey } from "../../../lock/names.ts";
-import { about } from "../../../spaces/names.ts";
 import { deleteSchedule, readSchedules, storeSchedule } from "./operations.ts";
 import {
   noNextMs,

@@ -7,9 +7,9 @@ import {
   sleep,
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../../client/client.ts";
+import type { Leadership } from "../../../client/lock/lock.ts";
 import { clockRoundMs, dialBackoff, scheduleAttemptsMax } from "../../../config.ts";
 import { type Call, type CollectionRef, call } from "../../../engine/operation.ts";
-import type { Leadership } from "../../../lock/lock.ts";
 import { advanceSchedule, finishRun, type ScheduleUpdate, storeSchedule } from "./operations.ts";
 import {
   type ScheduleProgress,

@@ -2,9 +2,9 @@ import { checkOptions, checkType, type OptionNames, waitOptions } from "@mosaik/
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { WaitOptions } from "../../../client/client.ts";
 import type { Keyspace } from "../../../client/keyspace.ts";
-import { Campaigns, type ElectionOptions } from "../../../lock/campaigns.ts";
-import { lockRef } from "../../../lock/names.ts";
-import { schedulersCollection } from "../../../lock/operations.ts";
+import { Campaigns, type ElectionOptions } from "../../../client/lock/campaigns.ts";
+import { lockRef } from "../../../client/lock/names.ts";
+import { schedulersCollection } from "../../../engine/lock/operations.ts";
 import { schedulesCollection } from "./record-operations.ts";
 import {
   type CronOptions,

@@ -8,10 +8,10 @@ import {
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { callAs, currentCaller, RunScope } from "../../../client/run-scope.ts";
+import { runTransaction, type Transaction } from "../../../client/transaction/transaction.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import { queueMetrics } from "../../../server/diagnostics/metrics.ts";
-import { runTransaction, type Transaction } from "../../../transaction/transaction.ts";
 import {
   compensationAttemptsMin,
   lullMs,

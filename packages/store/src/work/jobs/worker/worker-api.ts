@@ -1,5 +1,5 @@
 import type { WaitOptions } from "../../../client/client.ts";
-import type { Transaction, TransactionOptions } from "../../../transaction/transaction.ts";
+import type { Transaction, TransactionOptions } from "../../../client/transaction/transaction.ts";
 import type { JobSteps } from "../workflow/step-api.ts";
 
 /** One run of a job. It is the second argument of the handler. */

@@ -1,6 +1,6 @@
 import type { WaitOptions } from "../../../client/client.ts";
 import type { CollectionDefinition } from "../../../client/definition.ts";
-import type { Transaction, TransactionOptions } from "../../../transaction/transaction.ts";
+import type { Transaction, TransactionOptions } from "../../../client/transaction/transaction.ts";
 import type { JobOptions, JobRetry } from "../queue/job.ts";
 import type { SignalDefinition } from "./define-signal.ts";
 import type { StepKind, StepState } from "./operations/step-layout.ts";

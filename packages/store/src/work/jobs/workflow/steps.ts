@@ -13,14 +13,14 @@ import {
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { callAs, currentCaller, type RunScope } from "../../../client/run-scope.ts";
-import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
-import { type CollectionRef, call } from "../../../engine/operation.ts";
-import type { Key } from "../../../engine/table.ts";
 import {
   runTransaction,
   type Transaction,
   type TransactionOptions,
-} from "../../../transaction/transaction.ts";
+} from "../../../client/transaction/transaction.ts";
+import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
+import { type CollectionRef, call } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
 import {
   describeFailure,
   firstLine,

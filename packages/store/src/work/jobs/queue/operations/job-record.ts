@@ -2,8 +2,8 @@ import { invariant } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { keyLayout } from "../../../../engine/operation.ts";
 import type { Entry, Key, ReadonlyTable } from "../../../../engine/table.ts";
-import type { Change } from "../../../../wire.ts";
-import { type EventFacts, eventFactsLayout } from "../../../event-log/operations/feed-record.ts";
+import type { Change } from "../../../../engine/wire.ts";
+import { type EventFacts, eventFactsLayout } from "./feed-record.ts";
 import {
   counterLayout,
   durationLayout,

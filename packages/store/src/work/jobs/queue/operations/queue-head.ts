@@ -1,6 +1,6 @@
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import type { ReadonlyTable } from "../../../../engine/table.ts";
-import { type FeedRecord, feedLayout } from "../../../event-log/operations/feed-record.ts";
+import { type FeedRecord, feedLayout } from "./feed-record.ts";
 import { counterLayout, durationLayout } from "./fields.ts";
 import type { JobState } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";

@@ -1,16 +1,16 @@
 import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import {
+  findOwnLease,
+  leaseIdLayout,
+  leasesCollection,
+} from "../../../../engine/lock/lease-operations.ts";
+import {
   type CollectionRef,
   defineWrite,
   type WriteContext,
   type WriteOperation,
 } from "../../../../engine/operation.ts";
-import {
-  findOwnLease,
-  leaseIdLayout,
-  leasesCollection,
-} from "../../../../lock/lease-operations.ts";
 import { attachGroup } from "../../../event-log/operations/feed.ts";
 import { type Start, startLayout } from "../../../event-log/operations/log-layout.ts";
 import { change } from "./change.ts";

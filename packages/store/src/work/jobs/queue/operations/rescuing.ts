@@ -1,11 +1,11 @@
-import type { EndedLease } from "../../../../engine/operation.ts";
-import { type Key, prefixRange, take } from "../../../../engine/table.ts";
 import {
   leasesCollection,
   noticesCollection,
   readLease,
   sortPrefix,
-} from "../../../../lock/lease-operations.ts";
+} from "../../../../engine/lock/lease-operations.ts";
+import type { EndedLease } from "../../../../engine/operation.ts";
+import { type Key, prefixRange, take } from "../../../../engine/table.ts";
 import { feedOf } from "../../../event-log/operations/feed.ts";
 import { isCompensating } from "../../workflow/operations/compensation.ts";
 import { failAttempt } from "./attempts.ts";

@@ -1,5 +1,6 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
+import { holderOf, leasePrefix } from "../../../../engine/lock/lease-operations.ts";
 import { keyLayout, type Payer, type WriteContext } from "../../../../engine/operation.ts";
 import {
   counterKey,
@@ -11,7 +12,6 @@ import {
   type Table,
   take,
 } from "../../../../engine/table.ts";
-import { holderOf, leasePrefix } from "../../../../lock/lease-operations.ts";
 import { counterLayout, durationLayout } from "./fields.ts";
 import { ranks } from "./job-index.ts";
 import { type JobRecord, readJobRecord } from "./job-record.ts";

@@ -1,0 +1,75 @@
+import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives";
+import type { Service, ServiceFactory } from "@mosaik/transport";
+import { electionsCollection } from "../../engine/lock/operations.ts";
+import type { Keyspace } from "../keyspace.ts";
+import { Campaigns, type ElectionOptions } from "./campaigns.ts";
+import type { Leadership } from "./lock.ts";
+
+const optionNames: OptionNames<ElectionOptions> = { leaseMs: true, signal: true, space: true };
+
+/** The type of `node.elect`. */
+export interface Elections extends Service {
+  /**
+   * Runs a function on one node at a time, elected among the nodes that use this name (leader
+   * election).
+   *
+   * - If the leader crashes or is cut off, its `signal` aborts, and the function starts on another
+   *   node within five seconds, with the default `leaseMs`.
+   * - If the leader closes, the function gets five seconds to end, and then starts on the next node
+   *   at once.
+   * - If the function throws, the error is logged, and the function starts on another node, or on
+   *   this node after a pause.
+   * - While the data nodes are unreachable, the function runs nowhere, and `node.status` reports
+   *   the problem `election.blocked`.
+   *
+   * @param name - any string of 1 to 512 bytes.
+   * @returns The function's result, once it has returned on this node without losing the lease. The
+   * function then starts on the next node, so **a function that should run on only one node must
+   * not return before its signal aborts.**
+   * @throws `RangeError` if this node already takes part in an election with this name.
+   * @throws `CLOSED` if the node closes, or the reason of `signal` if it aborts, before the
+   * function has returned. If you ignore the promise, these two errors do not count as unhandled
+   * rejections.
+   * @example
+   * ```ts
+   * import { setTimeout as sleep } from "node:timers/promises";
+   *
+   * void node.elect("importer", async ({ signal }) => {
+   *   while (!signal.aborted) {
+   *     console.log("importing new files");
+   *     await sleep(60_000, undefined, { signal });
+   *   }
+   * });
+   * ```
+   */
+  <Result>(
+    name: string,
+    run: (leadership: Leadership) => Result | PromiseLike<Result>,
+    options?: ElectionOptions,
+  ): Promise<Result>;
+}
+
+/** `node.elect` as a service. */
+export function electService(): ServiceFactory<Elections, { data: Keyspace }> {
+  return {
+    dependencies: ["data"],
+    create: (_context, { data: { client } }) => {
+      const campaigns = new Campaigns(client, electionsCollection, "election");
+      // An async function would return a new promise, whose rejection at the node's close would count as unhandled.
+      const elect = <Result>(
+        name: string,
+        run: (leadership: Leadership) => Result | PromiseLike<Result>,
+        options?: ElectionOptions,
+      ): Promise<Result> => {
+        try {
+          checkOptions("elect()", options, optionNames);
+          checkType("the second argument of elect", "a function", run, typeof run === "function");
+          return campaigns.start(name, (leadership) => run(leadership), options ?? {});
+        } catch (error) {
+          return Promise.reject(error);
+        }
+      };
+      return Object.assign(elect, { close: () => campaigns.close() });
+    },
+  };
+}

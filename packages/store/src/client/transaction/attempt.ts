@@ -1,0 +1,352 @@
+import { abortable, fail, isMosaikError, MosaikError, ok, type Result } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
+import { incrementEntry } from "../../collections/map/operations.ts";
+import { lookAheadCallsMax } from "../../config.ts";
+import type { CollectionKeys } from "../../engine/head.ts";
+import { type Call, type CollectionRef, checkInput, inCollection } from "../../engine/operation.ts";
+import type { Key } from "../../engine/table.ts";
+import { spanOf } from "../../engine/transaction/range-set.ts";
+import type { KeyspaceClient, WaitOptions } from "../client.ts";
+import type { TransactionExecutor } from "../definition.ts";
+import { DraftContext } from "./draft-context.ts";
+import { DraftJournal, DraftTable } from "./draft-table.ts";
+import { type Need, Snapshot } from "./snapshot.ts";
+
+/** A call that waits for its turn, or for the entries that it needs. */
+interface PendingCall {
+  readonly call: Call;
+  readonly signal: AbortSignal | undefined;
+  /** Set if the call is left to the commit, unless the attempt has written its key. */
+  readonly postponed?: PostponedCall;
+  /** Set if something that it needs could not be fetched. */
+  failure?: { readonly error: unknown };
+  resolve(output: unknown): void;
+  reject(error: unknown): void;
+}
+
+/** A write of one key that is left to the commit. */
+interface PostponedCall {
+  readonly key: Key;
+  readonly call: Call;
+  check(output: unknown): void;
+}
+
+/**
+ * One attempt of a transaction. It runs the same operations as the data nodes, in the order of the calls, against
+ * tables of fetched entries and buffered writes. If an operation needs entries that have not been fetched, its writes
+ * are undone, the entries are fetched, and it runs again.
+ */
+export class Attempt implements TransactionExecutor {
+  readonly #client: KeyspaceClient;
+  readonly #snapshot: Snapshot;
+  readonly #context: DraftContext;
+  readonly #tables = new Map<string, DraftTable>();
+  readonly #deferred: Call[] = [];
+  readonly #required: Call[] = [];
+  /** For each table, the postponed writes in the order of their calls. */
+  readonly #postponed = new Map<DraftTable, PostponedCall[]>();
+  /** The postponed writes that have to run before the next pending call after all. */
+  readonly #due: PendingCall[] = [];
+  /** The errors of such writes. No callback can catch them, so they fail the transaction. */
+  readonly #dueErrors: unknown[] = [];
+  /** The calls of the ordinary `increment`. */
+  readonly #increments: Call[] = [];
+  #journal = new DraftJournal();
+  #pending: PendingCall[] = [];
+  #working: Promise<void> | undefined;
+  #conflict: MosaikError | undefined;
+  /** The errors of the calls that have failed after the callback returned, so that it could not handle them. */
+  #lateErrors: unknown[] | undefined;
+  #hasEnded = false;
+
+  /** @param signal - stops further fetches. */
+  constructor(client: KeyspaceClient, signal: AbortSignal) {
+    this.#client = client;
+    this.#snapshot = new Snapshot(client, signal);
+    this.#context = new DraftContext(client.context.peer, this.#snapshot, (ref) =>
+      this.#table(ref),
+    );
+  }
+
+  /**
+   * Set once the version that this attempt reads is no longer available. The transaction must then
+   * start again, whatever its callback does.
+   */
+  get conflict(): MosaikError | undefined {
+    return this.#conflict;
+  }
+
+  /** @throws `CLOSED` after the attempt; `INCOMPATIBLE` if the attempt uses the name with another kind or codec. */
+  open(collection: CollectionRef): void {
+    if (this.#hasEnded) {
+      const message =
+        `collection "${collection.name}": the transaction has ended, so this call was not carried out; ` +
+        "use tx and its handles only inside the callback, and await every call";
+      throw new MosaikError("CLOSED", message, { data: { collection: collection.name } });
+    }
+    this.#table(collection);
+  }
+
+  async run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output> {
+    const signal = options?.signal;
+    signal?.throwIfAborted();
+    const accepted = this.#accept(call);
+    if (accepted.operation === incrementEntry) this.#increments.push(accepted);
+    const output = new Promise((resolve, reject) => {
+      this.#enqueue({ call: accepted, signal, resolve, reject });
+    });
+    return (await (signal === undefined ? output : abortable(output, signal))) as Output; // the output of that call
+  }
+
+  defer(call: Call, itemsMax = 0): void {
+    appendCall(this.#deferred, this.#accept(call), itemsMax);
+  }
+
+  postpone<Output>(key: Key, call: Call<Output>, check: (output: Output) => void): void {
+    const postponed = { key, call: this.#accept(call), check };
+    this.#enqueue({ ...this.#asPending(postponed), postponed });
+  }
+
+  require(call: Call, itemsMax = 0): void {
+    // The callback has not awaited the call that this condition belongs to, so it cannot have acted on its result.
+    if (!this.#hasEnded) appendCall(this.#required, this.#accept(call), itemsMax);
+  }
+
+  /**
+   * Waits for the calls that the callback has not awaited, including those that they go on to make.
+   *
+   * @throws the error of such a call, because committing without it would write only a part of the transaction.
+   */
+  async finish(): Promise<void> {
+    const errors: unknown[] = [];
+    this.#lateErrors = errors;
+    do {
+      await this.#working;
+      await new Promise<void>((resolve) => this.#client.context.clock.soon(resolve));
+    } while (this.#working !== undefined);
+    errors.unshift(...this.#dueErrors);
+    if (errors.length > 0) throw errors[0];
+  }
+
+  /** Refuses all further calls. */
+  end(): void {
+    this.#hasEnded = true;
+  }
+
+  /** The collections that the attempt has opened. */
+  get collections(): CollectionRef[] {
+    return [...this.#tables.values()].map(({ collection }) => collection);
+  }
+
+  /** The conditions of the commit. */
+  checks(): Call[] {
+    return [...[...this.#tables.values()].flatMap((table) => table.checks()), ...this.#required];
+  }
+
+  /** The writes of the commit. */
+  writes(): Call[] {
+    return [
+      ...[...this.#tables.values()].flatMap((table) => table.writes()),
+      ...this.#deferred,
+      ...this.#allPostponed().map(({ call }) => call),
+    ];
+  }
+
+  /** Checks the outputs of the postponed writes, which are the last outputs of the commit. */
+  committed(outputs: readonly unknown[]): void {
+    const postponed = this.#allPostponed();
+    for (const [at, { check }] of postponed.entries()) {
+      try {
+        check(outputs.at(at - postponed.length));
+      } catch (error) {
+        // The transaction must not fail, because its caller would take that to mean that nothing was written.
+        this.#client.context.log.error("a transaction has committed an invalid value", { error });
+      }
+    }
+  }
+
+  /** The keys that the attempt has read or written. */
+  usedKeys(): CollectionKeys[] {
+    return [...this.#tables].flatMap(([name, table]) => {
+      const used = table.usedKeys();
+      for (const { key } of this.#postponed.get(table) ?? []) used.add(spanOf(key));
+      const spans = [...used];
+      return spans.length === 0 ? [] : [{ name, spans }];
+    });
+  }
+
+  /** Whether a conflict is about a key that the attempt has read through `increment`. */
+  hasIncremented({ data }: MosaikError): boolean {
+    return this.#increments.some(({ collection, input }) => {
+      const { key } = input as { readonly key: Key }; // the input of `incrementEntry`
+      return collection.name === data["collection"] && key === data["encodedKey"];
+    });
+  }
+
+  #enqueue(pending: PendingCall): void {
+    this.#pending.push(pending);
+    // The work begins in a microtask, so that the calls of a `Promise.all` share their fetches.
+    this.#working ??= Promise.resolve().then(() => this.#work());
+  }
+
+  #allPostponed(): PostponedCall[] {
+    return [...this.#postponed.values()].flat();
+  }
+
+  #asPending({ call, check }: PostponedCall): PendingCall {
+    const reject = (error: unknown): void => void this.#dueErrors.push(error);
+    const resolve = (output: unknown): void => {
+      try {
+        check(output);
+      } catch (error) {
+        reject(error);
+      }
+    };
+    return { call, signal: undefined, resolve, reject };
+  }
+
+  /** Makes the postponed writes due whose keys a run has touched, and returns whether there are any. */
+  #makeDue(journal: DraftJournal): boolean {
+    if (this.#postponed.size === 0) return false;
+    PLANTED: if (globalThis.plantedBug === "increment-is-not-seen") return false;
+    for (const [table, { start, end }] of journal.touched()) {
+      const all = this.#postponed.get(table) ?? [];
+      const isTouched = ({ key }: PostponedCall): boolean => key >= start && key < end;
+      if (!all.some(isTouched)) continue;
+      for (const one of all.filter(isTouched)) this.#due.push(this.#asPending(one));
+      this.#postponed.set(
+        table,
+        all.filter((one) => !isTouched(one)),
+      );
+    }
+    return this.#due.length > 0;
+  }
+
+  /** Checks a call as a data node would, and copies its input, which the caller may change before the commit. */
+  #accept({ collection, operation, input }: Call): Call {
+    this.open(collection);
+    try {
+      return { collection, operation, input: checkInput(operation, input) };
+    } catch (error) {
+      throw isMosaikError(error) ? inCollection(collection, error) : error;
+    }
+  }
+
+  #table(collection: CollectionRef): DraftTable {
+    const { name, kind, codec } = collection;
+    const table =
+      this.#tables.get(name) ?? new DraftTable(collection, this.#snapshot, () => this.#journal);
+    this.#tables.set(name, table);
+    const used = table.collection;
+    if (used.kind === kind && used.codec === codec) return table;
+    const message =
+      `collection "${name}": the transaction has opened it with kind "${used.kind}" and codec "${used.codec}", ` +
+      `and then with kind "${kind}" and codec "${codec}"; use one definition, or choose another name`;
+    throw new MosaikError("INCOMPATIBLE", message, {
+      detail: "collection",
+      data: { collection: name },
+    });
+  }
+
+  async #work(): Promise<void> {
+    while (this.#pending.length > 0) {
+      const blocked = this.#pending.findIndex((pending) => !this.#settle(pending));
+      this.#pending = blocked < 0 ? [] : [...this.#due.splice(0), ...this.#pending.slice(blocked)];
+      if (blocked >= 0) await this.#fetch();
+    }
+    this.#working = undefined;
+  }
+
+  /**
+   * Resolves or rejects a call. Returns false, and changes nothing, if the call needs a fetch
+   * or a postponed write first.
+   */
+  #settle({ call, signal, postponed, failure, resolve, reject }: PendingCall): boolean {
+    if (this.#conflict !== undefined) {
+      // After the callback has returned, nothing awaits the call. Rejecting it would end the process with an unhandled
+      // rejection, although the next attempt makes the call again.
+      if (this.#lateErrors === undefined) reject(this.#conflict);
+      return true;
+    }
+    if (postponed !== undefined) {
+      const table = this.#table(call.collection);
+      if (!table.hasWritten(postponed.key)) {
+        const all = this.#postponed.get(table) ?? [];
+        this.#postponed.set(table, all);
+        all.push(postponed);
+        return true;
+      }
+    }
+    let result: Result<unknown, unknown>;
+    if (signal?.aborted) result = fail(signal.reason);
+    else if (failure !== undefined) result = fail(failure.error);
+    else {
+      const journal = new DraftJournal();
+      result = this.#evaluate(call, journal);
+      const mustWait = journal.needs.length > 0 || this.#makeDue(journal);
+      if (!result.ok || mustWait) journal.rollback();
+      if (mustWait) return false;
+      // The reads of a refused call count too, because the callback may act on the refusal.
+      for (const [table, read] of journal.reads) table.addCondition(read);
+    }
+    if (result.ok) resolve(result.value);
+    else {
+      this.#lateErrors?.push(result.error);
+      reject(result.error);
+    }
+    return true;
+  }
+
+  /**
+   * Does a dry run of the pending calls to learn which entries they need, and fetches all of them
+   * together.
+   */
+  async #fetch(): Promise<void> {
+    const wanted = new Map<DraftTable, { needs: Need[]; calls: Set<PendingCall> }>();
+    const journal = new DraftJournal();
+    for (const pending of this.#pending.slice(0, lookAheadCallsMax)) {
+      if (pending.postponed !== undefined) continue;
+      this.#evaluate(pending.call, journal);
+      for (const [table, need] of journal.needs.splice(0)) {
+        const ofTable = wanted.get(table) ?? { needs: [], calls: new Set() };
+        wanted.set(table, ofTable);
+        ofTable.needs.push(need);
+        ofTable.calls.add(pending);
+      }
+    }
+    journal.rollback();
+    // The first read chooses the version, and the other collections have to wait for it.
+    const tables = [...wanted].slice(0, this.#snapshot.version === undefined ? 1 : undefined);
+    await Promise.all(
+      tables.map(async ([table, { needs, calls }]) => {
+        try {
+          await table.fetched.fetch(needs);
+        } catch (error) {
+          if (isMosaikError(error, "CONFLICT")) this.#conflict ??= error;
+          for (const pending of calls) pending.failure ??= { error };
+        }
+      }),
+    );
+  }
+
+  #evaluate(call: Call, journal: DraftJournal): Result<unknown, unknown> {
+    this.#journal = journal;
+    try {
+      // The output is copied, so that a caller who changes it cannot change what later calls read.
+      const { output } = call.operation;
+      return ok(layout.decode(output, layout.encode(output, this.#context.call(call))));
+    } catch (error) {
+      return fail(isMosaikError(error) ? inCollection(call.collection, error) : error);
+    }
+  }
+}
+
+/** Appends a call, or joins it with the last call to its collection if both inputs are lists that fit together. */
+function appendCall(calls: Call[], next: Call, itemsMax: number): void {
+  const { collection, operation, input } = next;
+  const last = calls.findLast((one) => one.collection.name === collection.name);
+  const items = last?.collection === collection && last.operation === operation && last.input;
+  if (Array.isArray(items) && Array.isArray(input) && items.length + input.length <= itemsMax)
+    items.push(...input);
+  else calls.push(next);
+}

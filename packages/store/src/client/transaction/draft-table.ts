@@ -1,0 +1,287 @@
+import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import { encodedKeyBytesMax } from "../../config.ts";
+import { clearEntries, deleteEntry, putEntry } from "../../engine/entry-operations.ts";
+import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
+import {
+  afterAllKeys,
+  checkEntrySize,
+  compareKeys,
+  type Entry,
+  type Key,
+  keyAfter,
+  type Range,
+  type Table,
+} from "../../engine/table.ts";
+import { checkReads, type ReadRange } from "../../engine/transaction/operations.ts";
+import { allKeys, type KeySpan, RangeSet, spanOf } from "../../engine/transaction/range-set.ts";
+import { Fetched, type Need, type Snapshot } from "./snapshot.ts";
+
+/** What one run of an operation has done to the tables of an attempt. */
+export class DraftJournal {
+  /**
+   * The entries that the run needed but that were not fetched yet. If there are any, the run is
+   * discarded.
+   */
+  readonly needs: (readonly [DraftTable, Need])[] = [];
+  readonly changes: (readonly [DraftTable, DraftChange])[] = [];
+  /** What the run has read. It becomes a condition of the commit, unless the run is discarded. */
+  readonly reads: (readonly [DraftTable, KeySpan | "count"])[] = [];
+
+  /** The keys that the run has read or written. */
+  *touched(): Generator<readonly [DraftTable, KeySpan]> {
+    for (const [table, read] of this.reads) yield [table, read === "count" ? allKeys : read];
+    for (const [table, change] of this.changes)
+      yield [table, change.kind === "key" ? spanOf(change.key) : allKeys];
+  }
+
+  rollback(): void {
+    for (const [table, change] of this.changes.splice(0).reverse()) table.revert(change);
+  }
+}
+
+/** A change of one key of a draft, or of the draft as a whole, with what was there before. */
+type DraftChange =
+  | {
+      readonly kind: "key";
+      readonly key: Key;
+      readonly wasWritten: boolean;
+      readonly written: Put | undefined;
+      readonly seen: Entry | Put | undefined;
+    }
+  | { readonly kind: "draft"; readonly draft: Draft };
+
+/** Thrown to stop a run that cannot continue without a fetch. It never escapes from the attempt. */
+const notFetched = new Error("the entries have not been fetched yet");
+
+/** A buffered write. It has `ttlMs` if it sets a new TTL, which counts from the commit. */
+interface Put {
+  readonly value: Uint8Array;
+  readonly expiresAt?: number;
+  readonly ttlMs?: number;
+}
+
+/** The writes of an attempt to one collection. Clearing the collection replaces all of it. */
+interface Draft {
+  readonly isCleared: boolean;
+  /** The last write of each key; `undefined` deletes it. */
+  readonly writes: Map<Key, Put | undefined>;
+  /** The fetched entries, with the writes applied to them. */
+  readonly visible: SortedTree<Key, Entry | Put>;
+  /** The keys that were written since the entries were last counted. */
+  readonly uncounted: Key[];
+}
+
+/**
+ * A collection as one attempt of a transaction sees it: the fetched entries, overlaid with the
+ * buffered writes. Operations run against it as they would on a data node, and it records their
+ * reads in the journal.
+ */
+export class DraftTable implements Table {
+  readonly collection: CollectionRef;
+  readonly fetched: Fetched;
+  readonly #snapshot: Snapshot;
+  readonly #journal: () => DraftJournal;
+  /** The keys on which a result has depended. More may have been fetched, but that causes no conflict. */
+  readonly #read = new RangeSet();
+  #hasReadCount = false;
+  #draft = newDraft(false);
+
+  constructor(collection: CollectionRef, snapshot: Snapshot, journal: () => DraftJournal) {
+    this.collection = collection;
+    this.#snapshot = snapshot;
+    this.#journal = journal;
+    this.fetched = new Fetched(collection, snapshot, (key, entry) => {
+      const { isCleared, writes, visible } = this.#draft;
+      if (!isCleared && !writes.has(key)) visible.set(key, entry);
+    });
+  }
+
+  get(key: Key): Entry | undefined {
+    const { isCleared, writes, visible } = this.#draft;
+    // A key that has not been fetched looks absent and the run goes on, so that one run finds all the keys it needs.
+    if (!isCleared && !writes.has(key)) this.#dependOn(key);
+    const found = visible.get(key);
+    return found && this.#entryOf(found);
+  }
+
+  *scan(range: Range): Generator<readonly [Key, Entry]> {
+    // No stored key is longer than this, so truncating a longer bound selects the same entries.
+    const start = range.start?.slice(0, encodedKeyBytesMax + 1) ?? "";
+    const end = range.end?.slice(0, encodedKeyBytesMax + 1) ?? afterAllKeys;
+    const reverse = range.reverse === true;
+    if (start >= end) return;
+    const { isCleared, visible } = this.#draft;
+    const journal = this.#journal();
+    const from = reverse ? end : start;
+    const known = isCleared ? { start, end } : this.fetched.known.around(from);
+    const ready = {
+      start: known === undefined ? from : compareKeys(known.start, start) > 0 ? known.start : start,
+      end: known === undefined ? from : compareKeys(known.end, end) < 0 ? known.end : end,
+    };
+    // Only the part of the range that the operation consumes can cause a conflict.
+    const taken = { start: from, end: from };
+    if (!isCleared) journal.reads.push([this, taken]);
+    for (const [key, found] of visible.scan({ ...ready, reverse })) {
+      if (reverse) taken.start = key;
+      else taken.end = keyAfter(key);
+      yield [key, this.#entryOf(found)];
+    }
+    Object.assign(taken, ready);
+    const rest = reverse ? { start, end: ready.start } : { start: ready.end, end };
+    if (rest.start >= rest.end) return;
+    journal.needs.push([this, { kind: "range", ...rest, reverse }]);
+    throw notFetched;
+  }
+
+  count(): number {
+    const draft = this.#draft;
+    if (draft.isCleared) return draft.visible.size;
+    const journal = this.#journal();
+    // Whether a write has changed the size depends on whether its key had an entry.
+    for (const key of draft.uncounted) this.#dependOn(key);
+    this.#replaceDraft({ ...draft, uncounted: [] });
+    const { count, entries } = this.fetched;
+    if (count === undefined) {
+      journal.needs.push([this, { kind: "count" }]);
+      throw notFetched;
+    }
+    journal.reads.push([this, "count"]);
+    return count - entries.size + draft.visible.size;
+  }
+
+  put(key: Key, value: Uint8Array, expiresAt = 0): void {
+    checkEntrySize(key, value);
+    const { now, expiries } = this.#snapshot;
+    if (expiresAt === 0) this.#write(key, { value });
+    else if (expiresAt <= now) this.#write(key, undefined);
+    else if (expiries.has(expiresAt)) this.#write(key, { value, expiresAt });
+    else this.#write(key, { value, ttlMs: expiresAt - now });
+  }
+
+  delete(key: Key): boolean {
+    const isPresent = this.get(key) !== undefined;
+    if (isPresent) this.#write(key, undefined);
+    return isPresent;
+  }
+
+  clear(): void {
+    this.#replaceDraft(newDraft(true));
+  }
+
+  /** Whether an earlier call of the attempt has read or written a key. */
+  hasSeen(key: Key): boolean {
+    return this.#read.has(key) || this.#draft.writes.has(key);
+  }
+
+  /** Whether the attempt has written a key, so that its value does not depend on what is stored. */
+  hasWritten(key: Key): boolean {
+    return this.#draft.isCleared || this.#draft.writes.has(key);
+  }
+
+  /** The keys that the attempt has read or written. */
+  usedKeys(): RangeSet {
+    const used = new RangeSet();
+    if (this.#hasReadCount || this.#draft.isCleared) used.add(allKeys);
+    for (const span of this.#read) used.add(span);
+    for (const key of this.#draft.writes.keys()) used.add(spanOf(key));
+    return used;
+  }
+
+  /** Makes something that was read a condition of the commit. */
+  addCondition(read: KeySpan | "count"): void {
+    if (read === "count") this.#hasReadCount = true;
+    else this.#read.add(read);
+  }
+
+  /** Undoes the latest change. */
+  revert(change: DraftChange): void {
+    if (change.kind === "draft") {
+      this.#draft = change.draft;
+      return;
+    }
+    const { writes, uncounted } = this.#draft;
+    this.#show(change.key, change.seen);
+    if (change.wasWritten) writes.set(change.key, change.written);
+    else {
+      writes.delete(change.key);
+      uncounted.pop();
+    }
+  }
+
+  /**
+   * Returns the call that refuses the commit if anything that was read has changed, or no call if
+   * nothing was read.
+   */
+  checks(): Call[] {
+    const { version } = this.#snapshot;
+    const { entries } = this.fetched;
+    const present: Key[] = [];
+    const absent: Key[] = [];
+    const ranges: ReadRange[] = [];
+    for (const { start, end } of this.#read) {
+      if (end === keyAfter(start)) (entries.has(start) ? present : absent).push(start);
+      else {
+        const { length } = [...entries.scan({ start, end })];
+        ranges.push([start, end === afterAllKeys ? null : end, length]);
+      }
+    }
+    const count = this.#hasReadCount ? this.fetched.count : undefined;
+    const hasRead = present.length + absent.length + ranges.length > 0 || count !== undefined;
+    if (version === undefined || !hasRead) return [];
+    // The limit is left out, because storing it takes the right to write.
+    const { name, kind, codec, limit, space } = this.collection;
+    const checked = limit === undefined ? this.collection : { name, kind, codec, space };
+    return [call(checked, checkReads, { version, present, absent, ranges, count })];
+  }
+
+  /** The calls that carry out the buffered writes. */
+  writes(): Call[] {
+    const { collection } = this;
+    const calls: Call[] = this.#draft.isCleared ? [call(collection, clearEntries, null)] : [];
+    for (const [key, put] of this.#draft.writes) {
+      if (put === undefined) calls.push(call(collection, deleteEntry, key));
+      else calls.push(call(collection, putEntry, { key, ...put }));
+    }
+    return calls;
+  }
+
+  /** Notes that a result depends on the stored entry of a key. */
+  #dependOn(key: Key): void {
+    if (key.length > encodedKeyBytesMax) return; // it cannot have an entry
+    const journal = this.#journal();
+    if (this.fetched.known.has(key)) journal.reads.push([this, spanOf(key)]);
+    else journal.needs.push([this, { kind: "key", key }]);
+  }
+
+  #write(key: Key, put: Put | undefined): void {
+    const { writes, visible, uncounted } = this.#draft;
+    const wasWritten = writes.has(key);
+    const [written, seen] = [writes.get(key), visible.get(key)];
+    this.#journal().changes.push([this, { kind: "key", key, wasWritten, written, seen }]);
+    writes.set(key, put);
+    this.#show(key, put);
+    if (!wasWritten) uncounted.push(key);
+  }
+
+  #show(key: Key, found: Entry | Put | undefined): void {
+    if (found === undefined) this.#draft.visible.delete(key);
+    else this.#draft.visible.set(key, found);
+  }
+
+  #replaceDraft(draft: Draft): void {
+    this.#journal().changes.push([this, { kind: "draft", draft: this.#draft }]);
+    this.#draft = draft;
+  }
+
+  /** A buffered write has no version yet, and its new TTL has not begun to run. */
+  #entryOf(found: Entry | Put): Entry {
+    if ("version" in found) return found;
+    const { value, expiresAt = 0, ttlMs } = found;
+    const end = ttlMs === undefined ? expiresAt : this.#snapshot.now + ttlMs;
+    return { value, version: 0, expiresAt: end };
+  }
+}
+
+function newDraft(isCleared: boolean): Draft {
+  return { isCleared, writes: new Map(), visible: new SortedTree(compareKeys), uncounted: [] };
+}

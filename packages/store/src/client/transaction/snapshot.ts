@@ -1,0 +1,213 @@
+import { inBatches, MosaikError } from "@mosaik/primitives";
+import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import {
+  bookkeepingBytes,
+  firstFetchEntries,
+  pageEntriesMax,
+  readBytesMax,
+  transactionFetchBytesMax,
+  transactionReadBytesMax,
+} from "../../config.ts";
+import { countEntries, readPage } from "../../engine/common-operations.ts";
+import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
+import type { ReadPoint } from "../../engine/requests.ts";
+import { afterAllKeys, compareKeys, type Entry, type Key, keyAfter } from "../../engine/table.ts";
+import { fetchEntries } from "../../engine/transaction/operations.ts";
+import { type KeySpan, RangeSet, spanOf } from "../../engine/transaction/range-set.ts";
+import type { KeyspaceClient } from "../client.ts";
+
+/** The keys of one read. Each key has its length before it, and half of a read is more than enough for the rest. */
+const requestLimits = {
+  itemsMax: pageEntriesMax,
+  bytesMax: readBytesMax / 2,
+  bytesOf: (key: Key): number => key.length + 3,
+};
+
+/** The collection that an attempt has read first, and the space that has answered. */
+interface Origin {
+  readonly collection: CollectionRef;
+  readonly space: string;
+}
+
+/** The key space at one version, as an attempt of a transaction reads it. The first read chooses the version. */
+export class Snapshot {
+  /**
+   * The expiry times of all fetched entries. A write with one of these times keeps a TTL, and any
+   * other write sets a new TTL.
+   */
+  readonly expiries: Set<number> = new Set();
+  readonly #client: KeyspaceClient;
+  readonly #signal: AbortSignal;
+  readonly #startedAt: number;
+  #point: ReadPoint | undefined;
+  #firstRead: Promise<unknown> | undefined;
+  #origin: Origin | undefined;
+  #bytes = 0;
+
+  constructor(client: KeyspaceClient, signal: AbortSignal) {
+    this.#client = client;
+    this.#signal = signal;
+    this.#startedAt = client.inSpace().time().now;
+  }
+
+  /** The version, once something has been read. */
+  get version(): number | undefined {
+    return this.#point?.version;
+  }
+
+  /** The time of the key space, which stands still during an attempt. It is an estimate until the first read. */
+  get now(): number {
+    return this.#point?.readAt ?? this.#startedAt;
+  }
+
+  /** @throws the errors of a client's read, and `CONFLICT` if the version can no longer be read. */
+  async read<Output>(request: Call<Output>): Promise<Output> {
+    // If the first read fails, the reads that have waited for it share its error. They belong to
+    // the same collection, because an attempt fetches from a single collection until it has a
+    // version.
+    if (this.#point === undefined && this.#firstRead !== undefined) await this.#firstRead;
+    this.#signal.throwIfAborted();
+    if (this.#origin !== undefined) return this.#readAgain(request, this.#origin);
+    // This call awaits the read before any other does, so the others find the point set.
+    const reading = this.#readFirst(request);
+    this.#firstRead = reading;
+    try {
+      return await reading;
+    } finally {
+      this.#firstRead = undefined;
+    }
+  }
+
+  async #readFirst<Output>(request: Call<Output>): Promise<Output> {
+    const { collection } = request;
+    const locating = this.#client.together([collection]);
+    if (locating !== undefined) await locating;
+    const { output, point, space } = await this.#client.read(request);
+    this.#point = point;
+    this.#origin = { collection, space };
+    return output;
+  }
+
+  async #readAgain<Output>(request: Call<Output>, origin: Origin): Promise<Output> {
+    const locating = this.#client.together([origin.collection, request.collection]);
+    if (locating !== undefined) await locating;
+    const { output, space } = await this.#client.read(request, { point: this.#point });
+    // A version means nothing in another space.
+    if (space === origin.space) return output;
+    throw new MosaikError(
+      "CONFLICT",
+      "a collection was moved to another space during the transaction",
+    );
+  }
+
+  /** Accounts for a key that was fetched. @throws `TOO_LARGE` if the attempt holds too much. */
+  hold({ name }: CollectionRef, key: Key, entry: Entry | undefined): void {
+    this.#bytes += bookkeepingBytes + key.length + (entry?.value.byteLength ?? 0);
+    if (this.#bytes > transactionReadBytesMax) {
+      const message =
+        `collection "${name}": the transaction has read more than ${transactionReadBytesMax} bytes; ` +
+        "split it, or read outside a transaction";
+      throw new MosaikError("TOO_LARGE", message, { data: { collection: name } });
+    }
+    if (entry !== undefined) this.expiries.add(entry.expiresAt);
+  }
+}
+
+/** Something that an operation needs, and that has not been fetched yet. */
+export type Need =
+  | { readonly kind: "key"; readonly key: Key }
+  | ({ readonly kind: "range"; readonly reverse: boolean } & KeySpan)
+  | { readonly kind: "count" };
+
+/** The part of one collection that has been fetched from a {@link Snapshot}. */
+export class Fetched {
+  readonly entries: SortedTree<Key, Entry> = new SortedTree(compareKeys);
+  /** The keys that are known to be either present or absent. */
+  readonly known: RangeSet = new RangeSet();
+  count: number | undefined;
+  readonly #collection: CollectionRef;
+  readonly #snapshot: Snapshot;
+  readonly #added: (key: Key, entry: Entry) => void;
+  /** For each key at which the fetch of a range has stopped, the number of entries that it had fetched. */
+  readonly #stops = new Map<Key, number>();
+
+  constructor(
+    collection: CollectionRef,
+    snapshot: Snapshot,
+    added: (key: Key, entry: Entry) => void,
+  ) {
+    this.#collection = collection;
+    this.#snapshot = snapshot;
+    this.#added = added;
+  }
+
+  /** Fetches keys completely, and at least the beginning of each range. It settles when all its reads have ended. */
+  async fetch(needs: readonly Need[]): Promise<void> {
+    const keys = new Set<Key>();
+    const others = new Map<string, Exclude<Need, { kind: "key" }>>();
+    for (const need of needs) {
+      if (need.kind === "key") keys.add(need.key);
+      else others.set(JSON.stringify(need), need);
+    }
+    const reads = Array.from(inBatches(keys, requestLimits), (part) => this.#fetchKeys(part));
+    for (const need of others.values())
+      reads.push(need.kind === "count" ? this.#fetchCount() : this.#fetchRange(need, need.reverse));
+    for (const result of await Promise.allSettled(reads))
+      if (result.status === "rejected") throw result.reason;
+  }
+
+  async #fetchCount(): Promise<void> {
+    this.count = await this.#snapshot.read(call(this.#collection, countEntries, null));
+  }
+
+  async #fetchKeys(keys: readonly Key[]): Promise<void> {
+    for (let left = keys; left.length > 0; ) {
+      const entries = await this.#snapshot.read(call(this.#collection, fetchEntries, left));
+      for (const [at, key] of left.slice(0, entries.length).entries()) {
+        this.#add(key, entries[at] ?? undefined);
+        this.known.add(spanOf(key));
+      }
+      left = left.slice(entries.length);
+    }
+  }
+
+  /**
+   * Most scans want only their first entry, so a range begins with one small page. An operation starts again after each
+   * fetch, so a scan that goes on gets three times as much each time, which keeps its total cost linear.
+   */
+  async #fetchRange({ start, end }: KeySpan, reverse: boolean): Promise<void> {
+    const before = this.#stops.get(reverse ? end : start);
+    const wanted = before === undefined ? firstFetchEntries : 3 * before;
+    let left = { start, end };
+    let entries = 0;
+    let bytes = 0;
+    do {
+      const page = await this.#snapshot.read(
+        call(this.#collection, readPage, {
+          start: left.start,
+          end: left.end === afterAllKeys ? undefined : left.end,
+          reverse,
+          limit: wanted - entries,
+        }),
+      );
+      for (const [key, entry] of page.entries) {
+        this.#add(key, entry);
+        bytes += entry.value.byteLength;
+      }
+      entries += page.entries.length;
+      const last = page.entries.at(-1)?.[0];
+      if (page.isLast || last === undefined) return this.known.add({ start, end });
+      left = reverse ? { start, end: last } : { start: keyAfter(last), end };
+      this.known.add(reverse ? { start: last, end } : { start, end: left.start });
+    } while (before !== undefined && entries < wanted && bytes < transactionFetchBytesMax);
+    this.#stops.set(reverse ? left.end : left.start, entries);
+  }
+
+  #add(key: Key, entry: Entry | undefined): void {
+    if (this.entries.has(key)) return;
+    this.#snapshot.hold(this.#collection, key, entry);
+    if (entry === undefined) return;
+    this.entries.set(key, entry);
+    this.#added(key, entry);
+  }
+}

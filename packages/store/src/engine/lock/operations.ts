@@ -1,0 +1,178 @@
+import { MosaikError } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import type { LongLock } from "../commands.ts";
+import {
+  type CollectionRef,
+  defineWrite,
+  type Kind,
+  keyLayout,
+  type WriteContext,
+  type WriteOperation,
+} from "../operation.ts";
+import { needToHold } from "../rights.ts";
+import {
+  counterKey,
+  counterKeyBytes,
+  type Entry,
+  isWithin,
+  type Key,
+  prefixRange,
+  type Table,
+  take,
+} from "../table.ts";
+import {
+  findOwnLease,
+  leaseIdLayout,
+  leasesCollection,
+  readLease,
+  sortOf,
+} from "./lease-operations.ts";
+
+/** The locks of `node.lock`. */
+export const locksCollection: CollectionRef = { name: "mosaik/locks", kind: "lock", codec: "" };
+/** The locks of `node.elect`. */
+export const electionsCollection: CollectionRef = { ...locksCollection, name: "mosaik/elections" };
+/** The locks that decide which node runs a schedule of `node.schedule`. */
+export const schedulersCollection: CollectionRef = {
+  ...locksCollection,
+  name: "mosaik/schedulers",
+};
+
+/** A lease's place in the queue of a lock. The first claim of the queue gets the lock. */
+export interface Claim {
+  /** Its position in the queue. Earlier claims have lower tickets. */
+  readonly ticket: number;
+  /** The fencing token, or `null` while it waits. */
+  readonly token: number | null;
+  /** When it got the lock, or began to wait, in milliseconds since 1970. Only tools look at it. */
+  readonly sinceMs: number;
+}
+
+const claimLayout: Layout<Claim> = layout.struct({
+  ticket: layout.uint64,
+  token: layout.nullable(layout.uint64),
+  sinceMs: layout.uint64,
+});
+
+// A table of locks has three sorts of entries, and none for a lock that nobody holds or waits for:
+//
+// - `c`, name, lease: the claim of that lease. A waiter watches only this key, so a handover wakes one node.
+// - `q`, name, ticket: the id of the lease that has this place in the queue.
+// - `t`, name: an empty entry whose expiry marks the end of the grace period after a restore.
+
+/** The key of a lease's claim. Ids of leases have no `.`, so no such key is a prefix of another. */
+export function claimKey(name: Key, lease: string): Key {
+  return `${claimsPrefix(name)}${lease}.`;
+}
+
+/** The text with which the keys of a lock's claims begin. */
+export function claimsPrefix(name: Key): Key {
+  return `c${withLength(name)}`;
+}
+
+/** Decodes the entry under a {@link claimKey}. */
+export function readClaim({ value }: Entry): Claim {
+  return layout.decode(claimLayout, value);
+}
+
+/** The text with which the keys of all queues begin. */
+export const queuesPrefix: Key = "q";
+
+/** The text with which the keys of a lock's queue begin. Their values are the ids of leases. */
+export function queuePrefix(name: Key): Key {
+  return `${queuesPrefix}${withLength(name)}`;
+}
+
+/** Prefixes a name with its length in two bytes, so that no name is a prefix of another. */
+function withLength(name: Key): Key {
+  return counterKey(name.length).slice(counterKeyBytes - 2) + name;
+}
+
+/**
+ * Queues a lease for the lock that it was granted for. It returns the token if the lock was free, and the version after
+ * which a waiter has to watch its claim. Unless `mayWait` is set, it fails with `TIMEOUT` instead of waiting.
+ */
+export const claimLock: WriteOperation<
+  { readonly name: Key; readonly lease: string; readonly mayWait: boolean },
+  { readonly token: number | null; readonly version: number }
+> = defineWrite({
+  name: "lock.claim",
+  needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
+  allowance: "locks",
+  input: layout.struct({ name: keyLayout, lease: leaseIdLayout, mayWait: layout.flag }),
+  output: layout.struct({ token: layout.nullable(layout.uint64), version: layout.uint64 }),
+  run: (table, { name, lease, mayWait }, context, collection) => {
+    const leases = context.table(leasesCollection);
+    const entry = findOwnLease(leases, { id: lease, collection, key: name }, context);
+    // The end of any other lease would not reach this table, and the lock would be held forever.
+    const isFit =
+      entry !== undefined &&
+      readLease(entry).isExclusive &&
+      table.get(claimKey(name, lease)) === undefined;
+    if (!isFit)
+      throw new MosaikError("NOT_ALLOWED", "a lock needs a new exclusive lease of the same node");
+    const prefix = queuePrefix(name);
+    const isFree =
+      context.now >= graceEnd(table, name, context) &&
+      take(table, prefixRange(prefix), 1).length === 0;
+    if (!isFree && !mayWait) throw new MosaikError("TIMEOUT", "the lock is not free");
+    const ticket = context.nextToken();
+    const claim: Claim = { ticket, token: isFree ? ticket : null, sinceMs: context.now };
+    table.put(prefix + counterKey(ticket), layout.encode(leaseIdLayout, lease));
+    table.put(claimKey(name, lease), layout.encode(claimLayout, claim));
+    if (!isFree) handOver(table, name, context);
+    return { token: claim.token, version: context.version };
+  },
+});
+
+/** Until this time, a holder of the lock from before a restore may not have heard of the restore. */
+function graceEnd(table: Table, name: Key, { graceUntil }: WriteContext): number {
+  return Math.max(graceUntil, table.get(`t${name}`)?.expiresAt ?? 0);
+}
+
+/** Extends the grace period of one lock, which was held in the state that a restore has replaced. */
+export function withholdLock({ collection, key, leaseMs }: LongLock, context: WriteContext): void {
+  const table = context.table(collection);
+  const graceUntil = Math.max(graceEnd(table, key, context), context.now + leaseMs);
+  table.put(`t${key}`, new Uint8Array(0), graceUntil);
+}
+
+/** Gives a lock to the first claim of its queue, unless that claim has it already. */
+function handOver(table: Table, name: Key, context: WriteContext): void {
+  const [first] = take(table, prefixRange(queuePrefix(name)), 1);
+  if (first === undefined) return;
+  const graceUntil = graceEnd(table, name, context);
+  if (context.now < graceUntil) {
+    table.put(`t${name}`, new Uint8Array(0), graceUntil);
+    return;
+  }
+  const key = claimKey(name, layout.decode(leaseIdLayout, first[1].value));
+  const entry = table.get(key);
+  const claim = entry && readClaim(entry);
+  if (claim?.token !== null) return;
+  const granted = { ...claim, token: context.nextToken(), sinceMs: context.now };
+  table.put(key, layout.encode(claimLayout, granted));
+}
+
+/** Fair, exclusive locks on leases. Locks, elections and schedules each have a collection of this kind. */
+export const lockKind: Kind = {
+  name: "lock",
+  ownCollections: [locksCollection, electionsCollection, schedulersCollection],
+  operations: [claimLock],
+  needToLease: (name, collection) => needToHold(sortOf(collection), name),
+  // A node that may hold a lock may follow the claims of that lock, in order to wait for its turn.
+  needToRead: (range, collection) => {
+    const { start = "" } = range;
+    const name = start.slice(3, 3 + 256 * start.charCodeAt(1) + start.charCodeAt(2));
+    const isOfClaims = isWithin(range, prefixRange(claimsPrefix(name)));
+    return isOfClaims ? needToHold(sortOf(collection), name) : undefined;
+  },
+  expired: (table, key, _entry, context) => handOver(table, key.slice(1), context),
+  leaseEnded: (table, { id, key: name }, context) => {
+    const entry = table.get(claimKey(name, id));
+    if (entry === undefined) return;
+    table.delete(claimKey(name, id));
+    table.delete(queuePrefix(name) + counterKey(readClaim(entry).ticket));
+    handOver(table, name, context);
+  },
+};

@@ -1,0 +1,36 @@
+import { listKind } from "../collections/list/operations.ts";
+import { cellKind, mapKind, onceKind, setKind } from "../collections/map/operations.ts";
+import { priorityQueueKind } from "../collections/priority-queue/operations.ts";
+import { catalogKind } from "../engine/common-operations.ts";
+import { holderKind, leaseKind } from "../engine/lock/ending-operations.ts";
+import { lockKind } from "../engine/lock/operations.ts";
+import type { Kind } from "../engine/operation.ts";
+import { eventLogKind } from "../work/event-log/operations/log-operations.ts";
+import { scheduleKind } from "../work/jobs/schedule/firing-operations.ts";
+import { queueKind } from "../work/queue-kind.ts";
+import { moveKind } from "./mover/copy-operations.ts";
+import { toolsKind } from "./tools/operations.ts";
+
+/**
+ * The kinds of collections that every data node knows. Data nodes must agree on what each operation does, so after a
+ * release any change here needs a new version of the state machine.
+ */
+export const builtInKinds: readonly Kind[] = [
+  // mosaik's own
+  catalogKind,
+  leaseKind,
+  holderKind,
+  lockKind,
+  scheduleKind,
+  toolsKind,
+  moveKind,
+  // the application's
+  mapKind,
+  setKind,
+  cellKind,
+  onceKind,
+  listKind,
+  priorityQueueKind,
+  queueKind,
+  eventLogKind,
+];

@@ -1,0 +1,178 @@
+import { invariant } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
+import {
+  leaseIdLayout,
+  leasePrefix,
+  leasesCollection,
+  readLease,
+  type StoredLease,
+} from "../../engine/lock/lease-operations.ts";
+import {
+  type Claim,
+  claimKey,
+  claimsPrefix,
+  electionsCollection,
+  locksCollection,
+  queuePrefix,
+  queuesPrefix,
+  readClaim,
+  schedulersCollection,
+} from "../../engine/lock/operations.ts";
+import {
+  type CollectionRef,
+  collectionLayout,
+  defineRead,
+  keyLayout,
+  noInput,
+  type ReadContext,
+  type ReadOperation,
+} from "../../engine/operation.ts";
+import { type LockSort, needToList, needToOperate, textOf } from "../../engine/rights.ts";
+import { compareKeys, type Key, prefixRange, take } from "../../engine/table.ts";
+import { queueKeys } from "../../work/jobs/queue/operations/queue-keys.ts";
+
+/** Where each sort of lock is stored. */
+export const lockCollections: Readonly<Record<LockSort, CollectionRef>> = {
+  lock: locksCollection,
+  election: electionsCollection,
+  schedule: schedulersCollection,
+};
+
+/** The most locks or leases in one answer. */
+const rowsMax = 256;
+/** The most waiters of a lock that are named. */
+const waitersMax = 8;
+/** The most holders and waiters that a listing reads for each sort of lock. */
+const claimantsMax = 1_024;
+
+/** A lock or an election that is held or waited for. */
+export interface LockReport {
+  readonly name: string;
+  /** Whether the lock belongs to `node.lock`, to `node.elect`, or to a `node.schedule` schedule. */
+  readonly kind: LockSort;
+  /** The current holder. For a few seconds after a restore, there is no holder. */
+  readonly holder?: {
+    readonly peer: string;
+    readonly token: number;
+    readonly leaseMs: number;
+    /** When it got the lock, in milliseconds since 1970. */
+    readonly sinceMs: number;
+  };
+  /** The number of waiters, and the peer ids of the first eight in the order of their turn. */
+  readonly waiting: number;
+  readonly waiters: readonly string[];
+}
+
+/**
+ * The first 256 locks by name, and how many there are in all. Beyond 1,024 holders and waiters of one kind, each
+ * further one counts as a lock of its own.
+ */
+export interface LockListing {
+  readonly locks: readonly LockReport[];
+  readonly total: number;
+}
+
+type Claimant = Claim & StoredLease & { readonly id: string };
+
+/** Lists the locks and elections, with their holders and waiters. */
+export const readLocks: ReadOperation<null, LockListing> = defineRead({
+  name: "lock.list",
+  needs: () => [needToList],
+  input: noInput,
+  output: layout.cbor(),
+  run: (_table, _input, context) => {
+    let unread = 0;
+    const locks = (["lock", "election", "schedule"] as const).flatMap((kind) => {
+      const collection = lockCollections[kind];
+      const claimants = readClaimants(context, collection, queuesPrefix, claimantsMax);
+      // Each claimant has two entries.
+      if (claimants.length === claimantsMax)
+        unread += Math.floor(context.table(collection).count() / 2) - claimantsMax;
+      const queues = Map.groupBy(claimants, ({ key }) => key);
+      return [...queues].map(([name, queue]) => ({ kind, name, queue }));
+    });
+    locks.sort((a, b) => compareKeys(a.name, b.name));
+    return { locks: locks.slice(0, rowsMax).map(reportOf), total: locks.length + unread };
+  },
+});
+
+/** Selects leases among those of one lock, or of the workers of one queue. */
+interface LeaseQuery {
+  /** A queue, or one of {@link lockCollections}. */
+  readonly collection: CollectionRef;
+  readonly lock: Key;
+  /** The start of a peer id, which is enough because listings show no more. */
+  readonly peer?: string | undefined;
+  readonly token?: number | undefined;
+}
+
+/** Finds the ids of the leases that an operator wants to end. */
+export const findLeases: ReadOperation<LeaseQuery, readonly string[]> = defineRead({
+  name: "lease.find",
+  needs: () => [needToOperate],
+  input: layout.struct({
+    collection: collectionLayout,
+    lock: keyLayout,
+    peer: layout.optional(leaseIdLayout),
+    token: layout.optional(layout.uint64),
+  }),
+  output: layout.list(leaseIdLayout),
+  run: (_table, { collection, lock, peer, token }, context) => {
+    const idsUnder = (prefix: Key): string[] => {
+      const range = prefixRange(
+        prefix + (peer === undefined ? "" : leasePrefix(peer).slice(0, -1)),
+      );
+      return take(context.table(collection), range, rowsMax).map(([key]) =>
+        key.slice(prefix.length),
+      );
+    };
+    if (collection.kind === "queue") return token === undefined ? idsUnder(queueKeys.lease) : [];
+    if (collection.kind !== "lock") return [];
+    if (peer !== undefined && token === undefined)
+      return idsUnder(claimsPrefix(lock)).map((idWithDot) => idWithDot.slice(0, -1));
+    return readClaimants(context, collection, queuePrefix(lock), 1)
+      .filter(
+        (first) =>
+          first.token !== null &&
+          first.token === (token ?? first.token) &&
+          first.peer.startsWith(peer ?? ""),
+      )
+      .map(({ id }) => id);
+  },
+});
+
+/** The first claimants in the queues under a prefix, each queue in its order. */
+function readClaimants(
+  context: ReadContext,
+  collection: CollectionRef,
+  prefix: Key,
+  limit: number,
+): Claimant[] {
+  const table = context.table(collection);
+  const leases = context.table(leasesCollection);
+  return take(table, prefixRange(prefix), limit).map(([, { value }]) => {
+    const id = layout.decode(leaseIdLayout, value);
+    const entry = leases.get(id);
+    const lease = entry && readLease(entry);
+    const claim = lease && table.get(claimKey(lease.key, id));
+    invariant(
+      lease !== undefined && claim !== undefined,
+      "a place in a queue has a lease and a claim",
+    );
+    return { id, ...lease, ...readClaim(claim) };
+  });
+}
+
+function reportOf(lock: { kind: LockReport["kind"]; name: Key; queue: Claimant[] }): LockReport {
+  const waiters = lock.queue.filter(({ token }) => token === null);
+  const [holder] = lock.queue.flatMap(({ peer, token, leaseMs, sinceMs }) =>
+    token === null ? [] : [{ peer, token, leaseMs, sinceMs }],
+  );
+  return {
+    name: textOf(lock.name),
+    kind: lock.kind,
+    ...(holder && { holder }),
+    waiting: waiters.length,
+    waiters: waiters.slice(0, waitersMax).map(({ peer }) => peer),
+  };
+}

@@ -1,0 +1,271 @@
+import {
+  type Codec,
+  checkDefineArguments,
+  checkInteger,
+  checkOptions,
+  checkSchemas,
+  checkType,
+  type OptionNames,
+  type Schema,
+  type SchemaOption,
+} from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../client/client.ts";
+import { type CollectionDefinition, checkCollectionName } from "../../client/definition.ts";
+import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
+import { duplicateWindowMsDefault } from "./config.ts";
+import { Queue, type WorkerRules } from "./queue/base-queue.ts";
+import type { JobRetry } from "./queue/job.ts";
+import { JobFormat, queueFormats } from "./queue/job-format.ts";
+import { defaultQueueRules, queueLimits } from "./queue/operations/limits.ts";
+import { orEndless, readDeadlineMs, readSettings } from "./queue/settings.ts";
+import { createTransactionQueue, type TransactionQueue } from "./queue/transaction-queue.ts";
+
+/** A rate limit: within any period of `perMs` milliseconds, at most `jobs` runs start on all workers together. */
+export interface JobRate {
+  /** The maximum number of runs that start in one period. An integer of at least 1. */
+  readonly jobs: number;
+  /** The length of the period, in milliseconds. */
+  readonly perMs: number;
+}
+
+/**
+ * The limits for each `key` of a queue, across all workers. They do not apply to jobs without a
+ * key.
+ */
+export interface JobKeyLimits {
+  /**
+   * The maximum number of jobs with the same key that have started and not ended, including jobs
+   * that sleep or wait for a retry. With `Infinity` there is no limit, but keys still take turns.
+   * Default: 1.
+   */
+  readonly concurrency?: number | undefined;
+  /** The rate limit of each key. Every run counts, including retries. Default: no rate limit. */
+  readonly rate?: JobRate | undefined;
+}
+
+/**
+ * How many finished jobs a queue keeps, and for how long. A job is removed as soon as it exceeds
+ * either limit. Both limits may be `Infinity`.
+ */
+export interface JobRetention {
+  /** The number of most recent jobs to keep. */
+  readonly jobs?: number | undefined;
+  /** How long a job is kept after it has ended, in milliseconds. */
+  readonly forMs?: number | undefined;
+}
+
+/** Options of {@link defineQueue}. */
+export interface QueueOptions<Value, Result, Input = Value, Returned = Result>
+  extends SpaceOptions {
+  /** The schema of the jobs' values, from any Standard Schema library. */
+  readonly schema: SchemaOption<Value, Input>;
+  /** The schema of the handler's result. Default: anything that the codec can encode. */
+  readonly result?: SchemaOption<Result, Returned> | undefined;
+  /** The codec for values and results. All nodes must use the same codec. Default: superjson. */
+  readonly codec?: Codec | undefined;
+  /**
+   * How often and when a failed job runs again. Default: 45 attempts in a little over an hour, with
+   * a backoff that grows from 1 second to 2 minutes.
+   */
+  readonly retry?: JobRetry | undefined;
+  /**
+   * How long a run may take, in milliseconds. After that, `run.signal` aborts and the attempt has
+   * failed. A handler that ignores the signal keeps its worker's slot until it returns.
+   *
+   * A timer cannot interrupt code that blocks the event loop. If a handler blocks past this time
+   * and then returns, it has succeeded, and its work is not repeated. Default: no limit.
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * How long a job may take in all, in milliseconds, counted from when it is first due. That includes
+   * its time in the queue, all attempts, backoffs and sleeps. At the deadline the job fails without
+   * further attempts, even if the queue has no worker, and `run.signal` aborts with `TIMEOUT`. Its
+   * children are cancelled, and its compensations run without a deadline. `retry` gives the job the
+   * same time again. Default: no deadline.
+   */
+  readonly deadlineMs?: number | undefined;
+  /** The rate limit of the queue, across all workers. Default: no rate limit. */
+  readonly rate?: JobRate | undefined;
+  /**
+   * The maximum number of running jobs, across all workers. A run stops counting when it ends,
+   * times out, is cancelled or loses its lease, even if its handler ignores `run.signal`. Only a
+   * handler that holds a lock around a step can exceed the limit: if the step's retry has waited for
+   * five seconds, it runs anyway, because the running jobs may want that lock. Default: no limit.
+   */
+  readonly globalConcurrency?: number | undefined;
+  /** The limits for jobs that share a `key`. Default: one job at a time, without a rate limit. */
+  readonly perKey?: JobKeyLimits | undefined;
+  /**
+   * The maximum number of unfinished jobs (waiting, delayed, running, sleeping or declined).
+   * Adding or retrying a job beyond that fails with `REJECTED`, and `data.reason` is `full`.
+   * Default: no limit.
+   */
+  readonly capacity?: number | undefined;
+  /**
+   * How long after a job was added with an `id` a repetition adds nothing, in milliseconds, even if
+   * the retention has removed the job. Each such id leaves a small record for this time, which
+   * counts against the quota. With 0, an id is taken only while the queue has its job. Default: one
+   * hour.
+   */
+  readonly duplicateWindowMs?: number | undefined;
+  /**
+   * The retention of completed jobs. Cancelled jobs have the same limits, and are counted
+   * separately. Default: 1,000 jobs, for 24 hours.
+   */
+  readonly retain?: JobRetention | undefined;
+  /**
+   * The retention of dead letters. **Dead letters beyond these limits are deleted permanently.**
+   * Default: 100,000 jobs, for 30 days.
+   */
+  readonly retainFailed?: JobRetention | undefined;
+}
+
+/**
+ * The definition of a job queue, as returned by {@link defineQueue}. Pass it to `node.open` or
+ * `tx.open`.
+ */
+export type QueueDefinition<
+  Value,
+  Result = unknown,
+  Input = Value,
+  Returned = Result,
+> = CollectionDefinition<Queue<Value, Result, Input, Returned>, TransactionQueue<Input>>;
+
+const queueOptions: OptionNames<QueueOptions<never, never>> = {
+  schema: true,
+  result: true,
+  codec: true,
+  retry: true,
+  timeoutMs: true,
+  deadlineMs: true,
+  rate: true,
+  globalConcurrency: true,
+  perKey: true,
+  capacity: true,
+  duplicateWindowMs: true,
+  retain: true,
+  retainFailed: true,
+  space: true,
+};
+
+/**
+ * Defines a job queue. Any node can add jobs to the queue, and each job runs on one worker at a
+ * time until it is completed or becomes a dead letter.
+ *
+ * A queue is identified by its name alone, so releases of your application may differ in every
+ * option except `codec`. `retry` and `timeoutMs` come from the worker that runs the job. `rate`,
+ * `globalConcurrency`, `perKey`, `retain` and `retainFailed` come from the worker that was started
+ * last. `capacity`, `deadlineMs` and `duplicateWindowMs` come from the node that adds the job.
+ *
+ * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
+ * @example
+ * ```ts
+ * const Mails = defineQueue("mails", {
+ *   schema: z.object({ to: z.string() }),
+ *   retry: { attempts: 8 },
+ *   timeoutMs: 30_000,
+ * });
+ *
+ * const mails = await node.open(Mails);
+ * mails.work(({ to }) => sendMail(to));
+ * await mails.add({ to: "ann@example.com" });
+ * ```
+ */
+export function defineQueue<Value, Result = unknown, Input = Value, Returned = Result>(
+  name: string,
+  options: QueueOptions<Value, Result, Input, Returned>,
+): QueueDefinition<Value, Result, Input, Returned> {
+  checkDefineArguments("defineQueue", name, options, queueOptions);
+  checkCollectionName(name);
+  checkNoSeparator("a queue", name);
+  return queueDefinition(name, options);
+}
+
+/** Like {@link defineQueue}, for a name that was checked. It may be the name of a consumer group. */
+export function queueDefinition<Value, Result, Input, Returned>(
+  name: string,
+  options: QueueOptions<Value, Result, Input, Returned>,
+): QueueDefinition<Value, Result, Input, Returned> {
+  const owner = `defineQueue("${name}")`;
+  const { schema, result, codec, capacity, duplicateWindowMs = duplicateWindowMsDefault } = options;
+  checkType(`schema of ${owner}`, "a schema", schema, schema !== undefined);
+  checkSchemas(owner, options, ["schema", "result"]);
+  const rules = readRules(options);
+  if (capacity !== undefined) checkInteger("capacity", capacity, 1);
+  checkInteger("duplicateWindowMs", duplicateWindowMs, 0, queueLimits.durationMs);
+  const format = new JobFormat(name, {
+    schema: schema as Schema<Value>, // only the type of its input is forgotten
+    result: result as Schema<Result> | undefined,
+    codec,
+    capacity,
+    deadlineMs: readDeadlineMs(options.deadlineMs),
+    duplicateWindowMs,
+  });
+  const queue = { name, kind: "queue", codec: format.codecId, ...spaceIn(options) };
+  const definition: QueueDefinition<Value, Result, Input, Returned> = {
+    ...queue,
+    schemas: { value: schema, result },
+    createHandle: (client: KeyspaceClient) => new Queue(client, queue, format, rules),
+    createTransactionHandle: (transaction, client) =>
+      createTransactionQueue(transaction, client, queue, format),
+  };
+  queueFormats.set(definition, format);
+  return definition;
+}
+
+function readRules(options: Omit<QueueOptions<never, never>, "schema" | "result">): WorkerRules {
+  const { rate, globalConcurrency, perKey } = options;
+  const defaults = defaultQueueRules;
+  const retain = readRetention("retain", options.retain, defaults.retainJobs, defaults.retainMs);
+  const retainFailed = readRetention(
+    "retainFailed",
+    options.retainFailed,
+    defaults.retainFailedJobs,
+    defaults.retainFailedMs,
+  );
+  checkRate("rate", rate);
+  checkOptions("perKey", perKey, { concurrency: true, rate: true });
+  checkRate("perKey.rate", perKey?.rate);
+  const keyConcurrency = orEndless(
+    perKey?.concurrency ?? defaults.keyConcurrency,
+    Number.MAX_SAFE_INTEGER,
+  );
+  checkInteger("perKey.concurrency", keyConcurrency, 1);
+  if (globalConcurrency !== undefined) checkInteger("globalConcurrency", globalConcurrency, 1);
+  return {
+    settings: readSettings(options) ?? {},
+    rules: {
+      retainJobs: retain.jobs,
+      retainMs: retain.forMs,
+      retainFailedJobs: retainFailed.jobs,
+      retainFailedMs: retainFailed.forMs,
+      rateJobs: rate?.jobs ?? 0,
+      rateMs: rate?.perMs ?? 0,
+      concurrency: globalConcurrency ?? 0,
+      keyConcurrency,
+      keyRateJobs: perKey?.rate?.jobs ?? 0,
+      keyRateMs: perKey?.rate?.perMs ?? 0,
+    },
+  };
+}
+
+function checkRate(name: string, rate: JobRate | undefined): void {
+  checkOptions(name, rate, { jobs: true, perMs: true });
+  if (rate === undefined) return;
+  checkInteger(`${name}.jobs`, rate.jobs, 1);
+  checkInteger(`${name}.perMs`, rate.perMs, 1, queueLimits.durationMs);
+}
+
+function readRetention(
+  name: string,
+  given: JobRetention | undefined,
+  defaultJobs: number,
+  defaultMs: number,
+): { readonly jobs: number; readonly forMs: number } {
+  checkOptions(name, given, { jobs: true, forMs: true });
+  const jobs = orEndless(given?.jobs ?? defaultJobs, Number.MAX_SAFE_INTEGER);
+  const forMs = orEndless(given?.forMs ?? defaultMs, queueLimits.durationMs);
+  checkInteger(`${name}.jobs`, jobs, 0);
+  checkInteger(`${name}.forMs`, forMs, 0, queueLimits.durationMs);
+  return { jobs, forMs };
+}

@@ -1,0 +1,1073 @@
+import {
+  checkInteger,
+  checkOptions,
+  checkType,
+  inBatches,
+  inSpan,
+  isMosaikError,
+  type Schema,
+  waitOptions,
+} from "@mosaik/primitives";
+import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
+import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
+import { type CollectionRef, call, type Operation } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
+import { historyMinutesDefault, pageJobsDefault, threadHeapBytesMin } from "../config.ts";
+import {
+  type CronOptions,
+  listSchedules,
+  putSchedule,
+  removeSchedule,
+  type ScheduleInfo,
+  type ScheduleTimes,
+} from "../schedule/schedule-records.ts";
+import { jobIdAttribute, withSpanContext } from "../spans.ts";
+import type { ThreadWorkOptions } from "../thread/thread-api.ts";
+import { ThreadPool } from "../thread/thread-pool.ts";
+import { readWorkOptions, Worker, type WorkerInit } from "../worker/worker.ts";
+import type { JobHandler, JobWorker, WorkOptions } from "../worker/worker-api.ts";
+import {
+  checkSignal,
+  checkStepName,
+  type SignalDefinition,
+  StepValues,
+} from "../workflow/define-signal.ts";
+import { type RestartPage, restartJob } from "../workflow/operations/restarting.ts";
+import { signalOrAddJob } from "../workflow/operations/signal-or-add.ts";
+import { signalJob } from "../workflow/operations/step-operations.ts";
+import type {
+  JobStep,
+  ListStepsOptions,
+  Restarted,
+  RestartOptions,
+  RetryOptions,
+} from "../workflow/step-api.ts";
+import { readTimeline } from "../workflow/timeline.ts";
+import { oneWrite } from "./batches.ts";
+import type { AddedJob, AddResult, Job, JobOptions, JobsPage } from "./job.ts";
+import { checkState, formatCursor, type JobFilter, parseCursor, sourceOf } from "./job-filter.ts";
+import {
+  checkPriority,
+  commonJobOptions,
+  decodeJobId,
+  encodeJobId,
+  type JobFormat,
+  jobOptions,
+} from "./job-format.ts";
+import { missingJob } from "./missing-job.ts";
+import { addJob, addJobs, type NewJob } from "./operations/adding.ts";
+import type { JobAttempt } from "./operations/attempts.ts";
+import type { FailureGroup } from "./operations/failure-groups.ts";
+import type { SentSignal } from "./operations/fields.ts";
+import type { QueueMinute } from "./operations/history.ts";
+import type { JobLog } from "./operations/job-log.ts";
+import type { JobState } from "./operations/job-record.ts";
+import { queueLimits } from "./operations/limits.ts";
+import {
+  type JobQuery,
+  type JobSource,
+  type Listed,
+  readJobIds,
+  readJobPage,
+} from "./operations/listing.ts";
+import {
+  cancelJobs,
+  type JobSelection,
+  promoteJobs,
+  removeJobs,
+  retryJobs,
+  setQueueMode,
+} from "./operations/managing.ts";
+import type { JobCounts, QueueMode, QueueStatus } from "./operations/queue-head.ts";
+import {
+  getFailureGroups,
+  getJob,
+  getJobAttempts,
+  getJobLog,
+  getQueueHistory,
+  getQueueStatus,
+  getQueueWorkers,
+} from "./operations/reading.ts";
+import type { WorkerInfo } from "./operations/workers.ts";
+import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
+import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
+
+/** The options of a queue definition that workers apply. */
+export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "settings">;
+
+/** Options of {@link Queue.jobs}. */
+export interface ListJobsOptions extends WaitOptions {
+  /** The maximum number of jobs to yield. Default: all jobs. */
+  readonly limit?: number | undefined;
+}
+
+/** Options of {@link Queue.page}. */
+export interface JobsPageOptions extends WaitOptions {
+  /** The most jobs on the page, from 1 to 256. A page of large jobs has fewer. Default: 50. */
+  readonly limit?: number | undefined;
+  /** The `cursor` of the page before, which had the same filter. Default: the first page. */
+  readonly cursor?: string | undefined;
+  /** If true, the jobs come in the opposite order, so that ended jobs come newest first. Default: false. */
+  readonly reverse?: boolean | undefined;
+}
+
+/** Options of {@link Queue.history}. */
+export interface QueueHistoryOptions extends WaitOptions {
+  /** How many minutes to return, from 1 to 1,440. Default: 60. */
+  readonly minutes?: number | undefined;
+}
+
+/** Options of {@link Queue.schedule}. */
+export interface JobScheduleOptions extends CronOptions, WaitOptions {
+  /**
+   * What happens at a time when the schedule's previous job has not ended, because it is waiting,
+   * running, sleeping or between attempts. `"skip"` leaves that time out, so jobs neither pile up
+   * nor overlap. `"allow"` adds a job for every time. Default: `"skip"`.
+   */
+  readonly overlap?: "skip" | "allow" | undefined;
+  /** The priority of the scheduled jobs. Higher numbers start first. Default: 0. */
+  readonly priority?: number | undefined;
+}
+
+const addOptions = { ...jobOptions, ...waitOptions };
+const workOptions = { concurrency: true, leaseMs: true } as const;
+const jobWithValue = { value: true, ...jobOptions };
+const signalledJob = { value: true, ...commonJobOptions };
+
+/**
+ * A job queue, as returned by `node.open(defineQueue(…))`. The data nodes store the jobs, so this
+ * handle does not need to be closed.
+ *
+ * Reads are linearizable. If the data nodes cannot be reached or have no quorum, a call fails after
+ * ten seconds with `UNAVAILABLE` or `NO_QUORUM`, and nothing has changed. A write can also fail
+ * with `UNKNOWN_OUTCOME`, which means that it may have taken effect. {@link waitFor}, {@link watch}
+ * and workers wait for the data nodes instead of failing.
+ */
+export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
+  /** The name that was passed to {@link defineQueue}. */
+  readonly name: string;
+  readonly #client: KeyspaceClient;
+  readonly #queue: CollectionRef;
+  readonly #format: JobFormat<Value, Result>;
+  readonly #rules: WorkerRules;
+
+  constructor(
+    client: KeyspaceClient,
+    queue: CollectionRef,
+    format: JobFormat<Value, Result>,
+    rules: WorkerRules,
+  ) {
+    this.name = queue.name;
+    this.#client = client;
+    this.#queue = queue;
+    this.#format = format;
+    this.#rules = rules;
+  }
+
+  /**
+   * Adds a job. Resolves once a majority of the data nodes has stored it, not when it has run.
+   *
+   * @param value - The input of the handler. It must match the schema, and be at most 500 KiB when
+   * encoded.
+   * @returns The new job. If its `id` or its `unique` name is taken, nothing is added, and the job
+   * that was there first is returned with `isNew: false`.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` while the queue is
+   * draining or full, or if `replace` meets a dead letter whose compensations have failed.
+   * `NO_QUORUM`: the job was not added; try again. `UNKNOWN_OUTCOME`: it may have
+   * been added; retry only with the same `id`.
+   * @example
+   * ```ts
+   * const job = await mails.add({ to }, { id: `welcome:${to}`, delayMs: 60_000 });
+   * ```
+   */
+  async add(value: Input, options?: JobOptions & WaitOptions): Promise<AddedJob<Value, Result>> {
+    checkOptions("add()", options, addOptions);
+    const job = this.#format.newJob(value, options, this.#client.context);
+    // A job shares a write with others only if nothing can refuse or withdraw it alone.
+    const canShare =
+      options?.id === undefined &&
+      job.unique === undefined &&
+      options?.signal === undefined &&
+      job.capacity === undefined;
+    const span = this.#client.context.tracer?.start(this.#format.spans.add);
+    span?.set(jobIdAttribute, decodeJobId(job.id));
+    const sent = withSpanContext(job, span);
+    try {
+      const shared = canShare
+        ? await this.#client.runGathered(this.#queue, addJobs, sent, sizeOf(sent))
+        : null;
+      const isAdded = shared !== null && !("original" in shared);
+      const output = isAdded ? shared : await this.#run(addJob, sent, options);
+      if ("record" in output) return { ...this.#format.job(output), isNew: false };
+      return this.#format.added(job, output);
+    } catch (error) {
+      span?.fail(error);
+      throw error;
+    } finally {
+      span?.end();
+    }
+  }
+
+  /**
+   * Adds many jobs in order. If any job is invalid, no job is added.
+   *
+   * More than 256 jobs or 64 KiB are sent as several writes. **Each write is atomic, but the whole
+   * call is not.** After an error, only the first jobs may have been added, so give the jobs ids if
+   * you want to repeat the call. Later writes from this node, including the results of its workers,
+   * wait until the call has finished.
+   *
+   * @param jobs - Objects with a `value` and any of the {@link JobOptions}.
+   * @returns For each job, in the same order, its id and whether it was added.
+   * @throws The same errors as {@link add}.
+   * @example
+   * ```ts
+   * const subscribers = ["ann@example.com", "bob@example.com"];
+   * await mails.addMany(subscribers.map((to) => ({ value: { to }, id: `newsletter-12:${to}` })));
+   * ```
+   */
+  async addMany(
+    jobs: Iterable<JobOptions & { readonly value: Input }>,
+    options?: WaitOptions,
+  ): Promise<AddResult[]> {
+    checkOptions("addMany()", options, waitOptions);
+    const encoded = [...jobs].map((job) => {
+      checkType("a job of addMany()", "an object such as { value }", job, job !== undefined);
+      checkOptions("a job of addMany()", job, jobWithValue);
+      return this.#format.newJob(job.value, job, this.#client.context);
+    });
+    const span = this.#client.context.tracer?.start(this.#format.spans.add);
+    span?.set("messaging.batch.message_count", encoded.length);
+    const sent = span === undefined ? encoded : encoded.map((job) => withSpanContext(job, span));
+    const calls = [...inBatches(sent, oneWrite(sizeOf))].map((batch) =>
+      call(this.#queue, addJobs, batch),
+    );
+    const originals: (Key | undefined)[] = [];
+    await inSpan(span, () =>
+      this.#client.runSeries(
+        calls,
+        (outputs) => {
+          for (const output of outputs)
+            originals.push("original" in output ? output.original : undefined);
+        },
+        options,
+      ),
+    );
+    return encoded.map(({ id }, at) => ({
+      id: decodeJobId(originals[at] ?? id),
+      isNew: originals[at] === undefined,
+    }));
+  }
+
+  /**
+   * Starts a worker that runs jobs on this node until the worker or the node is closed. A job runs
+   * **at least once**: it runs again if its handler throws or its worker is lost, so handlers
+   * should be idempotent.
+   *
+   * If the handler's result does not match the `result` schema, cannot be encoded or exceeds 256
+   * KiB, the job becomes a dead letter at once, so that its work is not repeated.
+   *
+   * @param handler - Receives the job's value and a {@link JobRun}, and returns the job's result.
+   * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
+   * @example
+   * ```ts
+   * const worker = mails.work(({ to }, run) => sendMail(to, { signal: run.signal }), {
+   *   concurrency: 4,
+   * });
+   * ```
+   */
+  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker;
+  /**
+   * Starts a worker whose handler runs in worker threads, one for each unit of `concurrency`. The
+   * handler may block its thread for as long as it likes. A timeout, a cancellation, a lost lease
+   * and the end of `close()` terminate the thread, and a crash costs only its job an attempt.
+   *
+   * Values, results and progress are copied, so they must be plain data, which includes dates,
+   * maps, sets and buffers. While the module cannot be loaded, the worker takes no jobs, and its
+   * node reports the problem `thread.failed`.
+   *
+   * @param module - The module whose default export is the handler. The handler receives the job's
+   * value and a {@link ThreadRun}.
+   * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
+   * @example
+   * ```ts
+   * const worker = reports.work(new URL("./render.ts", import.meta.url), { concurrency: 4 });
+   * ```
+   */
+  work(module: URL, options?: ThreadWorkOptions): JobWorker;
+  work(
+    handler: JobHandler<Value, Returned> | URL,
+    options?: ThreadWorkOptions & WorkOptions,
+  ): JobWorker {
+    const isModule = handler instanceof URL;
+    const expected = 'a function, or a module such as new URL("./handler.js", import.meta.url)';
+    checkType(
+      "the handler of work()",
+      expected,
+      handler,
+      isModule || typeof handler === "function",
+    );
+    checkOptions(
+      "work()",
+      options,
+      isModule
+        ? { ...workOptions, heapBytesMax: true }
+        : { ...workOptions, replayEveryStep: "boolean" },
+    );
+    const { concurrency, leaseMs } = readWorkOptions(options ?? {});
+    const heapBytesMax = options?.heapBytesMax;
+    if (heapBytesMax !== undefined) checkInteger("heapBytesMax", heapBytesMax, threadHeapBytesMin);
+    const init = {
+      ...this.#rules,
+      client: this.#client,
+      queue: this.#queue,
+      format: this.#format,
+      concurrency,
+      leaseMs,
+      replaysEveryStep: options?.replayEveryStep ?? false,
+    };
+    if (!isModule) return new Worker({ ...init, handler, threads: undefined });
+    const threads = new ThreadPool({
+      context: this.#client.context,
+      queue: this.name,
+      module: handler,
+      concurrency,
+      heapBytesMax,
+      loadAdapter: () => import("#threads"),
+    });
+    return new Worker({ ...init, handler: (value, run) => threads.handle(value, run), threads });
+  }
+
+  /**
+   * Waits until a job is completed, and returns its result. There is no time limit, and the wait
+   * continues while the data nodes are unavailable. Pass a `signal` to stop waiting.
+   *
+   * @param job - The job or its id. If you pass the job that {@link add} returned, the result is
+   * found even if the retention has just removed the job. A data node remembers only the last few
+   * thousand removed jobs, and a wait has to catch up after a lost connection or a change of
+   * leader. So set `retain.jobs` higher than the number of jobs that you wait for at a time.
+   * @throws `JOB_FAILED` if the job becomes a dead letter, with its error in `data.error`.
+   * `JOB_CANCELLED` if the job is cancelled. `NOT_FOUND` if the job does not exist or is removed.
+   * That includes a duplicate whose original the retention has removed, together with its result.
+   * `UNREADABLE_VALUE` if the result does not match this node's schema.
+   * @example
+   * ```ts
+   * reports.work((month) => `sales in ${month}`);
+   *
+   * const job = await reports.add("May");
+   * const report = await reports.waitFor(job, { signal: AbortSignal.timeout(30_000) });
+   * ```
+   */
+  async waitFor(job: string | AwaitedJob, options?: WaitOptions): Promise<Result> {
+    checkOptions("waitFor()", options, waitOptions);
+    const awaited = typeof job === "object" && job !== null ? job : { id: job };
+    if (awaited.version !== undefined) checkInteger("the version of a job", awaited.version, 0);
+    const output = await waitForOutput(this.#client, this.#queue, awaited, options?.signal);
+    return this.#format.decodeResult(output, awaited.id);
+  }
+
+  /**
+   * Returns a snapshot of a job, or `undefined` if the queue has no job with this id.
+   *
+   * @throws `UNREADABLE_VALUE` if the job's value does not match this node's schema.
+   * @example
+   * ```ts
+   * const job = await reports.get("sales:2030-05");
+   * if (job?.state === "running") console.log(job.progress);
+   * ```
+   */
+  async get(id: string, options?: WaitOptions): Promise<Job<Value, Result> | undefined> {
+    checkOptions("get()", options, waitOptions);
+    const stored = await this.#run(getJob, encodeJobId(id), options);
+    return stored && this.#format.job(stored);
+  }
+
+  /**
+   * Returns the attempts of a job, oldest first, each with its worker, its times and its error. A
+   * job keeps its latest attempt and the 20 before it, even after it is completed or retried. The
+   * list is empty if the job does not exist.
+   *
+   * @example
+   * ```ts
+   * for (const { attempt, worker, outcome, error } of await mails.attempts("welcome:ann")) {
+   *   console.log(`attempt ${attempt} on ${worker}: ${error ?? outcome}`);
+   * }
+   * ```
+   */
+  async attempts(id: string, options?: WaitOptions): Promise<JobAttempt[]> {
+    checkOptions("attempts()", options, waitOptions);
+    return [...(await this.#run(getJobAttempts, encodeJobId(id), options))];
+  }
+
+  /**
+   * Returns the lines that the handlers of a job have passed to {@link JobRun.log}, also while the
+   * job is running. There are none if the job does not exist.
+   *
+   * @example
+   * ```ts
+   * const { lines } = await mails.logs("welcome:ann");
+   * for (const { attempt, text } of lines) console.log(`attempt ${attempt}: ${text}`);
+   * ```
+   */
+  async logs(id: string, options?: WaitOptions): Promise<JobLog> {
+    checkOptions("logs()", options, waitOptions);
+    return this.#run(getJobLog, encodeJobId(id), options);
+  }
+
+  /**
+   * Returns the steps and waits of a workflow, in the order in which they were first recorded, and
+   * the signals that it has not received. A step is listed once its first attempt has ended. The
+   * list is empty if the job does not exist.
+   *
+   * @example
+   * ```ts
+   * for (const { name, state, attempts } of await orders.steps("order-7")) {
+   *   console.log(`${name}: ${state} after ${attempts} attempts`);
+   * }
+   * ```
+   */
+  async steps(id: string, options?: ListStepsOptions): Promise<JobStep[]> {
+    checkOptions("steps()", options, { earlier: "boolean", ...waitOptions });
+    return readTimeline(this.#client, this.#queue, id, options?.earlier ?? false, options?.signal);
+  }
+
+  /**
+   * Sends a signal to a job, and resolves once the signal is stored. If the job is not waiting for
+   * the signal yet, the signal is kept until it does. The node needs the grant `manage:queue:NAME`.
+   *
+   * @param signal - The definition from {@link defineSignal}, or only its name. If you pass a name,
+   * the value is not validated until the job's worker reads it, and is dropped if it does not fit.
+   * @param value - At most 256 KiB when encoded.
+   * @returns False if the job can no longer receive the signal, because it has ended or is
+   * `compensating`.
+   * @throws `NOT_FOUND` if the queue has no such job, for example because the job is still in an
+   * outbox. `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` if the job already has
+   * 1,000 unread signals. After `UNKNOWN_OUTCOME` the signal may have been sent, and sending it
+   * again may end a second wait.
+   * @example
+   * ```ts
+   * await orders.add({ item: "tea", price: 12 }, { id: "order-7" });
+   * const delivered = await orders.signal("order-7", Approval, true);
+   * ```
+   */
+  async signal<SignalValue = unknown, SignalInput = unknown>(
+    id: string,
+    signal: SignalDefinition<SignalValue, SignalInput> | string,
+    value: NoInfer<SignalInput>,
+    options?: WaitOptions,
+  ): Promise<boolean> {
+    checkOptions("signal()", options, waitOptions);
+    const encoded = this.#encodeSignal("signal()", id, signal, value);
+    try {
+      return await this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options);
+    } catch (error) {
+      throw isMosaikError(error, "NOT_FOUND") ? missingJob(this.name, id) : error;
+    }
+  }
+
+  /**
+   * Sends a signal to the unfinished job with an id. If there is no such job, it adds one and sends
+   * the signal to that job, in the same write. A completed or cancelled job with the id is
+   * replaced, even within the duplicate window, and the new job gets the signals that a completed
+   * job has not received. The node needs the grant `manage:queue:NAME`.
+   *
+   * @param signal - As in {@link signal}, and so is `value`.
+   * @param job - The `value` and the options of the job. They are used only if the job is added.
+   * @returns Whether the job was added. You can pass the object to {@link waitFor}.
+   * @throws The errors of {@link add} and {@link signal}. `REJECTED` also if the job is a dead
+   * letter, is compensating or has a successor. `data.reason` is then `failed`, `compensating` or
+   * `replaced`, and nothing has changed.
+   * @example
+   * ```ts
+   * const { isNew } = await orders.signalOrAdd("order-7", Approval, true, {
+   *   value: { item: "book", price: 12 },
+   * });
+   * ```
+   */
+  async signalOrAdd<SignalValue = unknown, SignalInput = unknown>(
+    id: string,
+    signal: SignalDefinition<SignalValue, SignalInput> | string,
+    value: NoInfer<SignalInput>,
+    job: Omit<JobOptions, "id" | "replace" | "maxDelayMs" | "unique"> & { readonly value: Input },
+    options?: WaitOptions,
+  ): Promise<AddResult & { readonly version: number }> {
+    checkOptions("signalOrAdd()", options, waitOptions);
+    checkType("the id of a job", "a string", id, typeof id === "string");
+    checkType("the job of signalOrAdd()", "an object such as { value }", job, job !== undefined);
+    checkOptions("the job of signalOrAdd()", job, signalledJob);
+    const encoded = this.#encodeSignal("signalOrAdd()", id, signal, value);
+    const added = this.#format.newJob(job.value, { ...job, id }, this.#client.context);
+    const span = this.#client.context.tracer?.start(this.#format.spans.add);
+    span?.set(jobIdAttribute, id);
+    const input = { job: withSpanContext(added, span), ...encoded };
+    return { id, ...(await inSpan(span, () => this.#run(signalOrAddJob, input, options))) };
+  }
+
+  /**
+   * Returns the number of jobs in each state. The counts are stored, so this is cheap for a queue
+   * of any size.
+   *
+   * @example
+   * ```ts
+   * const { waiting, running, failed } = await mails.counts();
+   * ```
+   */
+  async counts(options?: WaitOptions): Promise<JobCounts> {
+    checkOptions("counts()", options, waitOptions);
+    return (await this.status(options)).counts;
+  }
+
+  /**
+   * Returns the queue's mode, its {@link counts}, the numbers of workers and stuck handlers, and
+   * the age of the oldest waiting job.
+   *
+   * @example
+   * ```ts
+   * const { workers, oldestWaitingMs } = await mails.status();
+   * if (oldestWaitingMs > 60_000) console.warn(`${workers} workers cannot keep up`);
+   * ```
+   */
+  async status(options?: WaitOptions): Promise<QueueStatus> {
+    checkOptions("status()", options, waitOptions);
+    return this.#run(getQueueStatus, null, options);
+  }
+
+  /**
+   * Returns what has happened in each of the latest minutes, oldest first. The last minute is the
+   * present one. The data nodes keep a day of history for every queue. While the key space is full,
+   * or every writer has used half of the quota in its ticket, they add to an earlier minute instead.
+   *
+   * @throws `RangeError` for a bad `minutes`.
+   * @example
+   * ```ts
+   * for (const { atMs, completed, failed, waiting } of await mails.history({ minutes: 5 })) {
+   *   console.log(new Date(atMs), { completed, failed, waiting });
+   * }
+   * ```
+   */
+  async history(options?: QueueHistoryOptions): Promise<QueueMinute[]> {
+    checkOptions("history()", options, { minutes: true, ...waitOptions });
+    const minutes = options?.minutes ?? historyMinutesDefault;
+    checkInteger("minutes", minutes, 1, queueLimits.historyMinutes);
+    return [...(await this.#run(getQueueHistory, minutes, options))];
+  }
+
+  /**
+   * Lists the workers that hold a lease, on all nodes, up to the first 1,000.
+   *
+   * @example
+   * ```ts
+   * for (const { name, running, concurrency } of await mails.workers()) {
+   *   console.log(`${name} runs ${running} of ${concurrency} jobs`);
+   * }
+   * ```
+   */
+  async workers(options?: WaitOptions): Promise<WorkerInfo[]> {
+    checkOptions("workers()", options, waitOptions);
+    return [...(await this.#run(getQueueWorkers, null, options))];
+  }
+
+  /**
+   * Groups the dead letters by their error and its root cause, the largest group first. Stacks are
+   * ignored, and so is every word with a digit or an `@`, so that ids, numbers and addresses do not
+   * split a group. Three digits after `status`, `code` or `HTTP` do count, and so do short names that
+   * end in one digit, such as `S3`. The groups are stored, so this is cheap for any number of jobs.
+   *
+   * @example
+   * ```ts
+   * for (const { id, cause } of await mails.failures()) {
+   *   if (cause?.includes("ECONNREFUSED")) await mails.retryMany({ failure: id });
+   * }
+   * ```
+   */
+  async failures(options?: WaitOptions): Promise<FailureGroup[]> {
+    checkOptions("failures()", options, waitOptions);
+    return [...(await this.#run(getFailureGroups, null, options))];
+  }
+
+  /**
+   * Returns one page of jobs, and a cursor that leads to the next. The cursor is plain text, which
+   * any node can use at any later time.
+   *
+   * The jobs of a state come in the order of {@link jobs}, those of a group of failures in the order
+   * in which they were added, and those with an `idPrefix` by their ids.
+   *
+   * @throws `TypeError` or `RangeError` for a bad filter, `limit` or `cursor`.
+   * @example
+   * ```ts
+   * const newest = await mails.page({ state: "failed" }, { reverse: true });
+   * const older = await mails.page({ state: "failed" }, { reverse: true, cursor: newest.cursor });
+   * const { jobs } = await mails.page({ idPrefix: "welcome:" });
+   * ```
+   */
+  async page(filter: JobFilter, options?: JobsPageOptions): Promise<JobsPage<Value, Result>> {
+    checkOptions("page()", options, {
+      limit: true,
+      cursor: true,
+      reverse: "boolean",
+      ...waitOptions,
+    });
+    const { limit = pageJobsDefault, cursor, reverse } = options ?? {};
+    checkInteger("limit", limit, 1, queueLimits.batchJobs);
+    const after = cursor === undefined ? undefined : parseCursor(cursor);
+    const query = { source: sourceOf("page()", filter), after, reverse, limit };
+    const { items, next } = await this.#run(readJobPage, query, options);
+    return {
+      jobs: items.map((stored) => this.#format.listedJob(stored)),
+      cursor: next === undefined ? undefined : formatCursor(next),
+    };
+  }
+
+  /**
+   * Lists the jobs in a state. `jobs("failed")` is the dead-letter queue.
+   *
+   * Waiting jobs are listed in the order in which they will start, except that jobs with a `key`
+   * come last, grouped by key. Running jobs are grouped by worker, sleeping jobs are sorted by the
+   * time at which they wake, declined jobs by their first decline, and all other jobs by `atMs`.
+   *
+   * Jobs are read a page at a time, so a job that changes during the iteration may be missed or
+   * appear twice. If this node cannot read the value of a job, its `value` is `undefined`, and
+   * `unreadable` says why.
+   *
+   * @throws `RangeError` for an unknown state or a bad `limit`.
+   * @example
+   * ```ts
+   * for await (const job of mails.jobs("failed")) {
+   *   if (job.error?.includes("ECONNREFUSED") && !job.mustRestart) await mails.retry(job.id);
+   * }
+   * ```
+   */
+  jobs(
+    state: JobState,
+    options?: ListJobsOptions,
+  ): AsyncIterableIterator<Job<Value | undefined, Result>> {
+    checkOptions("jobs()", options, { limit: true, ...waitOptions });
+    const source = sourceOf("jobs()", { state });
+    const limit = options?.limit ?? Number.MAX_SAFE_INTEGER;
+    checkInteger("limit", limit, 0);
+    return this.#list(source, limit, options);
+  }
+
+  /**
+   * Yields the changes of all jobs in the queue, starting now or after the version `options.after`.
+   * The iteration ends when the signal aborts or the node closes. A reader that falls behind gets a
+   * `resync` event instead of the changes that it missed.
+   *
+   * @throws `DATA_LOST` from the iteration, if the data nodes have lost the key space.
+   * @example
+   * ```ts
+   * async function logProgress(signal: AbortSignal) {
+   *   for await (const event of reports.watch({ signal })) {
+   *     if (event.kind !== "changed") continue;
+   *     for (const change of event.changes) {
+   *       if (change.kind === "set") console.log(change.job.id, change.job.progress);
+   *     }
+   *   }
+   * }
+   * ```
+   */
+  watch(options?: QueueWatchOptions): AsyncIterableIterator<QueueEvent<Result>> {
+    checkOptions("watch()", options, { after: true, ...waitOptions });
+    if (options?.after !== undefined) checkInteger("after", options.after, 0);
+    return new QueueWatch(this.#client, this.#queue, this.#format, options ?? {});
+  }
+
+  /**
+   * Puts a dead letter or a cancelled job back into the queue, with all of its attempts.
+   *
+   * A workflow continues: it keeps its completed steps, and its failed steps and children get all of
+   * their attempts again. Only a failure that the handler has caught and moved on from stands, so
+   * that a step never runs after its fallback. If compensations have failed, only those run again.
+   *
+   * @returns False if the job does not exist, or is neither `failed` nor `cancelled`.
+   * @throws `REJECTED` if the steps of the job were undone, so that it can only {@link restart}, or
+   * if the queue has reached its `capacity`.
+   * @example
+   * ```ts
+   * await mails.retry("welcome:ann");
+   * ```
+   */
+  async retry(id: string, options?: RetryOptions): Promise<boolean> {
+    checkOptions("retry()", options, { includeCaught: "boolean", ...waitOptions });
+    const selection = {
+      ids: [encodeJobId(id)],
+      capacity: this.#format.capacity,
+      isStrict: true,
+      includeCaught: options?.includeCaught,
+    };
+    return (await this.#run(retryJobs, selection, options)) === 1;
+  }
+
+  /**
+   * Starts a dead letter or a cancelled job over. Its steps are discarded, and **run again with new
+   * idempotency keys**. With `fromStep`, only that step and the later ones are. The signals that
+   * discarded waits had received are kept for the waits that run again, unless the job was undone.
+   * Discarded children are started anew. `steps(id, { earlier: true })` lists what was discarded.
+   *
+   * A large workflow takes several writes. If the call is interrupted, repeat it.
+   *
+   * @returns The names of the discarded steps and waits, or `undefined` if the job does not exist or
+   * is neither `failed` nor `cancelled`.
+   * @throws `NOT_FOUND` if the job has no step `fromStep`. `REJECTED` if `fromStep` is given although
+   * the steps were undone, if a compensation has failed or has never run, which takes a {@link retry}
+   * first, or if the queue has reached its `capacity`.
+   * @example
+   * ```ts
+   * const restarted = await orders.restart("order-7", { fromStep: "ship" });
+   * if (restarted) console.log(`these steps run again: ${restarted.discarded.join(", ")}`);
+   * ```
+   */
+  async restart(id: string, options?: RestartOptions): Promise<Restarted | undefined> {
+    checkOptions("restart()", options, { fromStep: true, ...waitOptions });
+    if (options?.fromStep !== undefined) checkStepName("fromStep", options.fromStep);
+    const fromStep = options?.fromStep === undefined ? undefined : encodeKey(options.fromStep);
+    const job = { id: encodeJobId(id), fromStep, capacity: this.#format.capacity };
+    const discarded: RestartPage["discarded"][number][] = [];
+    for (let start: Key | undefined = ""; start !== undefined; ) {
+      const page: RestartPage | null = await this.#run(restartJob, { ...job, start }, options);
+      if (page === null) return undefined;
+      discarded.push(...page.discarded);
+      start = page.next;
+    }
+    discarded.sort(([a], [b]) => a - b);
+    return { discarded: discarded.map(([, name]) => String(decodeKey(name))) };
+  }
+
+  /**
+   * Calls {@link retry} for many jobs, with up to 256 jobs in each write.
+   *
+   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @returns The number of jobs that were put back. Jobs whose steps were undone are left out.
+   * @throws `REJECTED` if a write would exceed the queue's `capacity`. Earlier writes are not
+   * undone.
+   * @example
+   * ```ts
+   * await mails.retryMany({ state: "failed" });
+   * ```
+   */
+  retryMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("retryMany()", retryJobs, jobs, options);
+  }
+
+  /**
+   * Makes a delayed job due now. This ends its initial delay, or the backoff before its next
+   * attempt. In a workflow, it also ends the backoff of failed steps, but never a sleep or a wait.
+   * A sleeping workflow resumes, so it gets past a wait that a new release has removed. A
+   * declined job is offered to all workers again.
+   *
+   * @returns False if the job is not delayed, sleeping or declined, and has no step that waits for its next attempt.
+   * @example
+   * ```ts
+   * await mails.add({ to }, { id: "reminder:ann", delayMs: 86_400_000 });
+   * await mails.promote("reminder:ann");
+   * ```
+   */
+  async promote(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("promote()", promoteJobs, [id], options)) === 1;
+  }
+
+  /**
+   * Cancels an unfinished job. The job stays in the state `cancelled`, and keeps its id, for as
+   * long as `retain` says.
+   *
+   * If the job is running, `run.signal` aborts with `JOB_CANCELLED` and the handler's result is
+   * ignored. This call does not wait for the handler to stop. The job's unfinished children are
+   * cancelled too. If its steps have compensations, a worker runs them first, and the job becomes
+   * `cancelled` only afterwards. A replacement that waits for the job is deleted.
+   *
+   * A workflow can undo itself without becoming a dead letter, by calling this in a step:
+   * `await run.step("cancel", () => orders.cancel(run.id))`. No later step runs.
+   *
+   * @returns False if there was nothing to cancel, because the job has already ended, is
+   * `compensating`, or does not exist.
+   * @example
+   * ```ts
+   * await mails.add({ to }, { id: "abandoned-cart:ann", delayMs: 3_600_000 });
+   * // Ann has checked out after all.
+   * await mails.cancel("abandoned-cart:ann");
+   * ```
+   */
+  async cancel(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("cancel()", cancelJobs, [id], options)) === 1;
+  }
+
+  /**
+   * Calls {@link cancel} for many jobs, with up to 256 jobs in each write. The jobs that are running
+   * or hold a key are cancelled last, so that none of the others starts in their place.
+   *
+   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @returns The number of jobs that were cancelled.
+   * @example
+   * ```ts
+   * await mails.cancelMany(["reminder-1:ann", "reminder-2:ann"]);
+   * ```
+   */
+  cancelMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("cancelMany()", cancelJobs, jobs, options);
+  }
+
+  /**
+   * Deletes a job in any state, and any replacement that waits for it. If the job is running,
+   * `run.signal` aborts. If it is unfinished, its children are cancelled, but **its compensations do
+   * not run**. The duplicate window of the id ends, even if the retention has removed the job.
+   *
+   * @returns False if the job does not exist.
+   * @example
+   * ```ts
+   * await mails.remove("welcome:ann"); // the id can now be used again
+   * ```
+   */
+  async remove(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("remove()", removeJobs, [id], options)) === 1;
+  }
+
+  /**
+   * Calls {@link remove} for many jobs, with up to 256 jobs in each write. The jobs that are running
+   * or hold a key are removed last, so that none of the others starts in their place.
+   *
+   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param options - With `ifState`, a job is removed only if it is in that state at the time of the
+   * write. Use it with ids that you have listed earlier.
+   * @returns The number of jobs that were deleted.
+   * @example
+   * ```ts
+   * await mails.removeMany({ state: "waiting" });
+   * await mails.removeMany(["welcome:ann", "welcome:bob"], { ifState: "failed" });
+   * ```
+   */
+  async removeMany(
+    jobs: Iterable<string> | JobFilter,
+    options?: WaitOptions & { readonly ifState?: JobState | undefined },
+  ): Promise<number> {
+    checkOptions("removeMany()", options, { ifState: true, ...waitOptions });
+    const { ifState, signal } = options ?? {};
+    if (ifState !== undefined) checkState(ifState);
+    return this.#changeJobs("removeMany()", removeJobs, jobs, { signal }, ifState);
+  }
+
+  /**
+   * Adds a job at each of the given times, until {@link unschedule} is called. The data nodes add
+   * each job once, even if no other node is running. Its handler gets the time as `run.scheduledAt`.
+   * Its id looks like `nightly@2030-01-31T03:00:00.000Z`, and {@link add} refuses the schedule's ids.
+   *
+   * The call replaces any schedule with the same name, so every node can safely make it at startup.
+   * If the data nodes were down, a single job makes up for all missed runs. Runs are skipped while
+   * the previous job has not ended (see `overlap`), and while the queue is draining or full.
+   *
+   * @param name - 1 to 200 characters.
+   * @param times - A cron expression such as `0 3 * * *`, or an interval such as `{ everyMs: 90_000 }`.
+   * @param value - The value of every job that the schedule adds.
+   * @throws `RangeError` for an invalid name, expression or time zone. `INVALID_VALUE` or
+   * `TOO_LARGE` for a bad value.
+   * @example
+   * ```ts
+   * await reports.schedule("nightly", "0 3 * * *", "sales", { timeZone: "Europe/Berlin" });
+   * ```
+   */
+  async schedule(
+    name: string,
+    times: ScheduleTimes,
+    value: Input,
+    options?: JobScheduleOptions,
+  ): Promise<void> {
+    checkOptions("schedule()", options, {
+      timeZone: true,
+      missed: true,
+      overlap: true,
+      priority: true,
+      ...waitOptions,
+    });
+    const { timeZone, missed, overlap = "skip", priority = 0, signal } = options ?? {};
+    checkType("the name of a schedule", "a string", name, typeof name === "string");
+    checkInteger("the length of a schedule's name", name.length, 1, queueLimits.scheduleNameLength);
+    checkPriority(priority);
+    if (overlap !== "skip" && overlap !== "allow")
+      throw new RangeError(`overlap must be "skip" or "allow", got "${String(overlap)}"`);
+    const { capacity, deadlineMs } = this.#format;
+    const job = {
+      queue: this.#queue,
+      value: this.#format.encodeValue(value, name),
+      priority,
+      overlap,
+      capacity,
+      deadlineMs,
+    };
+    await putSchedule(this.#client, { name, times, timeZone, missed, job }, { signal });
+  }
+
+  /**
+   * Deletes a schedule. The jobs that it has already added stay in the queue.
+   *
+   * @returns False if the queue has no schedule with this name.
+   * @example
+   * ```ts
+   * await reports.unschedule("nightly");
+   * ```
+   */
+  async unschedule(name: string, options?: WaitOptions): Promise<boolean> {
+    checkOptions("unschedule()", options, waitOptions);
+    return removeSchedule(this.#client, this.#queue, name, options);
+  }
+
+  /**
+   * Lists the schedules of this queue, sorted by name, with the times of their next and last
+   * runs. They are read a page at a time.
+   *
+   * @example
+   * ```ts
+   * for await (const { name, next } of reports.schedules()) console.log(name, next);
+   * ```
+   */
+  schedules(options?: WaitOptions): AsyncIterableIterator<ScheduleInfo> {
+    checkOptions("schedules()", options, waitOptions);
+    return listSchedules(this.#client, this.#queue, options);
+  }
+
+  /**
+   * Stops all workers from starting jobs. Running jobs continue, and the queue still accepts new
+   * jobs.
+   *
+   * @returns False if the queue was already paused.
+   * @example
+   * ```ts
+   * await mails.pause();
+   * ```
+   */
+  pause(options?: WaitOptions): Promise<boolean> {
+    return this.#setMode("pause()", "paused", options);
+  }
+
+  /**
+   * Makes the queue refuse new jobs with `REJECTED`, and run the jobs that it has, even if it was
+   * paused. This call deletes nothing, and does not wait for the jobs.
+   *
+   * @returns False if the queue was already draining.
+   * @example
+   * ```ts
+   * await mails.drain();
+   * ```
+   */
+  drain(options?: WaitOptions): Promise<boolean> {
+    return this.#setMode("drain()", "draining", options);
+  }
+
+  /**
+   * Returns the queue to normal operation after {@link pause} or {@link drain}. It also ends a
+   * pause that a `RetryLaterError` has asked for.
+   *
+   * @returns False if the queue was neither paused nor draining.
+   * @example
+   * ```ts
+   * await mails.resume();
+   * ```
+   */
+  resume(options?: WaitOptions): Promise<boolean> {
+    return this.#setMode("resume()", "running", options);
+  }
+
+  #encodeSignal<SignalValue, SignalInput>(
+    owner: string,
+    id: string,
+    signal: SignalDefinition<SignalValue, SignalInput> | string,
+    value: unknown,
+  ): SentSignal {
+    if (typeof signal === "string") checkStepName("a signal", signal);
+    else checkSignal(owner, signal);
+    const { name, schema } = typeof signal === "string" ? { name: signal } : signal;
+    const values = new StepValues(this.name, `signal "${name}"`, schema as Schema | undefined);
+    return { signal: name, value: values.encode(value, id), isValidated: schema !== undefined };
+  }
+
+  async *#list(
+    source: JobSource,
+    limit: number,
+    options: WaitOptions | undefined,
+  ): AsyncGenerator<Job<Value | undefined, Result>> {
+    for await (const page of this.#pages(readJobPage, source, limit, options))
+      for (const stored of page) yield this.#format.listedJob(stored);
+  }
+
+  async *#pages<Item>(
+    operation: Operation<JobQuery, Listed<Item>>,
+    source: JobSource,
+    limit: number,
+    options: WaitOptions | undefined,
+  ): AsyncGenerator<readonly Item[]> {
+    let after: Key | undefined;
+    for (let left = limit; left > 0; ) {
+      const { items, next } = await this.#run(operation, { source, after, limit: left }, options);
+      yield items;
+      if (next === undefined) return;
+      left -= items.length;
+      after = next;
+    }
+  }
+
+  async #changeJobs(
+    owner: string,
+    operation: Operation<JobSelection, number>,
+    jobs: Iterable<string> | JobFilter,
+    options: WaitOptions | undefined,
+    ifState?: JobState,
+  ): Promise<number> {
+    checkOptions(owner, options, waitOptions);
+    // A string is iterable too, and each of its characters would be taken for an id.
+    const isObject = typeof jobs === "object" && jobs !== null;
+    checkType(`the ids of ${owner}`, "a list or a filter", jobs, isObject);
+    let ids: Key[] = [];
+    let state = ifState;
+    if (Symbol.iterator in jobs) ids = [...jobs].map(encodeJobId);
+    else {
+      const source = sourceOf(owner, jobs);
+      // An empty prefix is more likely an empty search field than the wish to change every job.
+      if ("idPrefix" in jobs && jobs.idPrefix === "")
+        throw new RangeError(`the idPrefix of ${owner} must not be empty; select jobs by state`);
+      if (source.kind !== "id") state ??= source.kind === "state" ? source.state : "failed";
+      // All ids are read first, so that a job which fails again at once is not retried again and again.
+      for await (const page of this.#pages(readJobIds, source, Number.MAX_SAFE_INTEGER, options))
+        ids.push(...page);
+    }
+    const { capacity } = this.#format;
+    const limits = oneWrite((id: Key) => id.length);
+    const batches = [...inBatches(ids, limits)];
+    const selections: JobSelection[] = batches.map((batch) => ({ ids: batch, state, capacity }));
+    // A job that ends frees its slot and its key, which a job of a later batch would take. So a first pass ends the
+    // jobs that free nothing. It goes backwards, so that a job which starts meanwhile has skipped no earlier one.
+    const needsTwoPasses =
+      batches.length > 1 && (operation === cancelJobs || operation === removeJobs);
+    const firstPass = needsTwoPasses
+      ? batches.toReversed().map((batch) => ({ ids: batch, state, sparesBlocking: true }))
+      : [];
+    let changed = 0;
+    await this.#client.runSeries(
+      [...firstPass, ...selections].map((selection) => call(this.#queue, operation, selection)),
+      (count) => {
+        changed += count;
+      },
+      options,
+    );
+    return changed;
+  }
+
+  async #setMode(owner: string, mode: QueueMode, options?: WaitOptions): Promise<boolean> {
+    checkOptions(owner, options, waitOptions);
+    return this.#run(setQueueMode, mode, options);
+  }
+
+  #run<In, Out>(
+    operation: Operation<In, Out>,
+    input: NoInfer<In>,
+    options: WaitOptions | undefined,
+  ): Promise<Out> {
+    return this.#client.run(call(this.#queue, operation, input), { signal: options?.signal });
+  }
+}
+
+function sizeOf({ id, key, unique, value, trace }: NewJob): number {
+  return (
+    id.length +
+    (unique?.length ?? 0) +
+    (key?.length ?? 0) +
+    value.byteLength +
+    (trace?.byteLength ?? 0)
+  );
+}

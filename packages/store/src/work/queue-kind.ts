@@ -1,0 +1,110 @@
+import type { Kind } from "../engine/operation.ts";
+import { need } from "../engine/rights.ts";
+import { isWithin, prefixRange } from "../engine/table.ts";
+import { detachGroup, groupOperations } from "./event-log/operations/group-operations.ts";
+import { addJob, addJobs } from "./jobs/queue/operations/adding.ts";
+import { change } from "./jobs/queue/operations/change.ts";
+import { checkRun, reportRuns } from "./jobs/queue/operations/completing.ts";
+import { expireDeclinedJobs } from "./jobs/queue/operations/declining.ts";
+import { checkOriginals, findOriginal } from "./jobs/queue/operations/duplicates.ts";
+import { readJobIds, readJobPage } from "./jobs/queue/operations/listing.ts";
+import {
+  cancelJobs,
+  promoteJobs,
+  removeJobs,
+  retryJobs,
+  setQueueMode,
+} from "./jobs/queue/operations/managing.ts";
+import { failOverdueJobs } from "./jobs/queue/operations/overdue.ts";
+import { queueKeys } from "./jobs/queue/operations/queue-keys.ts";
+import type { QueueWrite } from "./jobs/queue/operations/queue-write.ts";
+import {
+  getFailureGroups,
+  getJob,
+  getJobAttempts,
+  getJobLog,
+  getQueueHistory,
+  getQueueStatus,
+  getQueueWorkers,
+} from "./jobs/queue/operations/reading.ts";
+import { changeWorkerLease, registerWorker } from "./jobs/queue/operations/registering.ts";
+import { rescueJobs } from "./jobs/queue/operations/rescuing.ts";
+import { expireEndedJobs } from "./jobs/queue/operations/retention.ts";
+import { dropSchedulesOf } from "./jobs/schedule/firing-operations.ts";
+import { startChild, tellRelatives } from "./jobs/workflow/operations/family-operations.ts";
+import { restartJob } from "./jobs/workflow/operations/restarting.ts";
+import { signalOrAddJob } from "./jobs/workflow/operations/signal-or-add.ts";
+import {
+  commitStep,
+  listSteps,
+  readSteps,
+  signalJob,
+} from "./jobs/workflow/operations/step-operations.ts";
+
+/** A job queue. It has no plain writes, because its entries only make sense together. */
+export const queueKind: Kind = {
+  name: "queue",
+  // The cost of a call depends on the jobs that it starts and removes on the way, which its client cannot influence.
+  boundsOwnWork: true,
+  operations: [
+    addJob,
+    addJobs,
+    findOriginal,
+    checkOriginals,
+    signalOrAddJob,
+    retryJobs,
+    restartJob,
+    promoteJobs,
+    cancelJobs,
+    removeJobs,
+    setQueueMode,
+    registerWorker,
+    changeWorkerLease,
+    reportRuns,
+    checkRun,
+    getJob,
+    getJobAttempts,
+    getJobLog,
+    getQueueStatus,
+    getQueueHistory,
+    getQueueWorkers,
+    getFailureGroups,
+    readJobPage,
+    readJobIds,
+    commitStep,
+    signalJob,
+    readSteps,
+    listSteps,
+    startChild,
+    ...groupOperations,
+  ],
+  // A worker follows its mailbox. It may see those of other workers too, whose jobs it could have been given.
+  needToRead: (range, queue) =>
+    isWithin(range, prefixRange(queueKeys.mailbox)) ? need(queue, "work") : undefined,
+  // The records of duplicate windows and the samples of the history expire too, but nothing follows from that.
+  isTimer: (key) => key === queueKeys.timer,
+  expired: (table, _key, _entry, context) => change(table, context, wake),
+  dropping: (table, context, queue) => {
+    detachGroup(table, context, queue);
+    tellRelatives(table, context, queue);
+    dropSchedulesOf(queue, context);
+  },
+  leaseEnded: (table, lease, context) =>
+    change(table, context, (queue) => rescueJobs(queue, lease)),
+};
+
+/** Does what has become due, now that the timer has expired, and sets the timer anew. */
+function wake(queue: QueueWrite): void {
+  queue.head.wakeAt = 0;
+  queue.keys.review();
+  failOverdueJobs(queue);
+  for (const id of queue.dueJobs("delayed", 0)) {
+    const job = queue.indexedJob(id);
+    queue.move(id, job, { ...job, state: "waiting" });
+  }
+  for (const id of queue.dueJobs("sleeping", 0)) queue.journals.wake(id);
+  expireDeclinedJobs(queue);
+  queue.journals.sweep();
+  queue.family.resume();
+  expireEndedJobs(queue);
+}
