@@ -129,10 +129,11 @@ export type { Change } from "./engine/wire.ts";
 export type { DataNode, DataNodeOptions, ServedSpace } from "./server/data-node/data-node-api.ts";
 export { type Outlook, outlooksOf } from "./server/data-node/outlook.ts";
 export { checkServedSpaces, dataNode, keyspaceGroupKey } from "./server/data-node/service.ts";
-export { keyspaceMetrics, logMetrics, queueMetrics } from "./server/diagnostics/metrics.ts";
+export { keyspaceMetrics, logMetrics } from "./server/diagnostics/metrics.ts";
 export { type DataNodeReport, DataNodeSection } from "./server/diagnostics/sections.ts";
 export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
 export { parseGroupName } from "./work/event-log/group-names.ts";
+export { queueMetrics } from "./work/jobs/metrics.ts";
 export type { ScheduledRunOptions, Schedules } from "./work/jobs/schedule/schedule.ts";
 export type {
   CronOptions,

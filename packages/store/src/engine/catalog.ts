@@ -11,7 +11,7 @@ import {
   isQueueOrLog,
   type StoredCollection,
 } from "./stored-collection.ts";
-import { counterKey, type Key, prefixRange, readCounter, readKey } from "./table.ts";
+import { counterKey, type Key, prefixRange, readCounter, textKey } from "./table.ts";
 
 /** The numbers that describe the whole catalog. They are kept up to date, so that nobody has to walk through it. */
 interface CatalogTotals {
@@ -262,12 +262,6 @@ export class CollectionCatalog {
 
 function isOwn(name: string): boolean {
   return name.startsWith(reservedPrefix);
-}
-
-/** The bytes of a name in UTF-8, as a key. */
-export function textKey(name: string): Key {
-  const bytes = encodeUtf8(name);
-  return readKey(bytes, 0, bytes.length);
 }
 
 function nameOf(key: Key): string {

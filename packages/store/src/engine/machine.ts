@@ -146,7 +146,7 @@ export class KeyspaceMachine
     });
     this.quota = new Quota(this.store, this.#head);
     this.reservations = new Reservations(this.#head, this.store.budget);
-    this.moves = new Moves(engine, this.store, this.quota, this.#head);
+    this.moves = new Moves(engine, this.store, this.quota, this.#head, registry);
     this.#engine = engine;
     this.#registry = registry;
     this.#host = host;

@@ -217,6 +217,8 @@ export interface WriteOperation<Input, Output> extends OperationBase<Input, Outp
   readonly allowance: Allowance;
   /** How many jobs or events a call adds to its collection, for the diagnostics of the client. */
   countAdded?(input: Input): number;
+  /** The key of the counter that a call adds to. A transaction that keeps conflicting on that key names the remedy. */
+  incrementedKey?(input: Input): Key;
   /**
    * Changes the table and returns the output. It must be deterministic. If it throws, the whole
    * write is undone.
@@ -249,7 +251,8 @@ export function defineWrite<Input, Output>(
     readonly allowance?: Allowance;
   },
 ): WriteOperation<Input, Output> {
-  const { name, needs, input, output, run, allowance = "quota", countAdded } = declaration;
+  const { name, needs, input, output, run, allowance = "quota" } = declaration;
+  const { countAdded, incrementedKey } = declaration;
   return {
     name,
     access: "write",
@@ -259,6 +262,7 @@ export function defineWrite<Input, Output>(
     run,
     allowance,
     ...(countAdded && { countAdded }),
+    ...(incrementedKey && { incrementedKey }),
   };
 }
 
@@ -346,6 +350,8 @@ export interface Kind {
   ): void;
   /** Whether {@link expired} is called for an entry. Default: it is called for every entry. */
   isTimer?(key: Key): boolean;
+  /** Whether its {@link ownCollections} store anything of a lock, an election or a schedule, which then lives in this space. */
+  stores?(subject: Subject, context: Pick<ReadContext, "table">): boolean;
   /** Called in the write that drops a collection of this kind, while its entries are still there. */
   dropping?(table: Table, context: WriteContext, collection: CollectionRef): void;
   /** Called in the write that ends a lease which was granted for a collection of this kind. */

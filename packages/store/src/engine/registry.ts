@@ -8,9 +8,10 @@ import {
   type CollectionRef,
   invalidInput,
   type Kind,
+  type ReadContext,
 } from "./operation.ts";
 import type { CallTarget } from "./requests.ts";
-import { attachmentSeparator, parseAttachedName } from "./spaces/names.ts";
+import { attachmentSeparator, parseAttachedName, type Subject } from "./spaces/names.ts";
 
 /** Finds the kinds and operations that requests name, and checks the requests against them. */
 export class Registry {
@@ -61,6 +62,11 @@ export class Registry {
       throw unsupported(`the operation "${name}" of a ${collection.kind}`);
     this.#latest = { target, operation };
     return operation;
+  }
+
+  /** Whether any kind stores something of a lock, an election or a schedule. */
+  stores(subject: Subject, context: Pick<ReadContext, "table">): boolean {
+    return [...this.#kinds.values()].some(({ kind }) => kind.stores?.(subject, context));
   }
 
   /** Whether a call runs to its end once it has begun, even if its write then exceeds the budget. */

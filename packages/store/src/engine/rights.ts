@@ -1,7 +1,6 @@
 import { decodeUtf8, MosaikError } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
-import { parseGroupName } from "../work/event-log/group-names.ts";
 import type {
   Call,
   CollectionAction,
@@ -10,7 +9,7 @@ import type {
   NeedScope,
   Requirement,
 } from "./operation.ts";
-import { parseAttachedName } from "./spaces/names.ts";
+import { ownerOf, parseAttachedName } from "./spaces/names.ts";
 import type { Key, Range } from "./table.ts";
 
 /** What a lock in the key space is used for. */
@@ -43,12 +42,13 @@ export function need(
   if (name.startsWith(reservedPrefix)) return first === "read" ? needToList : needToKeep;
   const attached = parseAttachedName(name);
   if (attached !== undefined) return need({ name: attached.map, kind: "map" }, first, ...others);
-  const group = kind === "queue" ? parseGroupName(name) : undefined;
-  if (kind === "event-log" || group !== undefined) {
-    const log = group?.log ?? name;
+  // A queue that is the companion of another collection is a consumer group of that event log.
+  const isGroup = kind === "queue" && ownerOf(name) !== name;
+  if (kind === "event-log" || isGroup) {
+    const log = isGroup ? ownerOf(name) : name;
     const grantsTo = (action: CollectionAction): [Grant, ...Grant[]] => {
       if (action === "read") return [`read:log:${log}`];
-      if (action === "add" && group === undefined) return [`append:log:${log}`];
+      if (action === "add" && !isGroup) return [`append:log:${log}`];
       // The grant can name the log with all its groups, or a single group.
       if (action === "work") return [`work:log:${name}`, `work:log:${log}`];
       return [`manage:log:${log}`];

@@ -1,4 +1,4 @@
-import { MosaikError } from "@mosaik/primitives";
+import { encodeUtf8, MosaikError } from "@mosaik/primitives";
 import { ByteReader } from "@mosaik/primitives/binary";
 import { encodedKeyBytesMax, writeBytesMax } from "../config.ts";
 
@@ -246,4 +246,10 @@ export function* overlaid(
     if (!isReplaced) yield item;
   }
   for (const [key, entry] of replacements.slice(at)) if (entry !== undefined) yield [key, entry];
+}
+
+/** The bytes of a name in UTF-8, as a key. */
+export function textKey(name: string): Key {
+  const bytes = encodeUtf8(name);
+  return readKey(bytes, 0, bytes.length);
 }

@@ -1,6 +1,5 @@
 import { abortable, fail, isMosaikError, MosaikError, ok, type Result } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
-import { incrementEntry } from "../../collections/map/operations.ts";
 import { lookAheadCallsMax } from "../../config.ts";
 import type { CollectionKeys } from "../../engine/head.ts";
 import { type Call, type CollectionRef, checkInput, inCollection } from "../../engine/operation.ts";
@@ -49,8 +48,8 @@ export class Attempt implements TransactionExecutor {
   readonly #due: PendingCall[] = [];
   /** The errors of such writes. No callback can catch them, so they fail the transaction. */
   readonly #dueErrors: unknown[] = [];
-  /** The calls of the ordinary `increment`. */
-  readonly #increments: Call[] = [];
+  /** The collections and keys of the calls of the ordinary `increment`. */
+  readonly #increments: { readonly name: string; readonly key: Key }[] = [];
   #journal = new DraftJournal();
   #pending: PendingCall[] = [];
   #working: Promise<void> | undefined;
@@ -91,7 +90,9 @@ export class Attempt implements TransactionExecutor {
     const signal = options?.signal;
     signal?.throwIfAborted();
     const accepted = this.#accept(call);
-    if (accepted.operation === incrementEntry) this.#increments.push(accepted);
+    const { collection, operation, input } = accepted;
+    if (operation.access === "write" && operation.incrementedKey !== undefined)
+      this.#increments.push({ name: collection.name, key: operation.incrementedKey(input) });
     const output = new Promise((resolve, reject) => {
       this.#enqueue({ call: accepted, signal, resolve, reject });
     });
@@ -177,10 +178,9 @@ export class Attempt implements TransactionExecutor {
 
   /** Whether a conflict is about a key that the attempt has read through `increment`. */
   hasIncremented({ data }: MosaikError): boolean {
-    return this.#increments.some(({ collection, input }) => {
-      const { key } = input as { readonly key: Key }; // the input of `incrementEntry`
-      return collection.name === data["collection"] && key === data["encodedKey"];
-    });
+    return this.#increments.some(
+      ({ name, key }) => name === data["collection"] && key === data["encodedKey"],
+    );
   }
 
   #enqueue(pending: PendingCall): void {

@@ -224,6 +224,7 @@ export interface Increment {
 export const incrementEntry: WriteOperation<Increment, number> = defineWrite({
   name: "increment",
   needs: "write",
+  incrementedKey: ({ key }) => key,
   input: layout.struct({
     key: keyLayout,
     by: layout.float,

@@ -9,7 +9,7 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../operation.ts";
-import { needToHold } from "../rights.ts";
+import { type LockSort, needToHold } from "../rights.ts";
 import {
   counterKey,
   counterKeyBytes,
@@ -19,6 +19,7 @@ import {
   prefixRange,
   type Table,
   take,
+  textKey,
 } from "../table.ts";
 import {
   findOwnLease,
@@ -36,6 +37,13 @@ export const electionsCollection: CollectionRef = { ...locksCollection, name: "m
 export const schedulersCollection: CollectionRef = {
   ...locksCollection,
   name: "mosaik/schedulers",
+};
+
+/** Where each sort of lock is stored. */
+export const lockCollections: Readonly<Record<LockSort, CollectionRef>> = {
+  lock: locksCollection,
+  election: electionsCollection,
+  schedule: schedulersCollection,
 };
 
 /** A lease's place in the queue of a lock. The first claim of the queue gets the lock. */
@@ -158,6 +166,11 @@ function handOver(table: Table, name: Key, context: WriteContext): void {
 export const lockKind: Kind = {
   name: "lock",
   ownCollections: [locksCollection, electionsCollection, schedulersCollection],
+  stores: ({ sort, name }, context) => {
+    if (sort === "collection") return false;
+    const claims = prefixRange(queuePrefix(textKey(name)));
+    return take(context.table(lockCollections[sort]), claims, 1).length > 0;
+  },
   operations: [claimLock],
   needToLease: (name, collection) => needToHold(sortOf(collection), name),
   // A node that may hold a lock may follow the claims of that lock, in order to wait for its turn.

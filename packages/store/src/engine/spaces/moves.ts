@@ -1,21 +1,14 @@
 import type { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { cachedCollectionsMax, moveLimits, reservedPrefix } from "../../config.ts";
-import { lockCollections } from "../../server/tools/lock-operations.ts";
-import {
-  findSchedule,
-  scheduleId,
-  schedulesCollection,
-} from "../../work/jobs/schedule/record-operations.ts";
-import { textKey } from "../catalog.ts";
 import type { Engine } from "../engine.ts";
 import type { Head } from "../head.ts";
 import { enginePrefixes, indexEntry } from "../indexes.ts";
-import { queuePrefix } from "../lock/operations.ts";
 import type { ReadContext } from "../operation.ts";
 import type { Quota } from "../quota.ts";
+import type { Registry } from "../registry.ts";
 import type { Store } from "../store.ts";
-import { prefixRange, take } from "../table.ts";
+import { textKey } from "../table.ts";
 import { isInSet, type Move, matchesLock, type PastMoves } from "./move.ts";
 import { ownerOf, type Subject, subjectOfUnit, unitOf, type Whereabouts } from "./names.ts";
 import { movingError } from "./whereabouts.ts";
@@ -55,14 +48,16 @@ export class Moves {
   readonly quota: Quota;
   readonly #engine: Engine;
   readonly #head: Head;
+  readonly #registry: Registry;
   /** Every call looks up the place of its collection, once the space has seen a move. */
   readonly #cached = new Map<string, PlaceRecord>();
 
-  constructor(engine: Engine, store: Store, quota: Quota, head: Head) {
+  constructor(engine: Engine, store: Store, quota: Quota, head: Head, registry: Registry) {
     this.quota = quota;
     this.#engine = engine;
     this.store = store;
     this.#head = head;
+    this.#registry = registry;
   }
 
   get current(): Move | null {
@@ -156,15 +151,9 @@ export class Moves {
   }
 
   /** Whether anything of a subject is stored here. */
-  has({ sort, name }: Subject, context: Pick<ReadContext, "table">): boolean {
-    if (sort === "collection") return this.store.catalog.peek(ownerOf(name)) !== undefined;
-    const claims = take(
-      context.table(lockCollections[sort]),
-      prefixRange(queuePrefix(textKey(name))),
-      1,
-    );
-    if (claims.length > 0 || sort !== "schedule") return claims.length > 0;
-    return findSchedule(context.table(schedulesCollection), scheduleId("", name)) !== undefined;
+  has(subject: Subject, context: Pick<ReadContext, "table">): boolean {
+    if (subject.sort !== "collection") return this.#registry.stores(subject, context);
+    return this.store.catalog.peek(ownerOf(subject.name)) !== undefined;
   }
 
   /** Begins, advances or ends the current move. */

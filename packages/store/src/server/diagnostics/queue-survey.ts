@@ -12,12 +12,13 @@ import { isEngineFailure, unlessEngineFails } from "../../engine/engine.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import { needsRoom } from "../../work/event-log/operations/feed.ts";
+import { queueMetrics } from "../../work/jobs/metrics.ts";
 import { readDeclinedAge } from "../../work/jobs/queue/operations/declining.ts";
 import { jobStates } from "../../work/jobs/queue/operations/job-record.ts";
 import { readQueueHead } from "../../work/jobs/queue/operations/queue-head.ts";
 import { type CollectionReport, reportOf, reportOfRecord } from "../tools/operations.ts";
 import { reportLimits } from "./limits.ts";
-import { logMetrics, queueMetrics } from "./metrics.ts";
+import { logMetrics } from "./metrics.ts";
 import type { DataNodeReport } from "./sections.ts";
 
 type Trouble = NonNullable<DataNodeReport["troubledQueues"]>[number];

@@ -8,7 +8,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import { moveLimits } from "../../config.ts";
-import { textKey } from "../../engine/catalog.ts";
+import { lockCollections } from "../../engine/lock/operations.ts";
 import {
   type CollectionRef,
   defineRead,
@@ -39,7 +39,7 @@ import {
   type Subject,
 } from "../../engine/spaces/names.ts";
 import type { StoredCollection } from "../../engine/stored-collection.ts";
-import { keyRange, prefixRange, take } from "../../engine/table.ts";
+import { keyRange, prefixRange, take, textKey } from "../../engine/table.ts";
 import { dropSchedulesOf } from "../../work/jobs/schedule/firing-operations.ts";
 import {
   replaceSchedule,
@@ -47,7 +47,6 @@ import {
   schedulesCollection,
 } from "../../work/jobs/schedule/record-operations.ts";
 import { waitingRelatives } from "../../work/jobs/workflow/operations/family-layout.ts";
-import { lockCollections } from "../tools/lock-operations.ts";
 
 /** The operations of moves are addressed to this collection, which has no entries. */
 export const movesCollection: CollectionRef = { name: "mosaik/moves", kind: "move", codec: "" };

@@ -11,12 +11,10 @@ import {
   type Claim,
   claimKey,
   claimsPrefix,
-  electionsCollection,
-  locksCollection,
+  lockCollections,
   queuePrefix,
   queuesPrefix,
   readClaim,
-  schedulersCollection,
 } from "../../engine/lock/operations.ts";
 import {
   type CollectionRef,
@@ -30,13 +28,6 @@ import {
 import { type LockSort, needToList, needToOperate, textOf } from "../../engine/rights.ts";
 import { compareKeys, type Key, prefixRange, take } from "../../engine/table.ts";
 import { queueKeys } from "../../work/jobs/queue/operations/queue-keys.ts";
-
-/** Where each sort of lock is stored. */
-export const lockCollections: Readonly<Record<LockSort, CollectionRef>> = {
-  lock: locksCollection,
-  election: electionsCollection,
-  schedule: schedulersCollection,
-};
 
 /** The most locks or leases in one answer. */
 const rowsMax = 256;

@@ -3,15 +3,10 @@ import type { Keyspace } from "../../client/keyspace.ts";
 import { nameKey } from "../../client/lock/names.ts";
 import { revokeLease } from "../../engine/lock/ending-operations.ts";
 import { leasesCollection } from "../../engine/lock/lease-operations.ts";
+import { lockCollections } from "../../engine/lock/operations.ts";
 import { call } from "../../engine/operation.ts";
 import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
-import {
-  findLeases,
-  type LockListing,
-  type LockReport,
-  lockCollections,
-  readLocks,
-} from "./lock-operations.ts";
+import { findLeases, type LockListing, type LockReport, readLocks } from "./lock-operations.ts";
 import { findCollection, toolsCollection } from "./operations.ts";
 
 /**

@@ -6,10 +6,10 @@ import { expect, it } from "vitest";
 import { z } from "zod";
 import { dataNode } from "../../../src/server/data-node/service.ts";
 import { reportLimits } from "../../../src/server/diagnostics/limits.ts";
-import { queueMetrics } from "../../../src/server/diagnostics/metrics.ts";
 import { DataNodeSection } from "../../../src/server/diagnostics/sections.ts";
 import { keyspaceClient } from "../../../src/services.ts";
 import { defineQueue } from "../../../src/work/jobs/index.ts";
+import { queueMetrics } from "../../../src/work/jobs/metrics.ts";
 import { type Cluster, inCluster } from "../../cluster.ts";
 import { hang, numbers } from "../setup.ts";
 

@@ -4,7 +4,6 @@ import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import type { ChangeListener } from "../../../src/client/subscriptions.ts";
 import { pageBytesMax } from "../../../src/config.ts";
-import { queueMetrics } from "../../../src/server/diagnostics/metrics.ts";
 import { describeFailure } from "../../../src/work/jobs/failure.ts";
 import {
   defineQueue,
@@ -12,6 +11,7 @@ import {
   type JobRun,
   PermanentError,
 } from "../../../src/work/jobs/index.ts";
+import { queueMetrics } from "../../../src/work/jobs/metrics.ts";
 import { inCluster, leaderOf } from "../../cluster.ts";
 import { collect, hang, numbers, recordingLogger, untilWorkers, withQueue } from "../setup.ts";
 

@@ -130,6 +130,9 @@ function sweep(table: Table, queueId: Key, { droppedIn, start }: Sweep): void {
 export const scheduleKind: Kind = {
   name: "schedule",
   ownCollections: [schedulesCollection],
+  stores: ({ sort, name }, context) =>
+    sort === "schedule" &&
+    findSchedule(context.table(schedulesCollection), scheduleId("", name)) !== undefined,
   // The entries include the values of jobs, which the right to list schedules must not reveal.
   needToRead: () => needToKeep,
   operations: [

@@ -11,7 +11,6 @@ import { callAs, currentCaller, RunScope } from "../../../client/run-scope.ts";
 import { runTransaction, type Transaction } from "../../../client/transaction/transaction.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
-import { queueMetrics } from "../../../server/diagnostics/metrics.ts";
 import {
   compensationAttemptsMin,
   lullMs,
@@ -26,6 +25,7 @@ import {
   postponementsMax,
   requestedPostponement,
 } from "../failure.ts";
+import { queueMetrics } from "../metrics.ts";
 import { decodeJobId, type JobFormat } from "../queue/job-format.ts";
 import { checkRun, type Report } from "../queue/operations/completing.ts";
 import type { JobSettings } from "../queue/operations/job-record.ts";
