@@ -37,13 +37,14 @@ import { readCounter } from "../../../store/src/engine/table.ts";
 import { checkReads } from "../../../store/src/engine/transaction/operations.ts";
 import { reserveKeys } from "../../../store/src/engine/transaction/reservation-operations.ts";
 import { type KeyspaceMessage, keyspaceProtocol } from "../../../store/src/engine/wire.ts";
-import { checkRun, reportRuns } from "../../../store/src/work/jobs/queue/operations/completing.ts";
+import { checkRun } from "../../../store/src/work/jobs/queue/operations/completing.ts";
 import { decodeMail } from "../../../store/src/work/jobs/queue/operations/mailbox.ts";
 import { storeSchedule } from "../../../store/src/work/jobs/schedule/operations.ts";
 import {
   scheduleId,
   schedulesCollection,
 } from "../../../store/src/work/jobs/schedule/record-operations.ts";
+import { reportRuns } from "../../../store/src/work/jobs/worker/operations.ts";
 import { startChild } from "../../../store/src/work/jobs/workflow/operations/family-operations.ts";
 import {
   commitStep,

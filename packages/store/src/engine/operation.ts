@@ -142,6 +142,8 @@ export interface WriteContext extends ReadContext {
   create(collection: CollectionRef): void;
   /** Removes a collection with its entries, so that its name is free again. */
   drop(collection: CollectionRef): void;
+  /** A kind that the data nodes know. Through it, an operation reaches code that its module cannot import. */
+  kindNamed(name: string): Kind;
   /** Tells the kind that owns a lease that the lease has ended. */
   leaseEnded(lease: EndedLease): void;
   /** Carries out another call as a part of this write, and returns its output. */

@@ -28,10 +28,16 @@ export class Registry {
     }
   }
 
+  /** @throws `UNSUPPORTED` for an unknown kind. */
+  kindNamed(name: string): Kind {
+    const kind = this.#kinds.get(name)?.kind;
+    if (kind === undefined) throw unsupported(`the kind "${name}"`);
+    return kind;
+  }
+
   /** @throws `UNSUPPORTED` for an unknown kind; `INVALID_VALUE` for a name, codec or limit that it cannot have. */
   kindOf({ name, kind: kindName, codec, limit }: CollectionRef): Kind {
-    const kind = this.#kinds.get(kindName)?.kind;
-    if (kind === undefined) throw unsupported(`the kind "${kindName}"`);
+    const kind = this.kindNamed(kindName);
     if (name.length === 0 || Math.max(name.length, codec.length) > collectionNameMax) {
       const message = `its name must have 1 to ${collectionNameMax} characters, and its codec no more`;
       throw new MosaikError("INVALID_VALUE", message);

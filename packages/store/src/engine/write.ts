@@ -6,6 +6,7 @@ import type {
   CollectionInfo,
   CollectionRef,
   EndedLease,
+  Kind,
   Payer,
   WriteContext,
   WriteLimits,
@@ -167,6 +168,10 @@ export class Write implements WriteContext, WithMoves {
       if (!attached?.name.startsWith(start)) return;
       this.drop(attached);
     }
+  }
+
+  kindNamed(name: string): Kind {
+    return this.#target.registry.kindNamed(name);
   }
 
   leaseEnded(lease: EndedLease): void {

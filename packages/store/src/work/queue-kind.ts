@@ -1,10 +1,10 @@
-import type { Kind } from "../engine/operation.ts";
 import { need } from "../engine/rights.ts";
 import { isWithin, prefixRange } from "../engine/table.ts";
+import { GroupExtension } from "./event-log/operations/group-extension.ts";
 import { detachGroup, groupOperations } from "./event-log/operations/group-operations.ts";
 import { addJob, addJobs } from "./jobs/queue/operations/adding.ts";
 import { change } from "./jobs/queue/operations/change.ts";
-import { checkRun, reportRuns } from "./jobs/queue/operations/completing.ts";
+import { checkRun } from "./jobs/queue/operations/completing.ts";
 import { expireDeclinedJobs } from "./jobs/queue/operations/declining.ts";
 import { checkOriginals, findOriginal } from "./jobs/queue/operations/duplicates.ts";
 import { readJobIds, readJobPage } from "./jobs/queue/operations/listing.ts";
@@ -17,7 +17,7 @@ import {
 } from "./jobs/queue/operations/managing.ts";
 import { failOverdueJobs } from "./jobs/queue/operations/overdue.ts";
 import { queueKeys } from "./jobs/queue/operations/queue-keys.ts";
-import type { QueueWrite } from "./jobs/queue/operations/queue-write.ts";
+import type { QueueKind, QueueWrite } from "./jobs/queue/operations/queue-write.ts";
 import {
   getFailureGroups,
   getJob,
@@ -31,6 +31,7 @@ import { changeWorkerLease, registerWorker } from "./jobs/queue/operations/regis
 import { rescueJobs } from "./jobs/queue/operations/rescuing.ts";
 import { expireEndedJobs } from "./jobs/queue/operations/retention.ts";
 import { dropSchedulesOf } from "./jobs/schedule/firing-operations.ts";
+import { reportRuns } from "./jobs/worker/operations.ts";
 import { startChild, tellRelatives } from "./jobs/workflow/operations/family-operations.ts";
 import { restartJob } from "./jobs/workflow/operations/restarting.ts";
 import { signalOrAddJob } from "./jobs/workflow/operations/signal-or-add.ts";
@@ -40,10 +41,16 @@ import {
   readSteps,
   signalJob,
 } from "./jobs/workflow/operations/step-operations.ts";
+import {
+  familyOf,
+  journalsOf,
+  WorkflowExtension,
+} from "./jobs/workflow/operations/workflow-extension.ts";
 
-/** A job queue. It has no plain writes, because its entries only make sense together. */
-export const queueKind: Kind = {
+/** A job queue, with its workflows and consumer groups. It has no plain writes, because its entries only make sense together. */
+export const queueKind: QueueKind = {
   name: "queue",
+  extensions: [GroupExtension, WorkflowExtension],
   // The cost of a call depends on the jobs that it starts and removes on the way, which its client cannot influence.
   boundsOwnWork: true,
   operations: [
@@ -102,9 +109,9 @@ function wake(queue: QueueWrite): void {
     const job = queue.indexedJob(id);
     queue.move(id, job, { ...job, state: "waiting" });
   }
-  for (const id of queue.dueJobs("sleeping", 0)) queue.journals.wake(id);
+  for (const id of queue.dueJobs("sleeping", 0)) journalsOf(queue).wake(id);
   expireDeclinedJobs(queue);
-  queue.journals.sweep();
-  queue.family.resume();
+  journalsOf(queue).sweep();
+  familyOf(queue).resume();
   expireEndedJobs(queue);
 }

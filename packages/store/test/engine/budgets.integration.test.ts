@@ -50,13 +50,13 @@ import { builtInKinds } from "../../src/server/kinds.ts";
 import { blockLayout, blocksFrom } from "../../src/work/event-log/operations/log-layout.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
-import { reportRuns } from "../../src/work/jobs/queue/operations/completing.ts";
 import { jobLayout, readJobRecord } from "../../src/work/jobs/queue/operations/job-record.ts";
 import { defaultQueueRules, queueLimits } from "../../src/work/jobs/queue/operations/limits.ts";
 import { cancelJobs, removeJobs } from "../../src/work/jobs/queue/operations/managing.ts";
 import { readQueueHead } from "../../src/work/jobs/queue/operations/queue-head.ts";
 import { outputKey, queueKeys } from "../../src/work/jobs/queue/operations/queue-keys.ts";
 import { storeSchedule } from "../../src/work/jobs/schedule/operations.ts";
+import { reportRuns } from "../../src/work/jobs/worker/operations.ts";
 
 const registry = new Registry(builtInKinds);
 const peer = "ab".repeat(32);

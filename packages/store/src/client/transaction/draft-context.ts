@@ -25,6 +25,7 @@ export class DraftContext implements WriteContext {
   readonly nextToken: () => never = unsupported;
   readonly create: () => never = unsupported;
   readonly drop: () => never = unsupported;
+  readonly kindNamed: () => never = unsupported;
   readonly leaseEnded: () => never = unsupported;
   readonly #snapshot: Snapshot;
 

@@ -21,7 +21,7 @@ import { EventLog } from "../../work/event-log/event-log.ts";
 import { parseGroupName } from "../../work/event-log/group-names.ts";
 import { duplicateWindowMsDefault } from "../../work/jobs/config.ts";
 import { queueDefinition } from "../../work/jobs/define-queue.ts";
-import type { Queue } from "../../work/jobs/queue/base-queue.ts";
+import type { Queue } from "../../work/jobs/queue-handle.ts";
 import { type FindOptions, findByName } from "./find.ts";
 
 /** A queue that was opened by name. It has no `work`, because a worker stores the rules of its definition. */

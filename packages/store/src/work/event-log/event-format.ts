@@ -14,10 +14,11 @@ import { decodeKey } from "../../engine/encoding/key-format.ts";
 import { Values } from "../../engine/encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
 import { encodeName } from "../jobs/queue/job-format.ts";
+import type { Start } from "../jobs/queue/operations/feed-record.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
 import type { EventGap, EventOptions, EventStart } from "./event-api.ts";
 import { logLimits } from "./operations/limits.ts";
-import { bytesOfEvent, type Start } from "./operations/log-layout.ts";
+import { bytesOfEvent } from "./operations/log-layout.ts";
 import type { NewEvent } from "./operations/log-operations.ts";
 
 /** The names of {@link EventOptions}. */

@@ -12,10 +12,11 @@ import { layout } from "@mosaik/primitives/binary";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { ReadResult } from "../../engine/requests.ts";
+import type { Start } from "../jobs/queue/operations/feed-record.ts";
 import { readPatiently } from "../jobs/queue/patient-read.ts";
 import type { LoggedEvent, ReadEventsOptions } from "./event-api.ts";
 import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
-import { blockLayout, logKeys, type Start } from "./operations/log-layout.ts";
+import { blockLayout, logKeys } from "./operations/log-layout.ts";
 import { type EventPage, readEvents } from "./operations/log-operations.ts";
 
 /** What a subscription has told a reader about the head of its log. */

@@ -13,12 +13,12 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionDefinition, checkCollectionName } from "../../client/definition.ts";
 import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
 import { duplicateWindowMsDefault } from "./config.ts";
-import { Queue, type WorkerRules } from "./queue/base-queue.ts";
 import type { JobRetry } from "./queue/job.ts";
 import { JobFormat, queueFormats } from "./queue/job-format.ts";
 import { defaultQueueRules, queueLimits } from "./queue/operations/limits.ts";
 import { orEndless, readDeadlineMs, readSettings } from "./queue/settings.ts";
 import { createTransactionQueue, type TransactionQueue } from "./queue/transaction-queue.ts";
+import { Queue, type WorkerRules } from "./queue-handle.ts";
 
 /** A rate limit: within any period of `perMs` milliseconds, at most `jobs` runs start on all workers together. */
 export interface JobRate {

@@ -22,8 +22,8 @@ export type {
   JobScheduleOptions,
   JobsPageOptions,
   ListJobsOptions,
-  Queue,
   QueueHistoryOptions,
+  RetryOptions,
 } from "./queue/base-queue.ts";
 export type {
   AddedJob,
@@ -50,6 +50,7 @@ export type {
 export type { WorkerInfo } from "./queue/operations/workers.ts";
 export type { TransactionQueue } from "./queue/transaction-queue.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./queue/watch.ts";
+export type { Queue } from "./queue-handle.ts";
 export type { ThreadRun, ThreadWorkOptions } from "./thread/thread-api.ts";
 export type {
   CloseWorkerOptions,
@@ -77,7 +78,6 @@ export type {
   RaceOutcome,
   Restarted,
   RestartOptions,
-  RetryOptions,
   SignalOutcome,
   SignalWaitOptions,
   Step,

@@ -5,10 +5,10 @@ import { call } from "../../../src/engine/operation.ts";
 import { prefixRange } from "../../../src/engine/table.ts";
 import { defineQueue, defineSignal, queueLimits } from "../../../src/work/jobs/index.ts";
 import { encodeJobId } from "../../../src/work/jobs/queue/job-format.ts";
-import { reportRuns } from "../../../src/work/jobs/queue/operations/completing.ts";
 import { decodeMail } from "../../../src/work/jobs/queue/operations/mailbox.ts";
 import { removeJobs } from "../../../src/work/jobs/queue/operations/managing.ts";
 import { outputKey, queueKeys } from "../../../src/work/jobs/queue/operations/queue-keys.ts";
+import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
 import type { Client } from "../../cluster.ts";
 import { collect, entriesOf, numbers, withQueue } from "../setup.ts";
 

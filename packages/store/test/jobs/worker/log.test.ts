@@ -2,7 +2,7 @@ import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../../src/collections/map/map.ts";
 import { defineSignal, PermanentError, type Queue } from "../../../src/work/jobs/index.ts";
-import { reportRuns } from "../../../src/work/jobs/queue/operations/completing.ts";
+import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
 import { inCluster } from "../../cluster.ts";
 import { entriesOf, hang, numbers, withQueue } from "../setup.ts";
 

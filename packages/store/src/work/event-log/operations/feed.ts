@@ -18,7 +18,12 @@ import { reserveRetryMs } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
 import type { Key, ReadonlyTable, Table } from "../../../engine/table.ts";
-import type { EventFacts, FeedRecord, Loan } from "../../jobs/queue/operations/feed-record.ts";
+import type {
+  EventFacts,
+  FeedRecord,
+  Loan,
+  Start,
+} from "../../jobs/queue/operations/feed-record.ts";
 import { ranks } from "../../jobs/queue/operations/job-index.ts";
 import type { JobRecord } from "../../jobs/queue/operations/job-record.ts";
 import { defaultQueueRules, queueLimits } from "../../jobs/queue/operations/limits.ts";
@@ -37,7 +42,6 @@ import {
   logKeys,
   offsetOf,
   readLogHead,
-  type Start,
   type StoredEvent,
   storeLogHead,
 } from "./log-layout.ts";

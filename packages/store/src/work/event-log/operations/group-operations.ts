@@ -13,6 +13,7 @@ import {
 } from "../../../engine/operation.ts";
 import type { Key, ReadonlyTable } from "../../../engine/table.ts";
 import { change } from "../../jobs/queue/operations/change.ts";
+import { type Start, startLayout } from "../../jobs/queue/operations/feed-record.ts";
 import { counterLayout, runFields } from "../../jobs/queue/operations/fields.ts";
 import { setMode } from "../../jobs/queue/operations/managing.ts";
 import { readQueueHead, readQueueStatus } from "../../jobs/queue/operations/queue-head.ts";
@@ -20,14 +21,7 @@ import { heldJob } from "../../jobs/queue/operations/workers.ts";
 import type { ConsumerGroupStatus } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
 import { amendGroup, attachGroup, feedOf } from "./feed.ts";
-import {
-  type LogHead,
-  logKeys,
-  readLogHead,
-  type Start,
-  startLayout,
-  storeLogHead,
-} from "./log-layout.ts";
+import { type LogHead, logKeys, readLogHead, storeLogHead } from "./log-layout.ts";
 
 /** How far a consumer group has come, as far as that can be told without its log. */
 export interface GroupProgress {

@@ -28,6 +28,7 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
+import type { Start } from "../../jobs/queue/operations/feed-record.ts";
 import { counterLayout, durationLayout } from "../../jobs/queue/operations/fields.ts";
 import { logLimits } from "./limits.ts";
 
@@ -83,16 +84,6 @@ export interface Block {
   readonly events: readonly StoredEvent[];
 }
 
-/** Where a reader or a group begins. */
-export type Start =
-  | { readonly kind: "first" | "latest" }
-  | { readonly kind: "offset"; readonly offset: number }
-  | { readonly kind: "time"; readonly sinceMs: number }
-  /** The first event that was appended after this version of the key space. */
-  | { readonly kind: "version"; readonly version: number }
-  /** This offset, provided that the events before it are still those that the log had at this version. */
-  | { readonly kind: "resume"; readonly offset: number; readonly version: number };
-
 /** The layout of a {@link LogRetention}. */
 export const retentionLayout: Layout<LogRetention> = layout.struct({
   forMs: layout.optional(durationLayout),
@@ -124,16 +115,6 @@ export const blockLayout: Layout<Block> = layout.struct({
       value: layout.bytes(),
     }),
   ),
-});
-
-/** The layout of a {@link Start}. */
-export const startLayout: Layout<Start> = layout.variant("kind", {
-  first: {},
-  latest: {},
-  offset: { offset: counterLayout },
-  time: { sinceMs: counterLayout },
-  version: { version: counterLayout },
-  resume: { offset: counterLayout, version: counterLayout },
 });
 
 /** Reads the head of a log. The result is a copy that the caller may change. */

@@ -15,6 +15,7 @@ import {
 import { need } from "../../../engine/rights.ts";
 import { counterKey, type Key, prefixRange, type Table, take } from "../../../engine/table.ts";
 import { change } from "../../jobs/queue/operations/change.ts";
+import { type Start, startLayout } from "../../jobs/queue/operations/feed-record.ts";
 import {
   counterLayout,
   durationLayout,
@@ -38,9 +39,7 @@ import {
   readGroupNames,
   readLogHead,
   retentionLayout,
-  type Start,
   type StoredEvent,
-  startLayout,
   storeLogHead,
 } from "./log-layout.ts";
 import { applyRetention, needsRetention } from "./retention.ts";

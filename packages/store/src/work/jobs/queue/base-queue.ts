@@ -4,15 +4,12 @@ import {
   checkType,
   inBatches,
   inSpan,
-  isMosaikError,
-  type Schema,
   waitOptions,
 } from "@mosaik/primitives";
 import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
-import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
 import { type CollectionRef, call, type Operation } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
-import { historyMinutesDefault, pageJobsDefault, threadHeapBytesMin } from "../config.ts";
+import { historyMinutesDefault, pageJobsDefault } from "../config.ts";
 import {
   type CronOptions,
   listSchedules,
@@ -22,43 +19,19 @@ import {
   type ScheduleTimes,
 } from "../schedule/schedule-records.ts";
 import { jobIdAttribute, withSpanContext } from "../spans.ts";
-import type { ThreadWorkOptions } from "../thread/thread-api.ts";
-import { ThreadPool } from "../thread/thread-pool.ts";
-import { readWorkOptions, Worker, type WorkerInit } from "../worker/worker.ts";
-import type { JobHandler, JobWorker, WorkOptions } from "../worker/worker-api.ts";
-import {
-  checkSignal,
-  checkStepName,
-  type SignalDefinition,
-  StepValues,
-} from "../workflow/define-signal.ts";
-import { type RestartPage, restartJob } from "../workflow/operations/restarting.ts";
-import { signalOrAddJob } from "../workflow/operations/signal-or-add.ts";
-import { signalJob } from "../workflow/operations/step-operations.ts";
-import type {
-  JobStep,
-  ListStepsOptions,
-  Restarted,
-  RestartOptions,
-  RetryOptions,
-} from "../workflow/step-api.ts";
-import { readTimeline } from "../workflow/timeline.ts";
 import { oneWrite } from "./batches.ts";
 import type { AddedJob, AddResult, Job, JobOptions, JobsPage } from "./job.ts";
 import { checkState, formatCursor, type JobFilter, parseCursor, sourceOf } from "./job-filter.ts";
 import {
   checkPriority,
-  commonJobOptions,
   decodeJobId,
   encodeJobId,
   type JobFormat,
   jobOptions,
 } from "./job-format.ts";
-import { missingJob } from "./missing-job.ts";
 import { addJob, addJobs, type NewJob } from "./operations/adding.ts";
 import type { JobAttempt } from "./operations/attempts.ts";
 import type { FailureGroup } from "./operations/failure-groups.ts";
-import type { SentSignal } from "./operations/fields.ts";
 import type { QueueMinute } from "./operations/history.ts";
 import type { JobLog } from "./operations/job-log.ts";
 import type { JobState } from "./operations/job-record.ts";
@@ -92,9 +65,6 @@ import type { WorkerInfo } from "./operations/workers.ts";
 import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
 import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
 
-/** The options of a queue definition that workers apply. */
-export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "settings">;
-
 /** Options of {@link Queue.jobs}. */
 export interface ListJobsOptions extends WaitOptions {
   /** The maximum number of jobs to yield. Default: all jobs. */
@@ -117,6 +87,16 @@ export interface QueueHistoryOptions extends WaitOptions {
   readonly minutes?: number | undefined;
 }
 
+/** Options of {@link Queue.retry}. */
+export interface RetryOptions extends WaitOptions {
+  /**
+   * If true, even the failed steps that the handler has caught and moved on from get new attempts.
+   * Use it for a handler that goes on after failed items, and throws its own error at the end.
+   * Default: false.
+   */
+  readonly includeCaught?: boolean | undefined;
+}
+
 /** Options of {@link Queue.schedule}. */
 export interface JobScheduleOptions extends CronOptions, WaitOptions {
   /**
@@ -130,38 +110,21 @@ export interface JobScheduleOptions extends CronOptions, WaitOptions {
 }
 
 const addOptions = { ...jobOptions, ...waitOptions };
-const workOptions = { concurrency: true, leaseMs: true } as const;
 const jobWithValue = { value: true, ...jobOptions };
-const signalledJob = { value: true, ...commonJobOptions };
 
-/**
- * A job queue, as returned by `node.open(defineQueue(…))`. The data nodes store the jobs, so this
- * handle does not need to be closed.
- *
- * Reads are linearizable. If the data nodes cannot be reached or have no quorum, a call fails after
- * ten seconds with `UNAVAILABLE` or `NO_QUORUM`, and nothing has changed. A write can also fail
- * with `UNKNOWN_OUTCOME`, which means that it may have taken effect. {@link waitFor}, {@link watch}
- * and workers wait for the data nodes instead of failing.
- */
-export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
+/** The methods of a queue that add, inspect and manage jobs. `Queue` adds those for workers and workflows. */
+export class BaseQueue<Value, Result, Input> {
   /** The name that was passed to {@link defineQueue}. */
   readonly name: string;
   readonly #client: KeyspaceClient;
   readonly #queue: CollectionRef;
   readonly #format: JobFormat<Value, Result>;
-  readonly #rules: WorkerRules;
 
-  constructor(
-    client: KeyspaceClient,
-    queue: CollectionRef,
-    format: JobFormat<Value, Result>,
-    rules: WorkerRules,
-  ) {
+  constructor(client: KeyspaceClient, queue: CollectionRef, format: JobFormat<Value, Result>) {
     this.name = queue.name;
     this.#client = client;
     this.#queue = queue;
     this.#format = format;
-    this.#rules = rules;
   }
 
   /**
@@ -259,85 +222,6 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Starts a worker that runs jobs on this node until the worker or the node is closed. A job runs
-   * **at least once**: it runs again if its handler throws or its worker is lost, so handlers
-   * should be idempotent.
-   *
-   * If the handler's result does not match the `result` schema, cannot be encoded or exceeds 256
-   * KiB, the job becomes a dead letter at once, so that its work is not repeated.
-   *
-   * @param handler - Receives the job's value and a {@link JobRun}, and returns the job's result.
-   * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
-   * @example
-   * ```ts
-   * const worker = mails.work(({ to }, run) => sendMail(to, { signal: run.signal }), {
-   *   concurrency: 4,
-   * });
-   * ```
-   */
-  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker;
-  /**
-   * Starts a worker whose handler runs in worker threads, one for each unit of `concurrency`. The
-   * handler may block its thread for as long as it likes. A timeout, a cancellation, a lost lease
-   * and the end of `close()` terminate the thread, and a crash costs only its job an attempt.
-   *
-   * Values, results and progress are copied, so they must be plain data, which includes dates,
-   * maps, sets and buffers. While the module cannot be loaded, the worker takes no jobs, and its
-   * node reports the problem `thread.failed`.
-   *
-   * @param module - The module whose default export is the handler. The handler receives the job's
-   * value and a {@link ThreadRun}.
-   * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
-   * @example
-   * ```ts
-   * const worker = reports.work(new URL("./render.ts", import.meta.url), { concurrency: 4 });
-   * ```
-   */
-  work(module: URL, options?: ThreadWorkOptions): JobWorker;
-  work(
-    handler: JobHandler<Value, Returned> | URL,
-    options?: ThreadWorkOptions & WorkOptions,
-  ): JobWorker {
-    const isModule = handler instanceof URL;
-    const expected = 'a function, or a module such as new URL("./handler.js", import.meta.url)';
-    checkType(
-      "the handler of work()",
-      expected,
-      handler,
-      isModule || typeof handler === "function",
-    );
-    checkOptions(
-      "work()",
-      options,
-      isModule
-        ? { ...workOptions, heapBytesMax: true }
-        : { ...workOptions, replayEveryStep: "boolean" },
-    );
-    const { concurrency, leaseMs } = readWorkOptions(options ?? {});
-    const heapBytesMax = options?.heapBytesMax;
-    if (heapBytesMax !== undefined) checkInteger("heapBytesMax", heapBytesMax, threadHeapBytesMin);
-    const init = {
-      ...this.#rules,
-      client: this.#client,
-      queue: this.#queue,
-      format: this.#format,
-      concurrency,
-      leaseMs,
-      replaysEveryStep: options?.replayEveryStep ?? false,
-    };
-    if (!isModule) return new Worker({ ...init, handler, threads: undefined });
-    const threads = new ThreadPool({
-      context: this.#client.context,
-      queue: this.name,
-      module: handler,
-      concurrency,
-      heapBytesMax,
-      loadAdapter: () => import("#threads"),
-    });
-    return new Worker({ ...init, handler: (value, run) => threads.handle(value, run), threads });
-  }
-
-  /**
    * Waits until a job is completed, and returns its result. There is no time limit, and the wait
    * continues while the data nodes are unavailable. Pass a `signal` to stop waiting.
    *
@@ -411,95 +295,6 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   async logs(id: string, options?: WaitOptions): Promise<JobLog> {
     checkOptions("logs()", options, waitOptions);
     return this.#run(getJobLog, encodeJobId(id), options);
-  }
-
-  /**
-   * Returns the steps and waits of a workflow, in the order in which they were first recorded, and
-   * the signals that it has not received. A step is listed once its first attempt has ended. The
-   * list is empty if the job does not exist.
-   *
-   * @example
-   * ```ts
-   * for (const { name, state, attempts } of await orders.steps("order-7")) {
-   *   console.log(`${name}: ${state} after ${attempts} attempts`);
-   * }
-   * ```
-   */
-  async steps(id: string, options?: ListStepsOptions): Promise<JobStep[]> {
-    checkOptions("steps()", options, { earlier: "boolean", ...waitOptions });
-    return readTimeline(this.#client, this.#queue, id, options?.earlier ?? false, options?.signal);
-  }
-
-  /**
-   * Sends a signal to a job, and resolves once the signal is stored. If the job is not waiting for
-   * the signal yet, the signal is kept until it does. The node needs the grant `manage:queue:NAME`.
-   *
-   * @param signal - The definition from {@link defineSignal}, or only its name. If you pass a name,
-   * the value is not validated until the job's worker reads it, and is dropped if it does not fit.
-   * @param value - At most 256 KiB when encoded.
-   * @returns False if the job can no longer receive the signal, because it has ended or is
-   * `compensating`.
-   * @throws `NOT_FOUND` if the queue has no such job, for example because the job is still in an
-   * outbox. `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` if the job already has
-   * 1,000 unread signals. After `UNKNOWN_OUTCOME` the signal may have been sent, and sending it
-   * again may end a second wait.
-   * @example
-   * ```ts
-   * await orders.add({ item: "tea", price: 12 }, { id: "order-7" });
-   * const delivered = await orders.signal("order-7", Approval, true);
-   * ```
-   */
-  async signal<SignalValue = unknown, SignalInput = unknown>(
-    id: string,
-    signal: SignalDefinition<SignalValue, SignalInput> | string,
-    value: NoInfer<SignalInput>,
-    options?: WaitOptions,
-  ): Promise<boolean> {
-    checkOptions("signal()", options, waitOptions);
-    const encoded = this.#encodeSignal("signal()", id, signal, value);
-    try {
-      return await this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options);
-    } catch (error) {
-      throw isMosaikError(error, "NOT_FOUND") ? missingJob(this.name, id) : error;
-    }
-  }
-
-  /**
-   * Sends a signal to the unfinished job with an id. If there is no such job, it adds one and sends
-   * the signal to that job, in the same write. A completed or cancelled job with the id is
-   * replaced, even within the duplicate window, and the new job gets the signals that a completed
-   * job has not received. The node needs the grant `manage:queue:NAME`.
-   *
-   * @param signal - As in {@link signal}, and so is `value`.
-   * @param job - The `value` and the options of the job. They are used only if the job is added.
-   * @returns Whether the job was added. You can pass the object to {@link waitFor}.
-   * @throws The errors of {@link add} and {@link signal}. `REJECTED` also if the job is a dead
-   * letter, is compensating or has a successor. `data.reason` is then `failed`, `compensating` or
-   * `replaced`, and nothing has changed.
-   * @example
-   * ```ts
-   * const { isNew } = await orders.signalOrAdd("order-7", Approval, true, {
-   *   value: { item: "book", price: 12 },
-   * });
-   * ```
-   */
-  async signalOrAdd<SignalValue = unknown, SignalInput = unknown>(
-    id: string,
-    signal: SignalDefinition<SignalValue, SignalInput> | string,
-    value: NoInfer<SignalInput>,
-    job: Omit<JobOptions, "id" | "replace" | "maxDelayMs" | "unique"> & { readonly value: Input },
-    options?: WaitOptions,
-  ): Promise<AddResult & { readonly version: number }> {
-    checkOptions("signalOrAdd()", options, waitOptions);
-    checkType("the id of a job", "a string", id, typeof id === "string");
-    checkType("the job of signalOrAdd()", "an object such as { value }", job, job !== undefined);
-    checkOptions("the job of signalOrAdd()", job, signalledJob);
-    const encoded = this.#encodeSignal("signalOrAdd()", id, signal, value);
-    const added = this.#format.newJob(job.value, { ...job, id }, this.#client.context);
-    const span = this.#client.context.tracer?.start(this.#format.spans.add);
-    span?.set(jobIdAttribute, id);
-    const input = { job: withSpanContext(added, span), ...encoded };
-    return { id, ...(await inSpan(span, () => this.#run(signalOrAddJob, input, options))) };
   }
 
   /**
@@ -679,7 +474,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * that a step never runs after its fallback. If compensations have failed, only those run again.
    *
    * @returns False if the job does not exist, or is neither `failed` nor `cancelled`.
-   * @throws `REJECTED` if the steps of the job were undone, so that it can only {@link restart}, or
+   * @throws `REJECTED` if the steps of the job were undone, so that it can only {@link Queue.restart}, or
    * if the queue has reached its `capacity`.
    * @example
    * ```ts
@@ -695,41 +490,6 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
       includeCaught: options?.includeCaught,
     };
     return (await this.#run(retryJobs, selection, options)) === 1;
-  }
-
-  /**
-   * Starts a dead letter or a cancelled job over. Its steps are discarded, and **run again with new
-   * idempotency keys**. With `fromStep`, only that step and the later ones are. The signals that
-   * discarded waits had received are kept for the waits that run again, unless the job was undone.
-   * Discarded children are started anew. `steps(id, { earlier: true })` lists what was discarded.
-   *
-   * A large workflow takes several writes. If the call is interrupted, repeat it.
-   *
-   * @returns The names of the discarded steps and waits, or `undefined` if the job does not exist or
-   * is neither `failed` nor `cancelled`.
-   * @throws `NOT_FOUND` if the job has no step `fromStep`. `REJECTED` if `fromStep` is given although
-   * the steps were undone, if a compensation has failed or has never run, which takes a {@link retry}
-   * first, or if the queue has reached its `capacity`.
-   * @example
-   * ```ts
-   * const restarted = await orders.restart("order-7", { fromStep: "ship" });
-   * if (restarted) console.log(`these steps run again: ${restarted.discarded.join(", ")}`);
-   * ```
-   */
-  async restart(id: string, options?: RestartOptions): Promise<Restarted | undefined> {
-    checkOptions("restart()", options, { fromStep: true, ...waitOptions });
-    if (options?.fromStep !== undefined) checkStepName("fromStep", options.fromStep);
-    const fromStep = options?.fromStep === undefined ? undefined : encodeKey(options.fromStep);
-    const job = { id: encodeJobId(id), fromStep, capacity: this.#format.capacity };
-    const discarded: RestartPage["discarded"][number][] = [];
-    for (let start: Key | undefined = ""; start !== undefined; ) {
-      const page: RestartPage | null = await this.#run(restartJob, { ...job, start }, options);
-      if (page === null) return undefined;
-      discarded.push(...page.discarded);
-      start = page.next;
-    }
-    discarded.sort(([a], [b]) => a - b);
-    return { discarded: discarded.map(([, name]) => String(decodeKey(name))) };
   }
 
   /**
@@ -962,19 +722,6 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    */
   resume(options?: WaitOptions): Promise<boolean> {
     return this.#setMode("resume()", "running", options);
-  }
-
-  #encodeSignal<SignalValue, SignalInput>(
-    owner: string,
-    id: string,
-    signal: SignalDefinition<SignalValue, SignalInput> | string,
-    value: unknown,
-  ): SentSignal {
-    if (typeof signal === "string") checkStepName("a signal", signal);
-    else checkSignal(owner, signal);
-    const { name, schema } = typeof signal === "string" ? { name: signal } : signal;
-    const values = new StepValues(this.name, `signal "${name}"`, schema as Schema | undefined);
-    return { signal: name, value: values.encode(value, id), isValidated: schema !== undefined };
   }
 
   async *#list(

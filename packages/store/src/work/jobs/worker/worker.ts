@@ -20,7 +20,6 @@ import type { WaitOptions } from "../../../client/client.ts";
 import { currentCaller } from "../../../client/run-scope.ts";
 import { call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
-import type { Start } from "../../event-log/operations/log-layout.ts";
 import {
   closeReleaseMs,
   closeReportsMs,
@@ -37,7 +36,8 @@ import {
   workerLeaseMsMin,
 } from "../config.ts";
 import { oneWrite } from "../queue/batches.ts";
-import { deferredRuns, type Report, reportRuns } from "../queue/operations/completing.ts";
+import type { Report } from "../queue/operations/completing.ts";
+import type { Start } from "../queue/operations/feed-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { JobAssignment, JobDelivery } from "../queue/operations/mailbox.ts";
 import type { QueueRules } from "../queue/operations/queue-head.ts";
@@ -49,6 +49,7 @@ import type { ThreadPool } from "../thread/thread-pool.ts";
 import type { StepChange, StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import { answeredEvent, type PendingReport, unconfirmedEvent } from "./completion-events.ts";
 import { DeclineLog } from "./decline-log.ts";
+import { deferredRuns, reportRuns } from "./operations.ts";
 import { Prefetch } from "./prefetch.ts";
 import { Registration } from "./registration.ts";
 import { type JobRunListener, Run, type RunInit } from "./run.ts";

@@ -134,16 +134,6 @@ export interface ListStepsOptions extends WaitOptions {
   readonly earlier?: boolean | undefined;
 }
 
-/** Options of {@link Queue.retry}. */
-export interface RetryOptions extends WaitOptions {
-  /**
-   * If true, even the failed steps that the handler has caught and moved on from get new attempts.
-   * Use it for a handler that goes on after failed items, and throws its own error at the end.
-   * Default: false.
-   */
-  readonly includeCaught?: boolean | undefined;
-}
-
 /** Options of {@link Queue.restart}. */
 export interface RestartOptions extends WaitOptions {
   /** The name of the first step or wait to discard. Those that {@link Queue.steps} lists before it are kept. Default: none is kept. */

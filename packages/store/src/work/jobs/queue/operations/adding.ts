@@ -193,7 +193,7 @@ export function checkIdOwner(job: NewJob, queue: CollectionRef, context: WriteCo
 export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
   const { table, context } = queue;
   const { id, duplicateWindowMs } = job;
-  if (queue.head.feed !== null) {
+  if (queue.isSupplied) {
     const message = "it is a consumer group, which gets its events from its log; append to the log";
     throw new MosaikError("REJECTED", message, { data: { reason: "consumer-group" } });
   }

@@ -1,16 +1,15 @@
 import { moveBackoff, reserveRetryMs } from "../../../../config.ts";
 import { counterKey, type Key, keyAfter, readCounter } from "../../../../engine/table.ts";
-import { feedOf, type GroupFeed } from "../../../event-log/operations/feed.ts";
-import { isOverdue } from "./deadlines.ts";
+import { mayGetJobs, workerForSuspect } from "./choosing-workers.ts";
 import { Offers } from "./declining.ts";
+import type { FreeSlots, Supply } from "./extension.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks } from "./job-index.ts";
 import { isParked, type JobRecord, readJobValue, withoutRun } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { type JobAssignment, postDelivery } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { countStart, forgetStarts, rateLimitedUntil } from "./rate-limit.ts";
-import { mayGetJobs, workerForSuspect } from "./rescuing.ts";
-import type { WorkerRecord } from "./workers.ts";
+import { jobsInTurn } from "./workers.ts";
 
 /** What one write has given to the workers so far. */
 interface HandedOut {
@@ -19,13 +18,12 @@ interface HandedOut {
   readonly byWorker: Map<number, JobAssignment[]>;
 }
 
-/** Gives waiting and declined jobs, and the events of a consumer group, to the workers with free slots, and sends each worker its jobs together. */
+/** Gives waiting and declined jobs, and the work that extensions supply, to the workers with free slots, and sends each worker its jobs together. */
 export function assignJobs(queue: QueueWrite): void {
   const { table, head, workers } = queue;
   const { waiting, declined } = head.counts;
-  const feed = feedOf(queue);
   if (queue.mode === "paused" || head.workers === 0) return;
-  if (waiting + declined === 0 && feed === undefined) return;
+  if (waiting + declined === 0 && !queue.isSupplied) return;
   // The timer also starts the jobs again if the move is called off.
   if (table.isLeaving) return queue.wakeBy(queue.context.now + moveBackoff.longestMs);
   if (head.pausedUntil > queue.context.now) return queue.wakeBy(head.pausedUntil);
@@ -39,12 +37,10 @@ export function assignJobs(queue: QueueWrite): void {
           start: (id, job, number) => handOut(handedOut, number, startRun(queue, id, job, number)),
         });
   offers?.beforeWaitingJobs();
-  if (feed?.isOvertaken) {
-    const free = nextWorker(queue, feed);
-    if (free !== undefined && feed.admitsMore(free)) feed.skipGap();
-  }
+  const supplies = queue.isSupplied ? suppliesOf(queue, handedOut) : [];
+  for (const supply of supplies) supply.beforeWaitingJobs();
   dealInTurns(queue, handedOut);
-  if (feed !== undefined) dealEvents(queue, feed, handedOut);
+  for (const supply of supplies) supply.afterWaitingJobs();
   offers?.afterWaitingJobs();
   const assignedAt = queue.context.now;
   for (const [number, assignments] of handedOut.byWorker) {
@@ -52,6 +48,18 @@ export function assignJobs(queue: QueueWrite): void {
     const startBy = assignedAt + startWithinMs;
     postDelivery(table, number, { assignedAt, startBy, awaitedToken, assignments });
   }
+}
+
+function suppliesOf(queue: QueueWrite, handedOut: HandedOut): Supply[] {
+  const slots: FreeSlots = {
+    nextWorker: (suits) => nextWorker(queue, suits),
+    mayStartAnother: () => mayStartAnother(queue, handedOut),
+    handOut: (worker, assignment) => {
+      if (assignment === undefined) handedOut.jobs++;
+      else handOut(handedOut, worker, assignment);
+    },
+  };
+  return queue.extensions.flatMap((extension) => extension.supply?.(slots) ?? []);
 }
 
 function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
@@ -75,10 +83,8 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
       if (!mayStartAnother(queue, handedOut)) return;
       const id = idInIndex(key);
       const job = queue.indexedJob(id);
-      // The timer cancels 256 more jobs every millisecond, so the jobs behind this one do not wait for long.
-      if (job.flow?.hasParent && queue.family.isDoomed(job)) return queue.wakeBy(queue.context.now);
-      // The same goes for the jobs whose deadlines have come together.
-      if (isOverdue(job, queue.context.now)) return queue.wakeBy(queue.context.now);
+      // The timer ends 256 more jobs every millisecond, so the jobs behind this one do not wait for long.
+      if (queue.isDoomed(job)) return queue.wakeBy(queue.context.now);
       if (free === undefined || rank === ranks.parked) {
         if (!continueParked(queue, handedOut, id, job)) return;
         if (job.key === null) plainStart = keyAfter(key);
@@ -96,30 +102,6 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
     }
     if (!hasFound) return;
   }
-}
-
-/** Fills the slots that the jobs of a consumer group have left with the next events of its log. */
-function dealEvents(queue: QueueWrite, feed: GroupFeed, handedOut: HandedOut): void {
-  const { workers, context } = queue;
-  // An append deals to all groups of its log, so it cannot afford even one event for each of them.
-  if (context.isBudgetLow()) return queue.wakeBy(context.now);
-  while (feed.hasNext) {
-    const free = nextWorker(queue, feed);
-    if (free === undefined) return;
-    for (let left = jobsInTurn(workers.get(free)); left > 0 && workers.isFree(free); ) {
-      if (!feed.hasNext || !feed.admitsMore(free) || !mayStartAnother(queue, handedOut)) return;
-      const assignment = feed.takeNext(free);
-      if (assignment === undefined) handedOut.jobs++;
-      else {
-        handOut(handedOut, free, assignment);
-        left--;
-      }
-    }
-  }
-}
-
-function jobsInTurn({ slots, assigned, turnJobs }: WorkerRecord): number {
-  return Math.min(turnJobs, slots - assigned);
 }
 
 /**
@@ -153,13 +135,13 @@ function isAtConcurrency({ rules, head }: QueueWrite): boolean {
   return rules.concurrency > 0 && head.counts.running >= rules.concurrency;
 }
 
-/** The free worker whose turn it is. Those that may get no jobs for now, or no events from `feed`, are passed over. */
-function nextWorker(queue: QueueWrite, feed?: GroupFeed): number | undefined {
+/** The free worker whose turn it is. Those that may get no jobs for now, or do not suit, are passed over. */
+function nextWorker(queue: QueueWrite, suits?: (worker: number) => boolean): number | undefined {
   const { head, workers, context } = queue;
   for (let left = Math.min(head.workers, queueLimits.batchJobs); left > 0; left--) {
     const free = workers.nextFree();
     if (free === undefined) break;
-    if (mayGetJobs(queue, free) && !feed?.isOutOfQuota(free)) return free;
+    if (mayGetJobs(queue, free) && (suits === undefined || suits(free))) return free;
     head.lastWorker = free;
     queue.wakeBy(context.now + reserveRetryMs);
   }
@@ -188,8 +170,8 @@ function mayStartAnother(queue: QueueWrite, handedOut: HandedOut): boolean {
     queue.wakeBy(now);
     return false;
   }
-  // A full key space refuses no result. So this is what keeps results from growing it without end. Events have no results.
-  if (queue.head.feed === null && queue.context.isReserveSpent()) {
+  // A full key space refuses no result. So this is what keeps results from growing it without end.
+  if (!queue.isSupplied && queue.context.isReserveSpent()) {
     queue.wakeBy(now + reserveRetryMs);
     return false;
   }

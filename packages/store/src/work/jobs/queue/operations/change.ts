@@ -1,19 +1,18 @@
 import { invariant } from "@mosaik/primitives";
 import type { WriteContext } from "../../../../engine/operation.ts";
 import type { Table } from "../../../../engine/table.ts";
-import type { FamilyNotice, FamilyRelay } from "../../workflow/operations/family.ts";
 import { assignJobs } from "./assigning.ts";
 import { queueLimits } from "./limits.ts";
-import { QueueWrite } from "./queue-write.ts";
+import { type NoticeRelay, type QueueNotice, QueueWrite } from "./queue-write.ts";
 import { trimEndedJobs } from "./retention.ts";
 
-/** Makes changes to a queue as one {@link QueueWrite}, and carries their effects to the queues of parents and children. */
+/** Makes changes to a queue as one {@link QueueWrite}, and delivers the notices that they cause. */
 export function change<Output>(
   table: Table,
   context: WriteContext,
   run: (queue: QueueWrite) => Output,
 ): Output {
-  const relay: FamilyRelay = { notices: [], linksLeft: queueLimits.batchJobs };
+  const relay: NoticeRelay = { notices: [], linksLeft: queueLimits.batchJobs };
   const queue = new QueueWrite(table, context, relay);
   const output = run(queue);
   finish(queue);
@@ -33,17 +32,13 @@ function finish(queue: QueueWrite): void {
 }
 
 /** Each write is finished before the next begins, because two of them may be to the same queue. */
-function deliver(
-  notices: readonly FamilyNotice[],
-  context: WriteContext,
-  relay: FamilyRelay,
-): void {
+function deliver(notices: readonly QueueNotice[], context: WriteContext, relay: NoticeRelay): void {
   // The name of a queue that was dropped may be in other use now.
   const deliverable = notices.filter(({ queue }) => context.has(queue));
   for (const [first, ...others] of Map.groupBy(deliverable, ({ queue }) => queue.name).values()) {
     invariant(first !== undefined, "a group has a member");
     const queue = new QueueWrite(context.table(first.queue), context, relay);
-    for (const notice of [first, ...others]) notice.deliver(queue.family);
+    for (const notice of [first, ...others]) notice.deliver(queue);
     finish(queue);
   }
 }

@@ -1,24 +1,10 @@
 import { type Layout, layout } from "@mosaik/primitives/binary";
-import {
-  defineRead,
-  defineWrite,
-  type ReadOperation,
-  type WriteOperation,
-} from "../../../../engine/operation.ts";
+import { defineRead, type ReadOperation } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
-import { feedOf } from "../../../event-log/operations/feed.ts";
-import type { Suspension } from "../../workflow/operations/journals.ts";
-import {
-  journalChangeLayout,
-  type StepReceipt,
-  type StepReport,
-  stepReceiptLayout,
-} from "../../workflow/operations/step-report.ts";
 import { failAttempt } from "./attempts.ts";
-import { change } from "./change.ts";
 import { declineJob } from "./declining.ts";
+import type { Suspension } from "./extension.ts";
 import {
-  batchOf,
   counterLayout,
   durationLayout,
   errorTextLayout,
@@ -26,19 +12,12 @@ import {
   reasonLayout,
   runFields,
 } from "./fields.ts";
-import { appendLines, type LogReport, logReportLayout } from "./job-log.ts";
 import { deleteOutput } from "./job-output.ts";
 import { type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
 import { deleteNotice, isRunRevoked } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
-import { confirmStart, type StartedRun, withdrawStart } from "./rate-limit.ts";
-import {
-  checkWorker,
-  checkWorkerQuota,
-  heldJob,
-  type WorkerState,
-  workerStateLayout,
-} from "./workers.ts";
+import { withdrawStart } from "./rate-limit.ts";
+import { heldJob } from "./workers.ts";
 
 /** What a worker says about one of its runs. Every kind but `progress` ends the run and frees its slot. */
 export type Report = { readonly id: Key; readonly token: number } & (
@@ -72,7 +51,8 @@ export type Report = { readonly id: Key; readonly token: number } & (
     }
 );
 
-const reportLayout: Layout<Report> = layout.variant("kind", {
+/** The layout of a {@link Report}. */
+export const reportLayout: Layout<Report> = layout.variant("kind", {
   progress: { ...runFields, output: outputLayout },
   completed: { ...runFields, output: layout.nullable(outputLayout) },
   failed: {
@@ -99,107 +79,6 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
   declined: { ...runFields, reason: reasonLayout, startBy: layout.optional(counterLayout) },
 });
 
-/**
- * Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step.
- * A step with the receipt `null` did not fit into the budget. The worker sends it again, with the report of its run.
- * `refused` has the tokens of the `completed` and `suspended` reports that came from runs which no longer had their jobs.
- */
-export const reportRuns: WriteOperation<
-  {
-    readonly worker: number;
-    readonly state: WorkerState;
-    readonly started: readonly StartedRun[];
-    readonly reports: readonly Report[];
-    readonly steps: readonly StepReport[];
-    readonly logs?: readonly LogReport[] | undefined;
-  },
-  {
-    readonly isRegistered: boolean;
-    readonly now: number;
-    readonly receipts: readonly (StepReceipt | null)[];
-    readonly refused: readonly number[];
-  }
-> = defineWrite({
-  name: "queue.report",
-  needs: "work",
-  allowance: "always",
-  input: layout.struct({
-    worker: counterLayout,
-    state: workerStateLayout,
-    started: batchOf(layout.tuple(counterLayout, counterLayout)),
-    reports: batchOf(reportLayout),
-    steps: batchOf(layout.struct({ ...runFields, change: layout.optional(journalChangeLayout) })),
-    logs: layout.optional(batchOf(logReportLayout)),
-  }),
-  output: layout.struct({
-    isRegistered: layout.flag,
-    now: counterLayout,
-    receipts: batchOf(layout.nullable(stepReceiptLayout)),
-    refused: batchOf(counterLayout),
-  }),
-  run: (table, { worker, state, started, reports, steps, logs = [] }, context) =>
-    change(table, context, (queue) => {
-      checkWorker(table, worker, context.peer);
-      if (storesData(reports, steps)) checkWorkerQuota(context);
-      for (const run of started) confirmStart(queue, run);
-      for (const log of logs) storeLines(queue, worker, log);
-      const receipts = queue.journals.report(worker, steps);
-      const deferred = deferredRuns(steps, receipts);
-      const freed: number[] = [];
-      const refused: number[] = [];
-      const feed = feedOf(queue);
-      for (const report of reports) {
-        const { id, token, kind } = report;
-        if (deferred.has(token)) continue;
-        if (kind === "completed" && feed?.complete(worker, token)) {
-          freed.push(token);
-          continue;
-        }
-        feed?.recall((loan) => loan.token === token && loan.worker === worker);
-        const job = queue.job(id);
-        const ownJob = job?.token === token && job.worker === worker ? job : undefined;
-        if (applyReport(queue, worker, ownJob, report)) freed.push(token);
-        PLANTED: if (globalThis.plantedBug === "stale-run-completes") continue;
-        if (ownJob === undefined && (kind === "completed" || kind === "suspended"))
-          refused.push(token);
-      }
-      queue.workers.freeSlots(worker, freed);
-      return {
-        isRegistered: queue.workers.update(worker, state, context.payer),
-        now: context.now,
-        receipts,
-        refused,
-      };
-    }),
-});
-
-/** Appends lines to the log of a job, if their run still has it. */
-function storeLines(queue: QueueWrite, worker: number, report: LogReport): void {
-  const job = queue.job(report.id);
-  if (job === undefined) return;
-  let isOwn = job.token === report.token && job.worker === worker;
-  PLANTED: if (globalThis.plantedBug === "log-unfenced") isOwn = true;
-  // Lines must not take the room that results need.
-  if (!isOwn || !queue.context.hasSpareRoom()) return;
-  const logPages = appendLines(queue.table, job, report);
-  if (logPages !== job.logPages) queue.change(report.id, { ...job, logPages });
-}
-
-function storesData(reports: readonly Report[], steps: readonly StepReport[]): boolean {
-  return (
-    steps.some(({ change }) => change !== undefined) ||
-    reports.some((report) => "output" in report && report.output !== null)
-  );
-}
-
-/** The tokens of the runs whose steps were not applied. Those runs must not end yet, or the steps would be lost. */
-export function deferredRuns(
-  steps: readonly StepReport[],
-  receipts: readonly (StepReceipt | null)[],
-): Set<number> {
-  return new Set(steps.filter((_, at) => receipts[at] === null).map(({ token }) => token));
-}
-
 /** Fails with `LEASE_LOST` unless a run still holds its job. As a part of a write, it fences the whole write. */
 export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number }, void> =
   defineRead({
@@ -212,6 +91,41 @@ export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number 
       heldJob(table, run, peer);
     },
   });
+
+/**
+ * Applies the reports of a worker, and frees their slots. Returns the tokens of the `completed` and `suspended` reports
+ * that came from runs which no longer had their jobs.
+ */
+export function applyReports(
+  queue: QueueWrite,
+  worker: number,
+  reports: readonly Report[],
+): number[] {
+  const freed: number[] = [];
+  const refused: number[] = [];
+  for (const report of reports) {
+    const { id, token, kind } = report;
+    if (queue.isSupplied) {
+      if (kind === "completed" && completeWithoutRecord(queue, worker, token)) {
+        freed.push(token);
+        continue;
+      }
+      queue.recall({ worker, token });
+    }
+    const job = queue.job(id);
+    const ownJob = job?.token === token && job.worker === worker ? job : undefined;
+    if (applyReport(queue, worker, ownJob, report)) freed.push(token);
+    PLANTED: if (globalThis.plantedBug === "stale-run-completes") continue;
+    if (ownJob === undefined && (kind === "completed" || kind === "suspended")) refused.push(token);
+  }
+  queue.workers.freeSlots(worker, freed);
+  return refused;
+}
+
+function completeWithoutRecord({ extensions }: QueueWrite, worker: number, token: number): boolean {
+  for (const extension of extensions) if (extension.complete?.(worker, token)) return true;
+  return false;
+}
 
 /**
  * Applies a report, and returns whether it frees a slot. Repeating it has no further effect.
@@ -283,7 +197,8 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
       if (report.startBy !== undefined) withdrawStart(queue, report.token, report.startBy);
       return declineJob(queue, id, job, report.reason);
     case "suspended":
-      return queue.journals.suspend(id, report);
+      for (const extension of queue.extensions) extension.suspend?.(id, report);
+      return;
     case "failed": {
       const { error, retryInMs } = report;
       if (report.pauseMs !== undefined) queue.pauseUntil(atMs + report.pauseMs);

@@ -4,9 +4,8 @@
  * @module
  */
 import { counterKey, type Key } from "../../../../engine/table.ts";
-import { isCompensating } from "../../workflow/operations/compensation.ts";
 import type { JobIndex } from "./job-index.ts";
-import { hasEnded, type JobDeadline, type JobRecord } from "./job-record.ts";
+import { hasEnded, isCompensating, type JobDeadline, type JobRecord } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
 
 /** The deadline of a job that may take `ms`, and is due at a time. */

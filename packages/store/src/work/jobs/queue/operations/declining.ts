@@ -26,15 +26,13 @@ import {
   type ReadonlyTable,
   readCounter,
 } from "../../../../engine/table.ts";
-import { isCompensating } from "../../workflow/operations/compensation.ts";
 import { failAttempt } from "./attempts.ts";
-import { isOverdue } from "./deadlines.ts";
+import { mayGetJobs, workerForSuspect } from "./choosing-workers.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks, readIndex } from "./job-index.ts";
-import { type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
+import { isCompensating, type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
-import { mayGetJobs, workerForSuspect } from "./rescuing.ts";
 import type { OfferCursor } from "./workers.ts";
 
 /** Lets a running job wait for the workers that have not declined it yet. */
@@ -173,8 +171,7 @@ export class Offers {
   #mayStart(id: Key, job: JobRecord, number: number): boolean {
     const queue = this.#queue;
     if (!queue.workers.isFree(number) || !this.#dealer.mayStartAnother()) return false;
-    // The timer is about to end such a job.
-    if ((job.flow?.hasParent && queue.family.isDoomed(job)) || isOverdue(job, queue.context.now)) {
+    if (queue.isDoomed(job)) {
       queue.wakeBy(queue.context.now);
       return false;
     }

@@ -16,7 +16,7 @@ export interface FeedRecord {
   loans: Loan[];
 }
 
-/** The first run of an event, for which no job is stored; see feed.ts. */
+/** The first run of an event, for which no job is stored; see event-log/operations/feed.ts. */
 export interface Loan {
   readonly offset: number;
   readonly token: number;
@@ -71,4 +71,24 @@ export const eventFactsLayout: Layout<EventFacts> = layout.struct({
   key: layout.optional(keyLayout),
   gapEnd: layout.optional(counterLayout),
   isAcknowledged: layout.optional(layout.flag),
+});
+
+/** Where a reader or a group begins. */
+export type Start =
+  | { readonly kind: "first" | "latest" }
+  | { readonly kind: "offset"; readonly offset: number }
+  | { readonly kind: "time"; readonly sinceMs: number }
+  /** The first event that was appended after this version of the key space. */
+  | { readonly kind: "version"; readonly version: number }
+  /** This offset, provided that the events before it are still those that the log had at this version. */
+  | { readonly kind: "resume"; readonly offset: number; readonly version: number };
+
+/** The layout of a {@link Start}. */
+export const startLayout: Layout<Start> = layout.variant("kind", {
+  first: {},
+  latest: {},
+  offset: { offset: counterLayout },
+  time: { sinceMs: counterLayout },
+  version: { version: counterLayout },
+  resume: { offset: counterLayout, version: counterLayout },
 });

@@ -337,3 +337,29 @@ export function readJobValue(table: ReadonlyTable, job: JobRecord): Uint8Array {
   invariant(value !== undefined, "every job has a value");
   return value;
 }
+
+/** True if a job has failed for good or was cancelled, and has not finished undoing its steps. */
+export function isCompensating({ state, flow }: JobRecord): boolean {
+  return flow !== null && flow.ending !== null && !hasEnded(state);
+}
+
+/** True if the steps of a job were undone, so that it can start over, but cannot continue. */
+export function wasUndone({ flow }: JobRecord): boolean {
+  return flow !== null && flow.ending === null && flow.hasUndone;
+}
+
+/** Whether a job that has ended still has steps to undo, because its compensations have failed or have never run. */
+export function hasStepsInEffect({ flow }: JobRecord): boolean {
+  return flow !== null && (flow.ending !== null || (flow.isShelved && flow.compensations > 0));
+}
+
+/** Whether a job has lost steps that a retry would have to build on. */
+export function mustRestart(job: JobRecord | undefined): boolean {
+  if (job?.flow == null || !hasEnded(job.state)) return false;
+  return wasUndone(job) || job.flow.restartFrom !== null;
+}
+
+/** Adds to the last error of a job what an operator must know about the work that it leaves unfinished. */
+export function finalError(job: JobRecord, error: string): string {
+  return isCompensating(job) ? `${error}. Not all of its steps were undone` : error;
+}

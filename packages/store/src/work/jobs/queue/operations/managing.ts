@@ -2,15 +2,20 @@ import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { defineWrite, keyLayout, type WriteOperation } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
-import { feedOf } from "../../../event-log/operations/feed.ts";
-import { mustRestart, wasUndone } from "../../workflow/operations/compensation.ts";
 import { checkRoom } from "./adding.ts";
 import { storeAttempt } from "./attempts.ts";
 import { change } from "./change.ts";
 import { deadlineFrom } from "./deadlines.ts";
 import { closeWindow } from "./duplicates.ts";
 import { batchOf, counterLayout } from "./fields.ts";
-import { hasEnded, type JobState, jobStateLayout, withoutRun } from "./job-record.ts";
+import {
+  hasEnded,
+  type JobState,
+  jobStateLayout,
+  mustRestart,
+  wasUndone,
+  withoutRun,
+} from "./job-record.ts";
 import { type QueueMode, queueModeLayout } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -145,8 +150,7 @@ export function retryJob(
     retriedAfter: job.flow.sequence,
     ...(includeCaught && { movedOnAfter: 0 }),
   };
-  if (job.key !== null) feedOf(queue)?.recallKey(job.key);
-  if (flow?.ending === null) queue.family.keepChildren(job);
+  for (const extension of queue.extensions) extension.retrying(job);
   const wasInterrupted = job.state === "cancelled" && job.startedMs > 0;
   const end = { outcome: "cancelled", endedAtMs: job.atMs } as const;
   queue.move(id, job, {
@@ -169,12 +173,8 @@ export function retryJob(
 function promote(queue: QueueWrite, id: Key): boolean {
   const job = queue.job(id);
   if (job === undefined || hasEnded(job.state)) return false;
-  if (job.state === "sleeping") {
-    // A new release may no longer have the wait in which the job sleeps, and only a run can find that out.
-    if (!queue.journals.endBackoffs(id)) queue.journals.wake(id);
-    return true;
-  }
-  if (job.state !== "delayed" && job.state !== "declined") return queue.journals.endBackoffs(id);
+  if (job.state !== "delayed" && job.state !== "declined")
+    return queue.extensions.some((extension) => extension.promote?.(id, job));
   // The deadline counts from when a job is first due, which is now if the job has never run.
   const deadline =
     job.attempt === 0 && job.state === "delayed"
@@ -206,7 +206,7 @@ function remove(queue: QueueWrite, id: Key): boolean {
 
 function idsToEnd(queue: QueueWrite, selection: JobSelection): readonly Key[] {
   const { state, sparesBlocking } = selection;
-  feedOf(queue)?.recallJobs(selection.ids);
+  queue.recall({ ids: selection.ids });
   const ids = selection.ids.filter((id) => isStillIn(queue, id, state));
   return sparesBlocking ? ids.filter((id) => !blocksOthers(queue, id)) : ids;
 }

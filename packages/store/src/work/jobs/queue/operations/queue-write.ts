@@ -1,6 +1,6 @@
 import { invariant } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
-import type { WriteContext } from "../../../../engine/operation.ts";
+import type { CollectionRef, Kind, WriteContext } from "../../../../engine/operation.ts";
 import {
   counterKey,
   type Key,
@@ -9,13 +9,11 @@ import {
   readCounter,
   type Table,
 } from "../../../../engine/table.ts";
-import { applyCompensations, isCompensating } from "../../workflow/operations/compensation.ts";
-import { Family, type FamilyRelay } from "../../workflow/operations/family.ts";
-import { Journals } from "../../workflow/operations/journals.ts";
 import { deleteAttempts } from "./attempts.ts";
 import { Backlog } from "./backlog.ts";
-import { deadlineFrom, indexDeadline } from "./deadlines.ts";
+import { deadlineFrom, indexDeadline, isOverdue } from "./deadlines.ts";
 import { releaseName, takeName } from "./duplicates.ts";
+import type { QueueExtension, RunSelection } from "./extension.ts";
 import { joinGroup, leaveGroup } from "./failure-groups.ts";
 import { sampleQueue } from "./history.ts";
 import { idInIndex, indexKey, indexPrefixes, JobIndex, neverMs, offerKeys } from "./job-index.ts";
@@ -24,6 +22,7 @@ import { deleteOutput, storeJob } from "./job-output.ts";
 import {
   type EndState,
   hasEnded,
+  isCompensating,
   isParked,
   type JobRecord,
   readJobRecord,
@@ -45,6 +44,24 @@ import { deleteSuccessor, isUnderWay, readSuccessor } from "./successors.ts";
 import { WaitingAges } from "./waiting-ages.ts";
 import { QueueWorkers } from "./workers.ts";
 
+/** The kind of queues, with the features that are built on them. */
+export interface QueueKind extends Kind {
+  readonly extensions: readonly (new (queue: QueueWrite) => QueueExtension)[];
+}
+
+/** What one queue has to tell another, or itself, later in the same operation. */
+export interface QueueNotice {
+  readonly queue: CollectionRef;
+  deliver(queue: QueueWrite): void;
+}
+
+/** What the queues share that one operation changes. */
+export interface NoticeRelay {
+  readonly notices: QueueNotice[];
+  /** The number of links between jobs that the operation may still follow. It bounds the notices. */
+  linksLeft: number;
+}
+
 /**
  * A queue during one write. It keeps the records that change in memory, and stores each of them once. The files beside
  * this one add, assign, complete, rescue and remove jobs through it, and together they keep these rules:
@@ -64,16 +81,14 @@ export class QueueWrite {
   readonly backlog: Backlog;
   readonly keys: KeyLines;
   readonly workers: QueueWorkers;
-  /** The steps, waits and signals of the jobs. */
-  readonly journals: Journals;
-  /** The parents and children of the jobs. */
-  readonly family: Family;
+  readonly relay: NoticeRelay;
+  readonly extensions: readonly QueueExtension[];
   mode: QueueMode;
   readonly #changedJobs = new Map<Key, JobRecord>();
   /** The jobs with a successor whose state this write has changed. */
   readonly #predecessors: Key[] = [];
 
-  constructor(table: Table, context: WriteContext, relay: FamilyRelay) {
+  constructor(table: Table, context: WriteContext, relay: NoticeRelay) {
     this.table = table;
     this.context = context;
     this.head = readQueueHead(table);
@@ -84,8 +99,23 @@ export class QueueWrite {
     this.backlog = new Backlog(table, this.index, this.ages);
     this.keys = new KeyLines(this);
     this.workers = new QueueWorkers(table, this.head);
-    this.journals = new Journals(table, context, this);
-    this.family = new Family(table, context, this, relay);
+    this.relay = relay;
+    const { extensions } = context.kindNamed("queue") as QueueKind; // `work/queue-kind.ts` declares it as one
+    this.extensions = extensions.map((Extension) => new Extension(this));
+  }
+
+  /** The instance that an extension has in this write, for the operations of that extension. */
+  extension<Extension extends QueueExtension>(
+    type: new (queue: QueueWrite) => Extension,
+  ): Extension {
+    const found = this.extensions.find((one): one is Extension => one instanceof type);
+    invariant(found !== undefined, "the kind of a queue lists the extensions of its operations");
+    return found;
+  }
+
+  /** Whether an extension supplies its work, instead of clients. Such work has no results, and frees room when it is done. */
+  get isSupplied(): boolean {
+    return this.head.feed !== null;
   }
 
   get rules(): QueueRules {
@@ -112,6 +142,17 @@ export class QueueWrite {
     return job;
   }
 
+  /** Makes sure that the jobs of these runs have records. */
+  recall(runs: RunSelection): void {
+    for (const extension of this.extensions) extension.recall?.(runs);
+  }
+
+  /** Whether a job must not start, because the timer is about to end it. */
+  isDoomed(job: JobRecord): boolean {
+    for (const extension of this.extensions) if (extension.isDoomed?.(job)) return true;
+    return isOverdue(job, this.context.now);
+  }
+
   /** Stores a change that affects neither the state of a job nor its place in an index. */
   change(id: Key, job: JobRecord): void {
     this.#changedJobs.set(id, job);
@@ -119,21 +160,12 @@ export class QueueWrite {
 
   /** Changes the state of a job. Every end of a job passes through here, unless it is shelved, removed or replaced. */
   move(id: Key, before: JobRecord | undefined, after: JobRecord): void {
-    if (after.settings?.event?.isAcknowledged && after.state !== "completed")
-      return this.move(id, before, {
-        ...after,
-        ...withoutRun,
-        state: "completed",
-        atMs: this.context.now,
-      });
     if (before !== undefined) this.#leave(id, before);
-    // A job that only begins to compensate loses its deadline here, just like one that really ends.
-    indexDeadline(this, id, before, after);
-    if (after.flow === null || !hasEnded(after.state)) return this.#enter(id, after);
-    const job = applyCompensations(this.table, after, this.context.now);
+    let job = after;
+    for (const extension of this.extensions) job = extension.redirect(job);
+    indexDeadline(this, id, before, job);
     this.#enter(id, job);
-    if (hasEnded(job.state)) this.family.ended(job);
-    if (after.state !== "completed") this.family.cancelChildren(job);
+    for (const extension of this.extensions) extension.moved(before, job, after.state);
   }
 
   /** Makes a job a dead letter as it is. Its steps stay in effect and its children go on, so a retry can continue it. */
@@ -141,7 +173,7 @@ export class QueueWrite {
     this.#leave(id, before);
     indexDeadline(this, id, before, after);
     this.#enter(id, { ...after, flow: after.flow && { ...after.flow, isShelved: true } });
-    if (after.flow !== null) this.family.ended(after);
+    for (const extension of this.extensions) extension.moved(before, after, "shelved");
   }
 
   /** Cancels a job, and returns false if there is none, or it has ended or is undoing its steps. */
@@ -160,8 +192,7 @@ export class QueueWrite {
     this.#discard(job);
     this.#leave(id, job);
     indexDeadline(this, id, job, undefined);
-    PLANTED: if (globalThis.plantedBug === "removed-child") return;
-    if (job.flow !== null) this.family.gone(job, "removed");
+    for (const extension of this.extensions) extension.removed(job, "removed");
   }
 
   /**
@@ -175,7 +206,7 @@ export class QueueWrite {
     this.#discard(job);
     const { addedIn, unique } = isEnded ? replacement : job;
     this.move(id, job, { ...replacement, addedIn, unique });
-    if (job.flow !== null) this.family.gone(job, "replaced");
+    for (const extension of this.extensions) extension.removed(job, "replaced");
   }
 
   /** Lets the successors take over from the jobs that are no longer under way. */
@@ -285,7 +316,7 @@ export class QueueWrite {
     // A late report must not bring back a queue that was dropped.
     const exists =
       this.#changedJobs.size + head.workers > 0 ||
-      head.feed !== null ||
+      this.isSupplied ||
       table.get(queueKeys.head) !== undefined;
     if (exists) table.put(queueKeys.head, layout.encode(queueHeadLayout, head));
   }
@@ -296,7 +327,6 @@ export class QueueWrite {
     if (job.value === null) this.table.delete(valueKey(job));
     deleteAttempts(this.table, job);
     deleteLog(this.table, job);
-    this.journals.discard(job);
   }
 
   #storeJob(id: Key, job: JobRecord): void {
@@ -312,7 +342,6 @@ export class QueueWrite {
     this.#changedJobs.set(id, keepsDecline ? job : { ...job, decline: null });
     this.head.counts[state]++;
     if (state === "completed" || state === "failed") this.head.totals[state]++;
-    this.#countHeld(job, 1);
     if (state === "waiting" && isParked(job)) this.head.woken++;
     if (job.successorIn > 0) this.#predecessors.push(id);
     if (job.unique !== null) takeName(this.table, job.unique, id, job);
@@ -332,7 +361,6 @@ export class QueueWrite {
     const { state, key } = job;
     this.head.counts[state]--;
     if (job.failureGroup !== 0) leaveGroup(this, id, job);
-    this.#countHeld(job, -1);
     if (state === "waiting" && isParked(job)) this.head.woken--;
     // A progress or a result belongs to the state that the job is leaving.
     deleteOutput(this.table, id, job);
@@ -341,11 +369,6 @@ export class QueueWrite {
     if (state !== "waiting") this.index.remove(indexKey(id, job));
     else if (key === null) this.backlog.remove(id, job);
     if (state === "declined") for (const offer of offerKeys(id, job)) this.index.remove(offer);
-  }
-
-  #countHeld({ state, settings }: JobRecord, sign: 1 | -1): void {
-    const { feed } = this.head;
-    if (feed !== null && !hasEnded(state)) feed.heldBytes += sign * (settings?.event?.bytes ?? 0);
   }
 
   /** Takes a running job from its worker. The run keeps its slot, because the handler may take a while to stop. */

@@ -6,7 +6,6 @@ import {
   type ReadOperation,
 } from "../../../../engine/operation.ts";
 import type { Key, ReadonlyTable } from "../../../../engine/table.ts";
-import { readLink } from "../../workflow/operations/family-layout.ts";
 import { type JobAttempt, jobAttemptLayout, readAttempts } from "./attempts.ts";
 import { type FailureGroup, failureGroupLayout, readFailureGroups } from "./failure-groups.ts";
 import { counterLayout, jobValueLayout } from "./fields.ts";
@@ -22,6 +21,7 @@ import {
   readJobValue,
 } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
+import { readLink } from "./parent-link.ts";
 import { type QueueStatus, queueStatusLayout, readQueueStatus } from "./queue-head.ts";
 import { profileFields } from "./worker-profiles.ts";
 import { readWorkers, type WorkerInfo } from "./workers.ts";

@@ -11,9 +11,8 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../../../../engine/operation.ts";
-import { attachGroup } from "../../../event-log/operations/feed.ts";
-import { type Start, startLayout } from "../../../event-log/operations/log-layout.ts";
 import { change } from "./change.ts";
+import { type Start, startLayout } from "./feed-record.ts";
 import { counterLayout } from "./fields.ts";
 import { type QueueRules, queueRulesLayout } from "./queue-head.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -56,7 +55,8 @@ export const registerWorker: WriteOperation<
     checkWorkerLease(lease, collection, context);
     return change(table, context, (queue) => {
       const { version: worker, now } = context;
-      attachGroup(queue, collection, start ?? { kind: "first" });
+      for (const extension of queue.extensions)
+        extension.registering?.(collection, start ?? { kind: "first" });
       setRules(queue, rules, isNew);
       queue.workers.add(worker, lease);
       if (profile) storeProfile(table, worker, { ...profile, peer: context.peer, sinceMs: now });
@@ -91,7 +91,7 @@ function checkWorkerLease(id: string, collection: CollectionRef, context: WriteC
 
 /** Stores the rules of a worker. Unless `replaces` is set, rules that the queue has already stay. Those of a group always do. */
 function setRules(queue: QueueWrite, rules: QueueRules, replaces: boolean): void {
-  if (queue.head.feed !== null || (!replaces && queue.head.rules !== null)) return;
+  if (queue.isSupplied || (!replaces && queue.head.rules !== null)) return;
   queue.keys.changeRules(rules);
   queue.head.rules = rules;
   expireEndedJobs(queue);

@@ -8,8 +8,7 @@
 import { invariant } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import type { Key, ReadonlyTable, Table } from "../../../../engine/table.ts";
-import { hasStepsInEffect } from "../../workflow/operations/compensation.ts";
-import { decodeJob, hasEnded, type JobRecord, jobLayout } from "./job-record.ts";
+import { decodeJob, hasEnded, hasStepsInEffect, type JobRecord, jobLayout } from "./job-record.ts";
 import { queueKeys, valueKey } from "./queue-keys.ts";
 
 /**

@@ -352,3 +352,8 @@ function confirmAll(worker: WorkerRecord): void {
   worker.unconfirmedBytes = 0;
   worker.awaitedToken = 0;
 }
+
+/** How many jobs a worker is given in a row when it is its turn. */
+export function jobsInTurn({ slots, assigned, turnJobs }: WorkerRecord): number {
+  return Math.min(turnJobs, slots - assigned);
+}

@@ -8,7 +8,7 @@ import { invariant } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import type { ReadonlyTable, Table } from "../../../../engine/table.ts";
 import { counterLayout, errorTextLayout } from "../../queue/operations/fields.ts";
-import { hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
+import type { JobRecord } from "../../queue/operations/job-record.ts";
 import { sectionPrefix } from "./step-layout.ts";
 
 /** What the runs that compensate overwrite in the record of a job, and what it gets back at its end. */
@@ -58,11 +58,6 @@ function readCause(table: ReadonlyTable, journal: number): Cause {
   return layout.decode(causeLayout, entry.value);
 }
 
-/** True if a job has failed for good or was cancelled, and has not finished undoing its steps. */
-export function isCompensating({ state, flow }: JobRecord): boolean {
-  return flow !== null && flow.ending !== null && !hasEnded(state);
-}
-
 /** The record that a job really gets when it is about to enter an end state. */
 export function applyCompensations(table: Table, job: JobRecord, now: number): JobRecord {
   const { flow, state, error, failures, losses } = job;
@@ -81,20 +76,4 @@ export function applyCompensations(table: Table, job: JobRecord, now: number): J
   if (state !== "completed") return job;
   const { sequence: _, ...cause } = readCause(table, flow.journal);
   return { ...job, ...cause, state: flow.ending, output: null, flow: { ...flow, ending: null } };
-}
-
-/** True if the steps of a job were undone, so that it can start over, but cannot continue. */
-export function wasUndone({ flow }: JobRecord): boolean {
-  return flow !== null && flow.ending === null && flow.hasUndone;
-}
-
-/** Whether a job that has ended still has steps to undo, because its compensations have failed or have never run. */
-export function hasStepsInEffect({ flow }: JobRecord): boolean {
-  return flow !== null && (flow.ending !== null || (flow.isShelved && flow.compensations > 0));
-}
-
-/** Whether a job has lost steps that a retry would have to build on. */
-export function mustRestart(job: JobRecord | undefined): boolean {
-  if (job?.flow == null || !hasEnded(job.state)) return false;
-  return wasUndone(job) || job.flow.restartFrom !== null;
 }

@@ -19,26 +19,10 @@ import {
   keyLayout,
   type ReadContext,
 } from "../../../../engine/operation.ts";
-import { counterKey, type Key, prefixRange, type ReadonlyTable } from "../../../../engine/table.ts";
+import { counterKey, type Key, prefixRange } from "../../../../engine/table.ts";
 import { counterLayout } from "../../queue/operations/fields.ts";
-import type { JobRecord } from "../../queue/operations/job-record.ts";
+import { type FamilyLink, type JobRef, jobRefFields } from "../../queue/operations/parent-link.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
-
-/** A job of any queue. Its order tells it apart from other jobs that have had its id. */
-export interface JobRef {
-  readonly queue: CollectionRef;
-  readonly id: Key;
-  readonly order: number;
-}
-
-/** A parent and one of its children. */
-export interface FamilyLink {
-  readonly parent: JobRef;
-  readonly child: JobRef;
-  /** The journal of the parent, and the name of the child's record in it. */
-  readonly journal: number;
-  readonly name: Key;
-}
 
 /** A queue that has to be told when this one is dropped, and the number of links that lead to it. */
 export interface Relative {
@@ -70,21 +54,11 @@ export type Cascade =
       readonly start: Key;
     };
 
-const jobRefFields = { queue: collectionLayout, id: keyLayout, order: counterLayout };
-
 const childLayout: Layout<ChildTarget> = layout.struct({
   ...jobRefFields,
   failure: layout.optional(
     layout.oneOf(["failed", "cancelled", "replaced", "removed", "too-large"]),
   ),
-});
-
-/** The layout of a {@link FamilyLink}. */
-export const familyLinkLayout: Layout<FamilyLink> = layout.struct({
-  parent: layout.struct(jobRefFields),
-  child: layout.struct(jobRefFields),
-  journal: counterLayout,
-  name: keyLayout,
 });
 
 /** The layout of a {@link Cascade}. */
@@ -131,11 +105,6 @@ export function childKey({ journal, child }: FamilyLink): Key {
   return childrenPrefix(journal) + counterKey(child.order);
 }
 
-/** The key of a link in the queue of the child. */
-export function parentKey(childOrder: number): Key {
-  return queueKeys.parent + counterKey(childOrder);
-}
-
 /** Encodes the `target` of a record of the kind `child`. */
 export function encodeChild(child: ChildTarget): Uint8Array {
   return layout.encode(childLayout, child);
@@ -144,10 +113,4 @@ export function encodeChild(child: ChildTarget): Uint8Array {
 /** Decodes the `target` of a record of the kind `child`. */
 export function decodeChild(bytes: Uint8Array): ChildTarget {
   return layout.decode(childLayout, bytes);
-}
-
-/** The link from a job to its parent, if it is a child. */
-export function readLink(table: ReadonlyTable, job: JobRecord): FamilyLink | undefined {
-  const entry = job.flow?.hasParent ? table.get(parentKey(job.order)) : undefined;
-  return entry && layout.decode(familyLinkLayout, entry.value);
 }

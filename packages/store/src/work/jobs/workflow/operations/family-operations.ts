@@ -12,16 +12,22 @@ import { type Key, prefixRange, type Table } from "../../../../engine/table.ts";
 import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
 import { change } from "../../queue/operations/change.ts";
 import { runFields, stepNameLayout } from "../../queue/operations/fields.ts";
-import { hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
+import {
+  hasEnded,
+  isCompensating,
+  type JobRecord,
+  mustRestart,
+} from "../../queue/operations/job-record.ts";
 import { retryJob } from "../../queue/operations/managing.ts";
+import { type FamilyLink, readLink } from "../../queue/operations/parent-link.ts";
 import { readQueueHead } from "../../queue/operations/queue-head.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
 import { heldJob } from "../../queue/operations/workers.ts";
-import { isCompensating, mustRestart } from "./compensation.ts";
-import { decodeChild, type FamilyLink, readLink, relativeLayout } from "./family-layout.ts";
+import { decodeChild, relativeLayout } from "./family-layout.ts";
 import { flowOf } from "./journals.ts";
 import { readStepRecord } from "./step-layout.ts";
+import { familyOf } from "./workflow-extension.ts";
 
 /** A child that a run starts. */
 export interface ChildStart {
@@ -101,10 +107,10 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
       }
       return linkTo(job.id, add(children, job, isLeftOver));
     });
-    change(table, context, (parents) => parents.family.becomeParent(link));
+    change(table, context, (parents) => familyOf(parents).becomeParent(link));
     // This comes last, because a child that has completed already tells its parent so at once.
     change(childTable, context, (children) =>
-      children.family.becomeChild(link, children.indexedJob(link.child.id)),
+      familyOf(children).becomeChild(link, children.indexedJob(link.child.id)),
     );
     return link.child.id;
   },
@@ -161,7 +167,9 @@ export function tellRelatives(table: Table, context: WriteContext, dropped: Coll
     for (const [, { value }] of [...table.scan(prefixRange(queueKeys.relative + own))]) {
       const { queue } = layout.decode(relativeLayout, value);
       if (!context.has(queue)) continue;
-      change(context.table(queue), context, ({ family }) => family.dropped(dropped.name, theirs));
+      change(context.table(queue), context, (other) =>
+        familyOf(other).dropped(dropped.name, theirs),
+      );
     }
   }
 }

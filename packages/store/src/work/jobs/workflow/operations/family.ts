@@ -1,6 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
-import type { CollectionRef, WriteContext } from "../../../../engine/operation.ts";
+import type { WriteContext } from "../../../../engine/operation.ts";
 import {
   counterKey,
   type Key,
@@ -12,7 +12,15 @@ import {
 import { readOutput } from "../../queue/operations/job-output.ts";
 import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
+import {
+  type FamilyLink,
+  familyLinkLayout,
+  type JobRef,
+  parentKey,
+  readLink,
+} from "../../queue/operations/parent-link.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
+import type { NoticeRelay, QueueWrite } from "../../queue/operations/queue-write.ts";
 import {
   type Cascade,
   type ChildFailure,
@@ -20,39 +28,15 @@ import {
   childKey,
   childrenPrefix,
   encodeChild,
-  type FamilyLink,
-  familyLinkLayout,
-  type JobRef,
-  parentKey,
-  readLink,
   relativeKey,
   relativeLayout,
 } from "./family-layout.ts";
-import { flowOf, type JournalHost, type Journals } from "./journals.ts";
+import { flowOf, type Journals } from "./journals.ts";
 
 /** How a child has ended. */
 export type ChildEnd =
   | { readonly output: Uint8Array | null }
   | { readonly failure: ChildFailure; readonly error: string };
-
-/** What one queue has to tell another, or itself, later in the same write. */
-export interface FamilyNotice {
-  readonly queue: CollectionRef;
-  deliver(family: Family): void;
-}
-
-/** What the queues share that one operation changes. */
-export interface FamilyRelay {
-  readonly notices: FamilyNotice[];
-  /** The number of links that cascades may still visit. */
-  linksLeft: number;
-}
-
-/** What a {@link Family} needs of the write that it is a part of. */
-export interface FamilyHost extends Pick<JournalHost, "job" | "change" | "wakeBy"> {
-  readonly journals: Journals;
-  cancel(id: Key): boolean;
-}
 
 /**
  * The part of a write to a queue that connects parents and children.
@@ -66,14 +50,19 @@ export interface FamilyHost extends Pick<JournalHost, "job" | "change" | "wakeBy
 export class Family {
   readonly #table: Table;
   readonly #context: WriteContext;
-  readonly #host: FamilyHost;
-  readonly #relay: FamilyRelay;
+  readonly #host: QueueWrite;
+  readonly #relay: NoticeRelay;
+  readonly #journals: Journals;
+  readonly #familyOf: (queue: QueueWrite) => Family;
 
-  constructor(table: Table, context: WriteContext, host: FamilyHost, relay: FamilyRelay) {
-    this.#table = table;
-    this.#context = context;
+  /** @param familyOf - finds the family of a queue to which a notice is delivered. */
+  constructor(host: QueueWrite, journals: Journals, familyOf: (queue: QueueWrite) => Family) {
+    this.#table = host.table;
+    this.#context = host.context;
     this.#host = host;
-    this.#relay = relay;
+    this.#relay = host.relay;
+    this.#journals = journals;
+    this.#familyOf = familyOf;
   }
 
   /** Makes a job of this queue the child of a parent. */
@@ -86,7 +75,7 @@ export class Family {
   /** Makes a job of this queue wait for the end of a child. @throws `TOO_LARGE` if its journal is full. */
   becomeParent(link: FamilyLink): void {
     const { parent, child, name } = link;
-    if (!this.#host.journals.beginChild(parent.id, name, encodeChild(child))) {
+    if (!this.#journals.beginChild(parent.id, name, encodeChild(child))) {
       const message =
         `a job may have at most ${queueLimits.steps} steps, waits and children, with ${queueLimits.journalBytes} ` +
         "bytes in all; let each of several children start a part of the others";
@@ -215,8 +204,11 @@ export class Family {
     const { parent, child, journal, name } = link;
     this.#unlink(childKey(link), link);
     const job = this.#host.job(parent.id);
-    if (job?.flow?.journal === journal) this.#host.journals.abandonChild(job, name);
-    this.#relay.notices.push({ queue: child.queue, deliver: (family) => family.#cancel(child) });
+    if (job?.flow?.journal === journal) this.#journals.abandonChild(job, name);
+    this.#relay.notices.push({
+      queue: child.queue,
+      deliver: (other) => this.#familyOf(other).#cancel(child),
+    });
   }
 
   /** Ends a link if its other end was in a queue that has been dropped. */
@@ -237,7 +229,7 @@ export class Family {
 
   #tellParent(link: FamilyLink, end: ChildEnd): void {
     const { queue } = link.parent;
-    this.#relay.notices.push({ queue, deliver: (family) => family.#hear(link, end) });
+    this.#relay.notices.push({ queue, deliver: (other) => this.#familyOf(other).#hear(link, end) });
   }
 
   /** Stores the end of a child in the journal of its parent, where the child's retention cannot reach it. */
@@ -250,7 +242,7 @@ export class Family {
     if (flow?.journal !== journal || job?.state === "completed") return;
     const bytes = "output" in reported ? (reported.output?.byteLength ?? 0) : 0;
     const end = bytes > 0 && flow.bytes + bytes > queueLimits.journalBytes ? tooLarge : reported;
-    this.#host.journals.end(
+    this.#journals.end(
       parent.id,
       name,
       "output" in end

@@ -10,12 +10,17 @@ import {
   type Table,
   take,
 } from "../../../../engine/table.ts";
+import type { Suspension } from "../../queue/operations/extension.ts";
 import { neverMs } from "../../queue/operations/job-index.ts";
-import { type Flow, hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
+import {
+  type Flow,
+  hasEnded,
+  isCompensating,
+  type JobRecord,
+} from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { postNotice } from "../../queue/operations/mailbox.ts";
 import { noValue, queueKeys } from "../../queue/operations/queue-keys.ts";
-import { isCompensating } from "./compensation.ts";
 import {
   journalPrefix,
   readStepRecord,
@@ -36,19 +41,6 @@ import type {
 
 /** How a wait has ended. */
 export type WaitOutcome = Pick<StepRecord, "state"> & Partial<StepRecord>;
-
-/** How a run has left its job. */
-export interface Suspension {
-  /** The run has seen the outcomes up to this sequence. */
-  readonly sequence: number;
-  /** Whether the handler stays in the memory of its worker, so that the job has to continue there. */
-  readonly isParked: boolean;
-  readonly holdsLock: boolean;
-  /** When the job wakes even if none of its waits has ended, in milliseconds from now. */
-  readonly wakeInMs: number | null;
-  /** The number of lines that the handler has logged outside its steps, which a replay will log again. Default: 0. */
-  readonly loggedLines?: number | undefined;
-}
 
 /** What {@link Journals} need of the write that they are a part of. */
 export interface JournalHost {

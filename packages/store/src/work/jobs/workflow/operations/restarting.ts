@@ -6,13 +6,14 @@ import { checkRoom } from "../../queue/operations/adding.ts";
 import { change } from "../../queue/operations/change.ts";
 import { counterLayout, stepNameLayout } from "../../queue/operations/fields.ts";
 import type { Flow, JobRecord } from "../../queue/operations/job-record.ts";
+import { hasStepsInEffect } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { retryJob } from "../../queue/operations/managing.ts";
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
-import { hasStepsInEffect } from "./compensation.ts";
 import { childrenPrefix } from "./family-layout.ts";
 import { flowOf } from "./journals.ts";
 import { type ListedRecord, readStepRecords } from "./step-layout.ts";
+import { familyOf, journalsOf } from "./workflow-extension.ts";
 
 /** One write of a restart. The first has an empty `start`. */
 export interface Restart {
@@ -64,7 +65,7 @@ function restartSome(queue: QueueWrite, restart: Restart): RestartPage | null {
   changeFlow({ restartFrom });
   // A child that is still being cancelled needs its record.
   if (take(queue.table, prefixRange(childrenPrefix(flowOf(job).journal)), 1).length > 0) {
-    queue.family.cancelChildren(job);
+    familyOf(queue).cancelChildren(job);
     return { discarded: [], next: start };
   }
   const { batch, next } = readBatch(queue, job, start);
@@ -73,7 +74,7 @@ function restartSome(queue: QueueWrite, restart: Restart): RestartPage | null {
     ([, { number, state, arrival }]) =>
       number >= restartFrom && (arrival === 0 || state === "completed"),
   );
-  for (const [name, record] of discarded) queue.journals.retire(id, name, record);
+  for (const [name, record] of discarded) journalsOf(queue).retire(id, name, record);
   if (next === undefined) {
     const { generation, movedOnAfter } = flowOf(job);
     const kept = restartFrom === 0 ? 0 : movedOnAfter;
@@ -108,7 +109,7 @@ function firstDiscarded(queue: QueueWrite, job: JobRecord, { fromStep }: Restart
     throw new MosaikError("REJECTED", message, { data: { reason: "undone" } });
   }
   // An earlier write of this restart, or of one that was interrupted, may have discarded the step already.
-  const numbers = [queue.journals.read(job, fromStep)?.number, restartFrom ?? undefined];
+  const numbers = [journalsOf(queue).read(job, fromStep)?.number, restartFrom ?? undefined];
   const first = Math.min(...numbers.filter((number) => number !== undefined));
   if (Number.isFinite(first)) return first;
   const message = "the job has no step or wait with the name of fromStep; steps() lists its names";

@@ -4,11 +4,11 @@ import { defineWrite, type WriteOperation } from "../../../../engine/operation.t
 import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
 import { change } from "../../queue/operations/change.ts";
 import { type SentSignal, signalFields } from "../../queue/operations/fields.ts";
-import { hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
+import { hasEnded, isCompensating, type JobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { noValue } from "../../queue/operations/queue-keys.ts";
-import { isCompensating } from "./compensation.ts";
 import { readUnreceived, type StepRecord } from "./step-layout.ts";
+import { journalsOf } from "./workflow-extension.ts";
 
 /** Signals the unfinished job with the id of `job`, and adds `job` first if there is none. */
 export const signalOrAddJob: WriteOperation<
@@ -32,9 +32,9 @@ export const signalOrAddJob: WriteOperation<
         // A replacement is never a duplicate, so the signal has a job to go to even within the duplicate window.
         enqueue(queue, { ...job, replace: true });
         for (const { signals, output, isVerified } of latestThatFit(unreceived, value))
-          queue.journals.signal(job.id, signals[0] ?? "", output ?? noValue, isVerified);
+          journalsOf(queue).signal(job.id, signals[0] ?? "", output ?? noValue, isVerified);
       }
-      const isSent = queue.journals.signal(job.id, signal, value, isValidated);
+      const isSent = journalsOf(queue).signal(job.id, signal, value, isValidated);
       invariant(isSent, "an unfinished job that is not compensating accepts signals");
       return { isNew, version: context.version };
     }),

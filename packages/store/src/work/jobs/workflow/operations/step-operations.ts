@@ -35,6 +35,7 @@ import {
   stepChangeLayout,
   stepReceiptLayout,
 } from "./step-report.ts";
+import { journalsOf } from "./workflow-extension.ts";
 
 /** Some records of a journal. If more may follow, `next` is the `start` of the next page. */
 export interface StepPage {
@@ -83,7 +84,7 @@ export const commitStep: WriteOperation<
     heldJob(table, input, context.peer);
     checkWorkerQuota(context);
     const receipt = change(table, context, (queue) =>
-      queue.journals.record(input.id, input.change),
+      journalsOf(queue).record(input.id, input.change),
     );
     if (receipt.outcome === "stored") return receipt;
     if (receipt.outcome === "ignored") {
@@ -102,7 +103,7 @@ export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, boolea
   input: layout.struct({ id: keyLayout, ...signalFields }),
   output: layout.flag,
   run: (table, { id, signal, value, isValidated }, context) =>
-    change(table, context, (queue) => queue.journals.signal(id, signal, value, isValidated)),
+    change(table, context, (queue) => journalsOf(queue).signal(id, signal, value, isValidated)),
 });
 
 /** Reads the journal for a run that holds its job. With `after`, it may leave out all but the outcomes with a higher sequence. */

@@ -1,0 +1,106 @@
+import { layout } from "@mosaik/primitives/binary";
+import { defineWrite, type WriteOperation } from "../../../engine/operation.ts";
+import { change } from "../queue/operations/change.ts";
+import { applyReports, type Report, reportLayout } from "../queue/operations/completing.ts";
+import { batchOf, counterLayout, runFields } from "../queue/operations/fields.ts";
+import { appendLines, type LogReport, logReportLayout } from "../queue/operations/job-log.ts";
+import type { QueueWrite } from "../queue/operations/queue-write.ts";
+import { confirmStart, type StartedRun } from "../queue/operations/rate-limit.ts";
+import {
+  checkWorker,
+  checkWorkerQuota,
+  type WorkerState,
+  workerStateLayout,
+} from "../queue/operations/workers.ts";
+import {
+  journalChangeLayout,
+  type StepReceipt,
+  type StepReport,
+  stepReceiptLayout,
+} from "../workflow/operations/step-report.ts";
+import { journalsOf } from "../workflow/operations/workflow-extension.ts";
+
+/**
+ * Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step.
+ * A step with the receipt `null` did not fit into the budget. The worker sends it again, with the report of its run.
+ * `refused` has the tokens of the `completed` and `suspended` reports that came from runs which no longer had their jobs.
+ */
+export const reportRuns: WriteOperation<
+  {
+    readonly worker: number;
+    readonly state: WorkerState;
+    readonly started: readonly StartedRun[];
+    readonly reports: readonly Report[];
+    readonly steps: readonly StepReport[];
+    readonly logs?: readonly LogReport[] | undefined;
+  },
+  {
+    readonly isRegistered: boolean;
+    readonly now: number;
+    readonly receipts: readonly (StepReceipt | null)[];
+    readonly refused: readonly number[];
+  }
+> = defineWrite({
+  name: "queue.report",
+  needs: "work",
+  allowance: "always",
+  input: layout.struct({
+    worker: counterLayout,
+    state: workerStateLayout,
+    started: batchOf(layout.tuple(counterLayout, counterLayout)),
+    reports: batchOf(reportLayout),
+    steps: batchOf(layout.struct({ ...runFields, change: layout.optional(journalChangeLayout) })),
+    logs: layout.optional(batchOf(logReportLayout)),
+  }),
+  output: layout.struct({
+    isRegistered: layout.flag,
+    now: counterLayout,
+    receipts: batchOf(layout.nullable(stepReceiptLayout)),
+    refused: batchOf(counterLayout),
+  }),
+  run: (table, { worker, state, started, reports, steps, logs = [] }, context) =>
+    change(table, context, (queue) => {
+      checkWorker(table, worker, context.peer);
+      if (storesData(reports, steps)) checkWorkerQuota(context);
+      for (const run of started) confirmStart(queue, run);
+      for (const log of logs) storeLines(queue, worker, log);
+      const receipts = journalsOf(queue).report(worker, steps);
+      const deferred = deferredRuns(steps, receipts);
+      const due =
+        deferred.size === 0 ? reports : reports.filter(({ token }) => !deferred.has(token));
+      const refused = applyReports(queue, worker, due);
+      return {
+        isRegistered: queue.workers.update(worker, state, context.payer),
+        now: context.now,
+        receipts,
+        refused,
+      };
+    }),
+});
+
+/** Appends lines to the log of a job, if their run still has it. */
+function storeLines(queue: QueueWrite, worker: number, report: LogReport): void {
+  const job = queue.job(report.id);
+  if (job === undefined) return;
+  let isOwn = job.token === report.token && job.worker === worker;
+  PLANTED: if (globalThis.plantedBug === "log-unfenced") isOwn = true;
+  // Lines must not take the room that results need.
+  if (!isOwn || !queue.context.hasSpareRoom()) return;
+  const logPages = appendLines(queue.table, job, report);
+  if (logPages !== job.logPages) queue.change(report.id, { ...job, logPages });
+}
+
+function storesData(reports: readonly Report[], steps: readonly StepReport[]): boolean {
+  return (
+    steps.some(({ change }) => change !== undefined) ||
+    reports.some((report) => "output" in report && report.output !== null)
+  );
+}
+
+/** The tokens of the runs whose steps were not applied. Those runs must not end yet, or the steps would be lost. */
+export function deferredRuns(
+  steps: readonly StepReport[],
+  receipts: readonly (StepReceipt | null)[],
+): Set<number> {
+  return new Set(steps.filter((_, at) => receipts[at] === null).map(({ token }) => token));
+}
