@@ -58,3 +58,12 @@ describe("documented", () => {
     expect(brokenAt(documented, files)).toEqual([`${folder}/b.ts:1`]);
   });
 });
+
+it("the methods that an exported class inherits are documented", () => {
+  const files = {
+    "packages/groups/src/index.ts":
+      'import { B } from "./b.ts";\n/** A. */\nexport class A extends B {}',
+    "packages/groups/src/b.ts": "/** B. */\nexport class B {\n  run() {}\n}",
+  };
+  expect(brokenAt(documented, files)).toEqual(["packages/groups/src/b.ts:3"]);
+});

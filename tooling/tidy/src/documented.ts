@@ -55,6 +55,7 @@ function checkExports(
       );
       if (declared.length === 0) continue;
       found.push(...checkMethods(module, statement));
+      found.push(...followBaseClass(repository, module, statement, seen));
       if (hasDocComment(module.ast, statement)) continue;
       if (isLaterOverload(module.ast, statement)) continue;
       const line = lineOf(module.ast, statement);
@@ -85,6 +86,24 @@ function isPublicMethod(member: ts.NamedDeclaration): boolean {
   if (!ts.isMethodDeclaration(member) && !ts.isMethodSignature(member)) return false;
   const hidden = ts.ModifierFlags.NonPublicAccessibilityModifier | ts.ModifierFlags.Override;
   return ts.isIdentifier(member.name) && (ts.getCombinedModifierFlags(member) & hidden) === 0;
+}
+
+/** The methods that an exported class inherits from another file are public too. */
+function followBaseClass(
+  repository: Repository,
+  module: SourceModule,
+  statement: ts.Statement,
+  seen: Set<string>,
+): Violation[] {
+  if (!ts.isClassDeclaration(statement)) return [];
+  const clause = statement.heritageClauses?.find(
+    ({ token }) => token === ts.SyntaxKind.ExtendsKeyword,
+  );
+  const base = clause?.types[0]?.expression.getText();
+  if (base === undefined) return [];
+  const from = module.imports.find(({ names }) => names.includes(base));
+  const target = from && repository.modules.get(resolveImport(module, from.specifier));
+  return target === undefined ? [] : checkExports(repository, target, new Set([base]), seen);
 }
 
 function followExport(

@@ -6,6 +6,8 @@ it("the lists of places, and the file's path, say what it may do", () => {
     "packages/groups/src/raft/election.ts": "pure",
     "packages/groups/src/raft/election.test.ts": "test",
     "packages/transport/src/libp2p/transport.ts": "adapter",
+    "packages/store/src/engine/disk/disk-engine.ts": "source",
+    "packages/store/src/engine/disk/node/index.ts": "adapter",
     "packages/streams/src/index.ts": "source",
     "packages/streams/test/world.ts": "test",
     "packages/streams/tsup.config.ts": "outside",

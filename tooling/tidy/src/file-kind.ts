@@ -1,4 +1,4 @@
-import { adapters, isOperation, pure } from "./places.ts";
+import { adapters, isOperation, pure, withEffects } from "./places.ts";
 
 /** The kind of a file, which decides what it may import and do. */
 export type FileKind =
@@ -20,8 +20,8 @@ export function kindOf(path: string): FileKind {
   if (inner.startsWith("test/")) return "test";
   if (!inner.startsWith("src/")) return "outside";
   if (isOperation(path)) return "pure";
-  const place = placeOf(path, [...Object.keys(pure), ...adapters]);
-  if (place === undefined) return "source";
+  const place = placeOf(path, [...Object.keys(pure), ...adapters, ...withEffects]);
+  if (place === undefined || withEffects.includes(place)) return "source";
   return Object.hasOwn(pure, place) ? "pure" : "adapter";
 }
 

@@ -1,6 +1,14 @@
 import { packageOf } from "./arrows.ts";
 import { placeOf } from "./file-kind.ts";
-import { adapters, choosers, isOperation, libp2p, operationImports, pure } from "./places.ts";
+import {
+  adapters,
+  choosers,
+  isOperation,
+  libp2p,
+  operationImports,
+  pure,
+  withEffects,
+} from "./places.ts";
 import { impurities } from "./purity.ts";
 import {
   type ImportLine,
@@ -27,7 +35,7 @@ export const placeImports: Rule = (repository) => {
 /** Entries of the lists in `places.ts` each name a file or folder that exists. */
 export const placesExist: Rule = ({ files }) => {
   const paths = [...files.keys()];
-  return [...Object.keys(pure), ...adapters, ...choosers, ...libp2p]
+  return [...Object.keys(pure), ...withEffects, ...adapters, ...choosers, ...libp2p]
     .filter((place) => !paths.some((path) => placeOf(path, [place]) !== undefined))
     .map((place) => ({
       rule: "places-exist",

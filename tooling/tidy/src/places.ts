@@ -36,6 +36,8 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/store/src/engine/": ["@mosaik/primitives", "@mosaik/primitives/sorted-tree", "valibot"],
   // It uses `Sessions`, which is pure code of the groups.
   "packages/store/src/engine/machine.ts": ["@mosaik/groups", "@mosaik/primitives"],
+  "packages/store/src/server/kinds.ts": [],
+  "packages/store/src/work/queue-kind.ts": [],
   "packages/mosaik/src/operations/connectivity.ts": ["@mosaik/primitives"],
   // These two use the names by which spaces appear in the catalog and among the groups.
   "packages/mosaik/src/operations/health/": ["@mosaik/store", "@mosaik/primitives"],
@@ -62,6 +64,12 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/streams/src/producer/send-queue.ts": ["@mosaik/transport/advanced"],
   "packages/streams/src/producer/outgoing-queue.ts": [],
 };
+
+/** Code within a pure folder that is not pure, and performs effects through ports. */
+export const withEffects: readonly string[] = [
+  "packages/store/src/engine/disk/",
+  "packages/store/src/engine/wire.ts",
+];
 
 /**
  * True for the operations that data nodes run. They are pure without being listed, because their names tell: the file

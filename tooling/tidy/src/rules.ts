@@ -1,5 +1,6 @@
 import { documented } from "./documented.ts";
 import { errorCodes } from "./error-codes.ts";
+import { importsPointDown, layers } from "./layers.ts";
 import { claimsTested, linksLead } from "./links.ts";
 import { numberedRules } from "./numbered-rules.ts";
 import { packageArrows } from "./package-arrows.ts";
@@ -11,6 +12,7 @@ import type { Rule } from "./violation.ts";
 /** All rules, by what they demand. */
 export const rules: Readonly<Record<string, Rule>> = {
   "packages stand only on packages below them": packageArrows,
+  "imports within a package point down its layers": importsPointDown(layers),
   "files import only what their place allows": placeImports,
   "listed places exist": placesExist,
   "pure code is synchronous and deterministic": pureCode,

@@ -1,17 +1,26 @@
 import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
 import { ByteReader, layout } from "@mosaik/primitives/binary";
 import { describe, expect, test } from "vitest";
-import { expireEntry } from "../collections/map/operations.ts";
-import { cachedCollectionsMax } from "../config.ts";
-import { builtInKinds } from "../server/kinds.ts";
-import type { WriteFrame } from "./commands.ts";
-import { joinParts, splitParts } from "./commands.ts";
-import { countEntries, dropCollection, getEntry, readPage } from "./common-operations.ts";
-import { memoryEngine } from "./engine.ts";
-import { clearEntries, deleteEntry, plainWrites, putEntry } from "./entry-operations.ts";
-import { KeyspaceMachine } from "./machine.ts";
-import { type Call, call, defineWrite, noInput } from "./operation.ts";
-import { Registry } from "./registry.ts";
+import { expireEntry } from "../../src/collections/map/operations.ts";
+import { cachedCollectionsMax } from "../../src/config.ts";
+import type { WriteFrame } from "../../src/engine/commands.ts";
+import { joinParts, splitParts } from "../../src/engine/commands.ts";
+import {
+  countEntries,
+  dropCollection,
+  getEntry,
+  readPage,
+} from "../../src/engine/common-operations.ts";
+import { memoryEngine } from "../../src/engine/engine.ts";
+import {
+  clearEntries,
+  deleteEntry,
+  plainWrites,
+  putEntry,
+} from "../../src/engine/entry-operations.ts";
+import { KeyspaceMachine } from "../../src/engine/machine.ts";
+import { type Call, call, defineWrite, noInput } from "../../src/engine/operation.ts";
+import { Registry } from "../../src/engine/registry.ts";
 import {
   decodeFailure,
   decodeReadOutcome,
@@ -20,7 +29,8 @@ import {
   type ReadPoint,
   readCallCount,
   readTarget,
-} from "./requests.ts";
+} from "../../src/engine/requests.ts";
+import { builtInKinds } from "../../src/server/kinds.ts";
 
 const reader = { peer: "", check: undefined };
 const crash = defineWrite<null, void>({
