@@ -26,7 +26,7 @@ describe("bundled for browsers", () => {
     expect(ofNode).toEqual([]);
     expect(modules.filter((path) => path.endsWith("/client/client.ts"))).toHaveLength(1);
     const ofDataNodes =
-      /\/packages\/(groups\/|store\/src\/(data-node\/|disk\/|engine\/(machine|store)\.ts))/;
+      /\/packages\/(groups\/|store\/src\/(server\/data-node\/|engine\/disk\/|engine\/(machine|store)\.ts))/;
     expect(modules.filter((path) => ofDataNodes.test(path))).toEqual([]);
     expect(gzipped).toBeLessThan(271_000);
   });

@@ -145,7 +145,7 @@ it("loads only what a client needs", { timeout }, async () => {
   expect(sources.filter((path) => path.endsWith("/store/src/client/client.ts"))).toHaveLength(1);
   const unneeded = [
     /groups\/src\/(raft\/node|member\/group-node)\.ts/,
-    /store\/src\/(data-node\/data-node\.ts|engine\/(machine|store)\.ts|disk\/)/,
+    /store\/src\/(server\/data-node\/data-node\.ts|engine\/(machine|store)\.ts|engine\/disk\/)/,
     /mosaik\/src\/(node|operations|opentelemetry|testing|zones)\//,
     /transport\/src\/libp2p\/(circuits|lan|relay|webrtc|websockets)\.ts/,
     /libraries\/node\/(libp2p-(circuit|noise|tls|websockets)|multicast-dns)/,
