@@ -43,7 +43,7 @@ import {
 } from "./jobs/workflow/operations/step-operations.ts";
 import {
   familyOf,
-  journalsOf,
+  stepLogsOf,
   WorkflowExtension,
 } from "./jobs/workflow/operations/workflow-extension.ts";
 
@@ -109,9 +109,9 @@ function wake(queue: QueueWrite): void {
     const job = queue.indexedJob(id);
     queue.move(id, job, { ...job, state: "waiting" });
   }
-  for (const id of queue.dueJobs("sleeping", 0)) journalsOf(queue).wake(id);
+  for (const id of queue.dueJobs("sleeping", 0)) stepLogsOf(queue).wake(id);
   expireDeclinedJobs(queue);
-  journalsOf(queue).sweep();
+  stepLogsOf(queue).sweep();
   familyOf(queue).resume();
   expireEndedJobs(queue);
 }

@@ -8,7 +8,7 @@ import { spanOf } from "../../engine/transaction/range-set.ts";
 import type { KeyspaceClient, WaitOptions } from "../client.ts";
 import type { TransactionExecutor } from "../definition.ts";
 import { DraftContext } from "./draft-context.ts";
-import { DraftJournal, DraftTable } from "./draft-table.ts";
+import { AccessLog, DraftTable } from "./draft-table.ts";
 import { type Need, Snapshot } from "./snapshot.ts";
 
 /** A call that waits for its turn, or for the entries that it needs. */
@@ -50,7 +50,7 @@ export class Attempt implements TransactionExecutor {
   readonly #dueErrors: unknown[] = [];
   /** The collections and keys of the calls of the ordinary `increment`. */
   readonly #increments: { readonly name: string; readonly key: Key }[] = [];
-  #journal = new DraftJournal();
+  #accessLog = new AccessLog();
   #pending: PendingCall[] = [];
   #working: Promise<void> | undefined;
   #conflict: MosaikError | undefined;
@@ -206,10 +206,10 @@ export class Attempt implements TransactionExecutor {
   }
 
   /** Makes the postponed writes due whose keys a run has touched, and returns whether there are any. */
-  #makeDue(journal: DraftJournal): boolean {
+  #makeDue(accessLog: AccessLog): boolean {
     if (this.#postponed.size === 0) return false;
     PLANTED: if (globalThis.plantedBug === "increment-is-not-seen") return false;
-    for (const [table, { start, end }] of journal.touched()) {
+    for (const [table, { start, end }] of accessLog.touched()) {
       const all = this.#postponed.get(table) ?? [];
       const isTouched = ({ key }: PostponedCall): boolean => key >= start && key < end;
       if (!all.some(isTouched)) continue;
@@ -235,7 +235,7 @@ export class Attempt implements TransactionExecutor {
   #table(collection: CollectionRef): DraftTable {
     const { name, kind, codec } = collection;
     const table =
-      this.#tables.get(name) ?? new DraftTable(collection, this.#snapshot, () => this.#journal);
+      this.#tables.get(name) ?? new DraftTable(collection, this.#snapshot, () => this.#accessLog);
     this.#tables.set(name, table);
     const used = table.collection;
     if (used.kind === kind && used.codec === codec) return table;
@@ -281,13 +281,13 @@ export class Attempt implements TransactionExecutor {
     if (signal?.aborted) result = fail(signal.reason);
     else if (failure !== undefined) result = fail(failure.error);
     else {
-      const journal = new DraftJournal();
-      result = this.#evaluate(call, journal);
-      const mustWait = journal.needs.length > 0 || this.#makeDue(journal);
-      if (!result.ok || mustWait) journal.rollback();
+      const accessLog = new AccessLog();
+      result = this.#evaluate(call, accessLog);
+      const mustWait = accessLog.needs.length > 0 || this.#makeDue(accessLog);
+      if (!result.ok || mustWait) accessLog.rollback();
       if (mustWait) return false;
       // The reads of a refused call count too, because the callback may act on the refusal.
-      for (const [table, read] of journal.reads) table.addCondition(read);
+      for (const [table, read] of accessLog.reads) table.addCondition(read);
     }
     if (result.ok) resolve(result.value);
     else {
@@ -303,18 +303,18 @@ export class Attempt implements TransactionExecutor {
    */
   async #fetch(): Promise<void> {
     const wanted = new Map<DraftTable, { needs: Need[]; calls: Set<PendingCall> }>();
-    const journal = new DraftJournal();
+    const accessLog = new AccessLog();
     for (const pending of this.#pending.slice(0, lookAheadCallsMax)) {
       if (pending.postponed !== undefined) continue;
-      this.#evaluate(pending.call, journal);
-      for (const [table, need] of journal.needs.splice(0)) {
+      this.#evaluate(pending.call, accessLog);
+      for (const [table, need] of accessLog.needs.splice(0)) {
         const ofTable = wanted.get(table) ?? { needs: [], calls: new Set() };
         wanted.set(table, ofTable);
         ofTable.needs.push(need);
         ofTable.calls.add(pending);
       }
     }
-    journal.rollback();
+    accessLog.rollback();
     // The first read chooses the version, and the other collections have to wait for it.
     const tables = [...wanted].slice(0, this.#snapshot.version === undefined ? 1 : undefined);
     await Promise.all(
@@ -329,8 +329,8 @@ export class Attempt implements TransactionExecutor {
     );
   }
 
-  #evaluate(call: Call, journal: DraftJournal): Result<unknown, unknown> {
-    this.#journal = journal;
+  #evaluate(call: Call, accessLog: AccessLog): Result<unknown, unknown> {
+    this.#accessLog = accessLog;
     try {
       // The output is copied, so that a caller who changes it cannot change what later calls read.
       const { output } = call.operation;

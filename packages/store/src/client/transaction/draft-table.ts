@@ -17,7 +17,7 @@ import { allKeys, type KeySpan, RangeSet, spanOf } from "../../engine/transactio
 import { Fetched, type Need, type Snapshot } from "./snapshot.ts";
 
 /** What one run of an operation has done to the tables of an attempt. */
-export class DraftJournal {
+export class AccessLog {
   /**
    * The entries that the run needed but that were not fetched yet. If there are any, the run is
    * discarded.
@@ -74,22 +74,22 @@ interface Draft {
 /**
  * A collection as one attempt of a transaction sees it: the fetched entries, overlaid with the
  * buffered writes. Operations run against it as they would on a data node, and it records their
- * reads in the journal.
+ * reads in the access log.
  */
 export class DraftTable implements Table {
   readonly collection: CollectionRef;
   readonly fetched: Fetched;
   readonly #snapshot: Snapshot;
-  readonly #journal: () => DraftJournal;
+  readonly #accessLog: () => AccessLog;
   /** The keys on which a result has depended. More may have been fetched, but that causes no conflict. */
   readonly #read = new RangeSet();
   #hasReadCount = false;
   #draft = newDraft(false);
 
-  constructor(collection: CollectionRef, snapshot: Snapshot, journal: () => DraftJournal) {
+  constructor(collection: CollectionRef, snapshot: Snapshot, accessLog: () => AccessLog) {
     this.collection = collection;
     this.#snapshot = snapshot;
-    this.#journal = journal;
+    this.#accessLog = accessLog;
     this.fetched = new Fetched(collection, snapshot, (key, entry) => {
       const { isCleared, writes, visible } = this.#draft;
       if (!isCleared && !writes.has(key)) visible.set(key, entry);
@@ -111,7 +111,7 @@ export class DraftTable implements Table {
     const reverse = range.reverse === true;
     if (start >= end) return;
     const { isCleared, visible } = this.#draft;
-    const journal = this.#journal();
+    const accessLog = this.#accessLog();
     const from = reverse ? end : start;
     const known = isCleared ? { start, end } : this.fetched.known.around(from);
     const ready = {
@@ -120,7 +120,7 @@ export class DraftTable implements Table {
     };
     // Only the part of the range that the operation consumes can cause a conflict.
     const taken = { start: from, end: from };
-    if (!isCleared) journal.reads.push([this, taken]);
+    if (!isCleared) accessLog.reads.push([this, taken]);
     for (const [key, found] of visible.scan({ ...ready, reverse })) {
       if (reverse) taken.start = key;
       else taken.end = keyAfter(key);
@@ -129,23 +129,23 @@ export class DraftTable implements Table {
     Object.assign(taken, ready);
     const rest = reverse ? { start, end: ready.start } : { start: ready.end, end };
     if (rest.start >= rest.end) return;
-    journal.needs.push([this, { kind: "range", ...rest, reverse }]);
+    accessLog.needs.push([this, { kind: "range", ...rest, reverse }]);
     throw notFetched;
   }
 
   count(): number {
     const draft = this.#draft;
     if (draft.isCleared) return draft.visible.size;
-    const journal = this.#journal();
+    const accessLog = this.#accessLog();
     // Whether a write has changed the size depends on whether its key had an entry.
     for (const key of draft.uncounted) this.#dependOn(key);
     this.#replaceDraft({ ...draft, uncounted: [] });
     const { count, entries } = this.fetched;
     if (count === undefined) {
-      journal.needs.push([this, { kind: "count" }]);
+      accessLog.needs.push([this, { kind: "count" }]);
       throw notFetched;
     }
-    journal.reads.push([this, "count"]);
+    accessLog.reads.push([this, "count"]);
     return count - entries.size + draft.visible.size;
   }
 
@@ -248,16 +248,16 @@ export class DraftTable implements Table {
   /** Notes that a result depends on the stored entry of a key. */
   #dependOn(key: Key): void {
     if (key.length > encodedKeyBytesMax) return; // it cannot have an entry
-    const journal = this.#journal();
-    if (this.fetched.known.has(key)) journal.reads.push([this, spanOf(key)]);
-    else journal.needs.push([this, { kind: "key", key }]);
+    const accessLog = this.#accessLog();
+    if (this.fetched.known.has(key)) accessLog.reads.push([this, spanOf(key)]);
+    else accessLog.needs.push([this, { kind: "key", key }]);
   }
 
   #write(key: Key, put: Put | undefined): void {
     const { writes, visible, uncounted } = this.#draft;
     const wasWritten = writes.has(key);
     const [written, seen] = [writes.get(key), visible.get(key)];
-    this.#journal().changes.push([this, { kind: "key", key, wasWritten, written, seen }]);
+    this.#accessLog().changes.push([this, { kind: "key", key, wasWritten, written, seen }]);
     writes.set(key, put);
     this.#show(key, put);
     if (!wasWritten) uncounted.push(key);
@@ -269,7 +269,7 @@ export class DraftTable implements Table {
   }
 
   #replaceDraft(draft: Draft): void {
-    this.#journal().changes.push([this, { kind: "draft", draft: this.#draft }]);
+    this.#accessLog().changes.push([this, { kind: "draft", draft: this.#draft }]);
     this.#draft = draft;
   }
 

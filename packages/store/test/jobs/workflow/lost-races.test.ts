@@ -215,7 +215,7 @@ it.each<[string, (step: Promise<unknown>, wait: Promise<unknown>) => Promise<unk
 
 it.each([
   ["as many signals", queueLimits.keptSignals, 0],
-  ["as many bytes", 64, queueLimits.journalBytes / 64 - 1_024],
+  ["as many bytes", 64, queueLimits.stepLogBytes / 64 - 1_024],
 ])("signalOrAdd succeeds after a job has left %s unreceived as it can keep", (_, count, bytes) =>
   withQueue({}, async (queue) => {
     const { id } = await queue.add(1, { id: "digest" });

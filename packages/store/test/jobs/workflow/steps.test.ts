@@ -608,7 +608,7 @@ describe("a wait", () => {
     }));
 });
 
-describe("a journal", () => {
+describe("a step log", () => {
   it("lets a new release add, remove and reorder steps, but not change their kind", () =>
     withQueue({}, async (queue, cluster) => {
       const old = queue.work(async (_, run) => {

@@ -206,7 +206,7 @@ export class GroupFeed {
       leaseMs: 0,
       waitedMs: queue.context.now - facts.atMs,
       isRateLimited: false,
-      journal: token,
+      stepLog: token,
       hasRecords: false,
       loggedLines: 0,
       continues: 0,

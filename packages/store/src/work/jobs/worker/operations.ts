@@ -13,12 +13,12 @@ import {
   workerStateLayout,
 } from "../queue/operations/workers.ts";
 import {
-  journalChangeLayout,
   type StepReceipt,
   type StepReport,
+  stepLogChangeLayout,
   stepReceiptLayout,
 } from "../workflow/operations/step-report.ts";
-import { journalsOf } from "../workflow/operations/workflow-extension.ts";
+import { stepLogsOf } from "../workflow/operations/workflow-extension.ts";
 
 /**
  * Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step.
@@ -49,7 +49,7 @@ export const reportRuns: WriteOperation<
     state: workerStateLayout,
     started: batchOf(layout.tuple(counterLayout, counterLayout)),
     reports: batchOf(reportLayout),
-    steps: batchOf(layout.struct({ ...runFields, change: layout.optional(journalChangeLayout) })),
+    steps: batchOf(layout.struct({ ...runFields, change: layout.optional(stepLogChangeLayout) })),
     logs: layout.optional(batchOf(logReportLayout)),
   }),
   output: layout.struct({
@@ -64,7 +64,7 @@ export const reportRuns: WriteOperation<
       if (storesData(reports, steps)) checkWorkerQuota(context);
       for (const run of started) confirmStart(queue, run);
       for (const log of logs) storeLines(queue, worker, log);
-      const receipts = journalsOf(queue).report(worker, steps);
+      const receipts = stepLogsOf(queue).report(worker, steps);
       const deferred = deferredRuns(steps, receipts);
       const due =
         deferred.size === 0 ? reports : reports.filter(({ token }) => !deferred.has(token));

@@ -15,7 +15,7 @@ export interface RegistrationListener {
   revoked(token: number, reason: MosaikError): void;
   /** The job of a parked run has ended, or has gone on without that run. */
   dismissed(token: number): void;
-  /** The journal of the job of an earlier assignment has a new outcome. */
+  /** The step log of the job of an earlier assignment has a new outcome. */
   touched(token: number): void;
   /** Changes were missed, and they may include the end of the registration. */
   missed(): void;

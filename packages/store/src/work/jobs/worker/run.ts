@@ -35,8 +35,8 @@ import { mergeSettings, retryDelayMs } from "../queue/settings.ts";
 import { jobIdAttribute, type QueueSpans } from "../spans.ts";
 import { Children } from "../workflow/children.ts";
 import { Compensations } from "../workflow/compensations.ts";
-import { Journal, type Pause } from "../workflow/journal.ts";
 import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
+import { type Pause, StepLog } from "../workflow/step-log.ts";
 import { handlerEnded, Steps } from "../workflow/steps.ts";
 import { Waits } from "../workflow/waits.ts";
 import { formatLine, RunLog } from "./run-log.ts";
@@ -52,7 +52,7 @@ const cutShortMessage =
 
 /** The parts of a run that only a job with steps needs. */
 interface Workflow {
-  readonly journal: Journal;
+  readonly stepLog: StepLog;
   readonly steps: Steps;
   readonly waits: Waits;
   readonly children: Children;
@@ -183,7 +183,7 @@ export class Run<Value> {
     const handleWith = (run: JobRun) => callAs({ scope: this.#scope }, () => handler(value, run));
     const handle = () => this.#compensate(handleWith) ?? handleWith(this.#forHandler());
     try {
-      if (this.#assignment.hasRecords) await this.#openWorkflow().journal.load();
+      if (this.#assignment.hasRecords) await this.#openWorkflow().stepLog.load();
       const result = await detached(span === undefined ? handle : () => span.run(handle));
       // A step that is under way would otherwise run again, or have an effect that is never recorded.
       if (this.#workflow !== undefined) await this.#workflow.steps.finish("returned");
@@ -216,13 +216,13 @@ export class Run<Value> {
     if (this.#log !== undefined) this.#log.token = assignment.token;
     if (this.#log?.bytes) this.#listener.logged(this.#log);
     this.#takeSlot();
-    this.#workflow?.journal.resume();
+    this.#workflow?.stepLog.resume();
   }
 
   /** Makes a workflow hand its job over at the next boundary between its steps. */
   leave(): void {
     this.#isLeaving = true;
-    this.#workflow?.journal.leave();
+    this.#workflow?.stepLog.leave();
     // A parked handler may have been busy, so its job is replayed at once.
     if (this.#isSuspended && !this.#hasEnded) this.#reportPause("hand-over", 0);
   }
@@ -255,9 +255,9 @@ export class Run<Value> {
     client.context.meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
   }
 
-  /** Reads what has happened to the job's journal, because a signal has arrived or a child has ended. */
+  /** Reads what has happened to the job's step log, because a signal has arrived or a child has ended. */
   refresh(): void {
-    void this.#workflow?.journal.refresh();
+    void this.#workflow?.stepLog.refresh();
   }
 
   /**
@@ -265,7 +265,7 @@ export class Run<Value> {
    * any other job.
    */
   #compensate(handle: (run: JobRun) => unknown): Promise<void> | undefined {
-    const ending = this.#workflow?.journal.ending;
+    const ending = this.#workflow?.stepLog.ending;
     if (ending === undefined) return undefined;
     const { clock } = this.#init.client.context;
     const waitMs = this.#replayWaitMs;
@@ -274,7 +274,7 @@ export class Run<Value> {
   }
 
   get #isCompensating(): boolean {
-    return this.#workflow?.journal.ending !== undefined;
+    return this.#workflow?.stepLog.ending !== undefined;
   }
 
   #openWorkflow(): Workflow {
@@ -283,7 +283,7 @@ export class Run<Value> {
     const id = this.#key;
     const scope = this.#scope;
     const shared = { client, queue, id, scope, token: () => this.#token, span: () => this.#span };
-    const journal = new Journal({
+    const stepLog = new StepLog({
       ...shared,
       replayWaitMs: this.#replayWaitMs,
       send: (change, confirmed) =>
@@ -296,21 +296,21 @@ export class Run<Value> {
     });
     const steps = new Steps({
       ...shared,
-      journal,
+      stepLog,
       id: this.#id,
       key: id,
-      journalNumber: this.#assignment.journal,
+      stepLogNumber: this.#assignment.stepLog,
       settings: this.#settings,
       replaysEveryStep,
     });
-    const waits = new Waits(queue, journal, steps);
+    const waits = new Waits(queue, stepLog, steps);
     this.#workflow = {
-      journal,
+      stepLog,
       steps,
       waits,
-      children: new Children({ ...shared, journal, steps }),
+      children: new Children({ ...shared, stepLog, steps }),
     };
-    if (this.#isLeaving) journal.leave();
+    if (this.#isLeaving) stepLog.leave();
     if (this.#hasEnded) this.#closeWorkflow();
     return this.#workflow;
   }
@@ -319,7 +319,7 @@ export class Run<Value> {
     if (this.#workflow === undefined) return;
     const reason = this.#failure === undefined ? handlerEnded : this.#failure.error;
     // A handler that keeps its slot has to be woken from its waits, or it would be stuck.
-    this.#workflow.journal.close(reason, this.#isSuspended || this.#workflow.steps.hasHandlerEnded);
+    this.#workflow.stepLog.close(reason, this.#isSuspended || this.#workflow.steps.hasHandlerEnded);
     this.#workflow.steps.abort(reason);
   }
 
@@ -332,7 +332,7 @@ export class Run<Value> {
     this.#span = undefined;
     this.#listener.emit({ kind: "suspended", id: this.#id, attempt: this.#assignment.attempt });
     if (pause === "lull" && this.#listener.mayPark(pause)) {
-      const forMs = lullMs.least + lullMs.perRecord * (this.#workflow?.journal.records().size ?? 0);
+      const forMs = lullMs.least + lullMs.perRecord * (this.#workflow?.stepLog.records().size ?? 0);
       // If the worker is lost during the lull, nobody knows whether the handler was waiting, so the job wakes after it.
       this.#reportPause(pause, 2 * forMs);
       this.#timeout = clock.after(forMs, () => this.#drop());
@@ -346,7 +346,7 @@ export class Run<Value> {
 
   /** Lets the job sleep without its handler. */
   #drop(): void {
-    const unsureForMs = this.#workflow?.journal.unsureForMs;
+    const unsureForMs = this.#workflow?.stepLog.unsureForMs;
     const recheckInMs = Math.max(recheck.leastMs, recheck.factor * (unsureForMs ?? 0));
     const isSure = unsureForMs === undefined || recheckInMs > queueLimits.durationMs;
     this.#reportPause("wait", isSure ? null : recheckInMs);
@@ -356,7 +356,7 @@ export class Run<Value> {
   #reportPause(pause: Pause, wakeInMs: number | null): void {
     if (this.#isWoken) return;
     const isParked = (pause === "backoff" || pause === "lull") && this.#listener.mayPark(pause);
-    const sequence = this.#workflow?.journal.sequence ?? 0;
+    const sequence = this.#workflow?.stepLog.sequence ?? 0;
     const run = { id: this.#key, token: this.#token, loggedLines: this.#settledLines };
     this.#timeout?.cancel();
     this.#listener.suspended(
@@ -444,12 +444,12 @@ export class Run<Value> {
           callback,
           typeof callback === "function",
         );
-        if (this.#isSuspended) await this.#workflow?.journal.awake();
+        if (this.#isSuspended) await this.#workflow?.stepLog.awake();
         const fence = call(queue, checkRun, { id, token: this.#token });
         const committing = runTransaction(client, unlessAborted(signal, callback), options, [
           fence,
         ]);
-        return this.#workflow?.journal.busy(committing) ?? committing;
+        return this.#workflow?.stepLog.busy(committing) ?? committing;
       },
     };
     this.#jobRun = jobRun;
@@ -497,16 +497,16 @@ export class Run<Value> {
     this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
   }
 
-  #warnOfLeftovers({ journal, steps }: Workflow): void {
+  #warnOfLeftovers({ stepLog, steps }: Workflow): void {
     const { client, queue } = this.#init;
     const warn = (message: string, names: readonly string[]): void => {
       if (names.length > 0)
         client.context.log.warn(message, { queue: queue.name, id: this.#id, names });
     };
-    warn("a job has ended with signals that it has not received", journal.signals.unreceived());
+    warn("a job has ended with signals that it has not received", stepLog.signals.unreceived());
     warn(
       "a job has ended without reacting to signals, which may have gone to the loser of a Promise.race; use run.race",
-      journal.signals.unheard(),
+      stepLog.signals.unheard(),
     );
     warn(
       "a job has completed without its steps that were waiting for another attempt, because they lost a race or their function was not awaited",
@@ -611,7 +611,7 @@ export class Run<Value> {
   }
 
   #hasStepsToUndo(): boolean {
-    const records = [...(this.#workflow?.journal.records().values() ?? [])];
+    const records = [...(this.#workflow?.stepLog.records().values() ?? [])];
     const isOwed = records.some(
       (step) => step.hasCompensation && (step.state !== "failed" || step.isInDoubt),
     );

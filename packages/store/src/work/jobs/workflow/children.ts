@@ -22,10 +22,10 @@ import {
 } from "../queue/job-format.ts";
 import { jobIdAttribute, withSpanContext } from "../spans.ts";
 import { checkStepName, StepValues } from "./define-signal.ts";
-import type { Journal } from "./journal.ts";
 import { type ChildFailure, decodeChild } from "./operations/family-layout.ts";
 import { type ChildStart, startChild } from "./operations/family-operations.ts";
 import type { ChildJob, ChildOptions } from "./step-api.ts";
+import type { StepLog } from "./step-log.ts";
 import type { Steps } from "./steps.ts";
 
 /** What {@link Children} need to know of their run. */
@@ -33,13 +33,13 @@ export interface ChildrenInit {
   readonly client: KeyspaceClient;
   readonly queue: CollectionRef;
   readonly id: Key;
-  readonly journal: Journal;
+  readonly stepLog: StepLog;
   readonly steps: Steps;
   token(): number;
   span(): Span | undefined;
 }
 
-/** A child that this run has started, or has found in the journal. */
+/** A child that this run has started, or has found in the step log. */
 interface Started {
   readonly name: string;
   readonly key: Key;
@@ -80,11 +80,11 @@ export class Children {
     options: ChildOptions | undefined,
   ): Promise<ChildJob<Result>> {
     const format = checkChild(name, queue, options);
-    const { client, id, journal, steps } = this.#init;
+    const { client, id, stepLog, steps } = this.#init;
     return steps.begin({ name, kind: "child" }, async (key) => {
       // A record without an attempt belongs to a child that was refused, failed or was cancelled
       // before this job was retried.
-      if (journal.get(key)?.attempts) return this.recorded(name, key, queue);
+      if (stepLog.get(key)?.attempts) return this.recorded(name, key, queue);
       const job = format.newJob(value, options, client.context);
       const span = this.#init.span()?.run(() => client.context.tracer?.start(format.spans.add));
       span?.set(jobIdAttribute, decodeJobId(job.id));
@@ -96,10 +96,10 @@ export class Children {
         queue: target,
         job: withSpanContext(job, span),
       };
-      journal.forget(key);
+      stepLog.forget(key);
       const sending = inSpan(span, () => this.#send(start, queue));
       // A later run has the child at once, so the handler must be able to wait for it before it gets later outcomes.
-      const childId = await journal.holding(sending);
+      const childId = await stepLog.holding(sending);
       const child = { id: decodeJobId(childId), queue: queue.name };
       this.#started.set(identityOf(child), { name, key, format });
       return child;
@@ -119,8 +119,8 @@ export class Children {
 
   /** A child that an earlier run has started. @throws the recorded error if it was refused. */
   recorded<Result>(name: string, key: Key, queue: CollectionRef): ChildJob<Result> {
-    const { journal, steps } = this.#init;
-    const { state, output, target } = journal.get(key) ?? {};
+    const { stepLog, steps } = this.#init;
+    const { state, output, target } = stepLog.get(key) ?? {};
     if (state === "failed" && output != null) {
       const { code, message, ...facts } = this.#refusals.decode(output, name);
       const error = new MosaikError(code, message, facts);
@@ -158,12 +158,12 @@ export class Children {
   }
 
   async #resultOf({ id, queue }: ChildJob, { name, key, format }: Started): Promise<unknown> {
-    const { journal } = this.#init;
-    const { state, output, error, target } = await journal.waitOutcome(key, "child");
+    const { stepLog } = this.#init;
+    const { state, output, error, target } = await stepLog.waitOutcome(key, "child");
     try {
       if (state === "completed") return format.decodeResult(output, id);
     } catch (cause) {
-      journal.decline(`this release cannot read the result of the child "${name}"`, cause);
+      stepLog.decline(`this release cannot read the result of the child "${name}"`, cause);
     }
     const failure = target && decodeChild(target).failure;
     invariant(failure != null, "the record of a child that has no result says why");
@@ -179,10 +179,10 @@ export class Children {
    * often they are asked.
    */
   async #send(start: ChildStart, alongside: CollectionRef): Promise<Key> {
-    const { client, queue, journal } = this.#init;
+    const { client, queue, stepLog } = this.#init;
     const { clock, random } = client.context;
     for (let failures = 1; ; failures++) {
-      journal.throwIfEnded();
+      stepLog.throwIfEnded();
       try {
         await client.together([queue, alongside]);
         const id = await client.run({ ...call(queue, startChild, start), alongside });
@@ -192,8 +192,8 @@ export class Children {
         if (!isMosaikError(error)) throw error;
         // The handler must not mistake a lost lease for a refusal of the child, and continue
         // without the child.
-        if (error.code === "LEASE_LOST") return journal.untilEnded();
-        if (error.code === "TOO_LARGE" && error.data?.["field"] === "steps") journal.failAsFull();
+        if (error.code === "LEASE_LOST") return stepLog.untilEnded();
+        if (error.code === "TOO_LARGE" && error.data?.["field"] === "steps") stepLog.failAsFull();
         if (!error.retryable && error.code !== "UNKNOWN_OUTCOME")
           return this.#refuse(start.name, error);
         await sleep(clock, backoffMs(workerBackoff, failures, random));

@@ -6,17 +6,17 @@ import { firstLine, PermanentError, RetryLaterError } from "../failure.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
 import { undoPrefix } from "./define-signal.ts";
-import type { Journal } from "./journal.ts";
 import type { Ending } from "./operations/compensation.ts";
 import type { SeenRecord } from "./outcomes.ts";
 import { type FoundStep, Replay } from "./replay.ts";
 import type { Step } from "./step-api.ts";
+import type { StepLog } from "./step-log.ts";
 import { isInDoubt, type Steps } from "./steps.ts";
 
 /** What {@link Compensations} need to know of their run. */
 export interface CompensationsInit {
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly stepLog: StepLog;
   readonly steps: Steps;
   readonly children: Children;
   readonly ending: Ending;
@@ -40,9 +40,9 @@ export class Compensations {
 
   /** @throws `PermanentError` if a compensation has failed for good; the reason if the run ends first. */
   async run(handle: (run: JobRun) => unknown, run: JobRun): Promise<void> {
-    const { clock, journal, ending } = this.#init;
+    const { clock, stepLog, ending } = this.#init;
     const wanted = new Set<string>();
-    for (const [key, record] of journal.records()) {
+    for (const [key, record] of stepLog.records()) {
       const name = String(decodeKey(key));
       if (!record.hasCompensation || this.#hasCompensationEnded(name)) continue;
       if (isInDoubt(record)) this.#unfinished.add(name);
@@ -60,7 +60,7 @@ export class Compensations {
     if (ending.failures === 0 && ending.losses < interruptedStepLosses) {
       const finishing = [...this.#unfinished].map((name) => this.#finish(name, found.get(name)));
       // The run stays awake between their attempts, so that the time limit covers all of them.
-      await journal.awakeDuring(waitAtMost(clock, interruptedStepMs, Promise.all(finishing)));
+      await stepLog.awakeDuring(waitAtMost(clock, interruptedStepMs, Promise.all(finishing)));
     }
     const placeOf = (name: string): number =>
       this.#unfinished.has(name) ? Number.MAX_SAFE_INTEGER : (this.#record(name)?.sequence ?? 0);
@@ -68,7 +68,7 @@ export class Compensations {
       const step = found.get(name);
       // The earlier steps wait too, because they must be undone after this one.
       if (step === undefined)
-        return journal.decline(
+        return stepLog.decline(
           `this release cannot undo the step "${name}": ${replay.explainMissing()}`,
         );
       await this.#undo(name, step);
@@ -77,7 +77,7 @@ export class Compensations {
   }
 
   #record(name: string): SeenRecord | undefined {
-    return this.#init.journal.get(encodeKey(name));
+    return this.#init.stepLog.get(encodeKey(name));
   }
 
   #hasCompensationEnded(name: string): boolean {
@@ -127,8 +127,8 @@ export class Compensations {
   }
 
   #throwIfAnyFailed(): void {
-    const { journal, steps, ending } = this.#init;
-    const failed = [...journal.records()].filter(
+    const { stepLog, steps, ending } = this.#init;
+    const failed = [...stepLog.records()].filter(
       ([, { kind, state }]) => kind === "compensation" && state === "failed",
     );
     if (failed.length === 0) return;

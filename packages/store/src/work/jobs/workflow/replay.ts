@@ -10,17 +10,17 @@ import { describeFailure, firstLine, isPermanent } from "../failure.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
-import type { Journal } from "./journal.ts";
 import type { StepKind } from "./operations/step-layout.ts";
 import type { SeenRecord } from "./outcomes.ts";
 import type { JobSteps, Step, StepOptions } from "./step-api.ts";
+import type { StepLog } from "./step-log.ts";
 import { never } from "./step-promise.ts";
 import type { Steps } from "./steps.ts";
 
 /** What a {@link Replay} needs of its run. */
 export interface ReplayInit {
   readonly clock: Clock;
-  readonly journal: Journal;
+  readonly stepLog: StepLog;
   readonly steps: Steps;
   readonly children: Children;
   /** The sequence of the latest outcome that the handler may see. */
@@ -31,7 +31,7 @@ export interface ReplayInit {
   readonly waitMs: number;
 }
 
-/** How often a replay checks on a journal that waits for its handler, in milliseconds. */
+/** How often a replay checks on a step log that waits for its handler, in milliseconds. */
 const pollMs = 100;
 
 const replayEnded = new MosaikError(
@@ -51,7 +51,7 @@ export interface FoundStep {
  * resort, and any other wait never gets an outcome. Once all wanted steps are found, the steps that the handler awaits
  * are rejected, so that it releases the locks and permits that the compensations may need.
  *
- * The handler gets the promises of the journal themselves. A wrapper would count as awaiting them, so
+ * The handler gets the promises of the step log themselves. A wrapper would count as awaiting them, so
  * waits would settle earlier than in the other runs, and a race could have another winner.
  */
 export class Replay {
@@ -102,7 +102,7 @@ export class Replay {
     );
     this.#turn.schedule();
     try {
-      await Promise.race([this.#over.promise, this.#init.journal.untilEnded()]);
+      await Promise.race([this.#over.promise, this.#init.stepLog.untilEnded()]);
     } finally {
       this.#stop();
     }
@@ -116,7 +116,7 @@ export class Replay {
   get wasHeldUp(): boolean {
     if (this.#found.size === this.#init.wanted.size) return false;
     if (this.#end !== undefined) return this.#end === "transient";
-    return this.#withheldAt !== this.#init.journal.handedOut;
+    return this.#withheldAt !== this.#init.stepLog.handedOut;
   }
 
   /** Says why a wanted step was not found, as far as that is known. */
@@ -133,7 +133,7 @@ export class Replay {
   }
 
   #forHandler(run: JobRun): JobSteps {
-    const { children, wanted, journal } = this.#init;
+    const { children, wanted, stepLog } = this.#init;
     return {
       step: (name, perform, options) => {
         if (!this.#isOver && wanted.has(name) && !this.#found.has(name)) {
@@ -157,7 +157,7 @@ export class Replay {
         if (this.#isOver) return this.#refuse("child");
         const key = encodeKey(name);
         const outcome = (async () => {
-          if (journal.get(key)?.kind === "child") return children.recorded<never>(name, key, queue);
+          if (stepLog.get(key)?.kind === "child") return children.recorded<never>(name, key, queue);
           // An invalid child leaves no record, and the handler may have caught that error.
           children.check(name, queue, value, options);
           this.#blocked = `it stopped at the child "${name}", which this job never started`;
@@ -168,7 +168,7 @@ export class Replay {
         return outcome;
       },
       waitForChild: (child) => {
-        const record = journal.get(encodeKey(children.nameOf(child)));
+        const record = stepLog.get(encodeKey(children.nameOf(child)));
         if (this.#isOver || record === undefined || !this.#hadEnded(record))
           return this.#refuse("wait");
         this.#turn.schedule();
@@ -182,7 +182,7 @@ export class Replay {
     if (this.#isOver || this.#seen.has(name)) return this.#refuse(kind);
     this.#seen.add(name);
     this.#turn.schedule();
-    const record = this.#init.journal.get(encodeKey(name));
+    const record = this.#init.stepLog.get(encodeKey(name));
     const isUnfinished = record === undefined || (record.kind === kind && !this.#hadEnded(record));
     if (isUnfinished && kind !== "signal") {
       // The step has no result, whatever its type says.
@@ -212,9 +212,9 @@ export class Replay {
 
   /** What the handler gets for a call that has no outcome. */
   #withhold(kind: StepKind | "wait"): Promise<never> {
-    if (!this.#isOver) this.#withheldAt = this.#init.journal.handedOut;
+    if (!this.#isOver) this.#withheldAt = this.#init.stepLog.handedOut;
     if (kind !== "step" && kind !== "child") return never();
-    const withheld = this.#over.promise.then(() => this.#init.journal.rejectLater(replayEnded));
+    const withheld = this.#over.promise.then(() => this.#init.stepLog.rejectLater(replayEnded));
     withheld.catch(() => {});
     return withheld;
   }
@@ -223,9 +223,9 @@ export class Replay {
   #advance(): void {
     this.#timer?.cancel();
     if (this.#isOver) return;
-    const { journal, clock } = this.#init;
-    if (journal.isHandingOut) {
-      if (journal.isPatient) this.#timer = clock.after(pollMs, () => this.#turn.schedule());
+    const { stepLog, clock } = this.#init;
+    if (stepLog.isHandingOut) {
+      if (stepLog.isPatient) this.#timer = clock.after(pollMs, () => this.#turn.schedule());
       else this.#turn.schedule();
       return;
     }
@@ -245,8 +245,8 @@ export class Replay {
     if (this.#isOver) return;
     this.#isOver = true;
     ignoreRejectionsWith(replayEnded);
-    this.#init.journal.dropWaits();
-    this.#init.journal.rejectSteps(replayEnded);
+    this.#init.stepLog.dropWaits();
+    this.#init.stepLog.rejectSteps(replayEnded);
     this.#timer?.cancel();
     this.#over.resolve();
   }

@@ -5,11 +5,11 @@ import type { Key } from "../../../engine/table.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { StepValues } from "./define-signal.ts";
 import type { Ending } from "./operations/compensation.ts";
-import type { JournalChange } from "./operations/step-report.ts";
+import type { StepLogChange } from "./operations/step-report.ts";
 import { comesBefore, type SeenRecord } from "./outcomes.ts";
 
-/** What {@link Signals} need of their journal. */
-interface SignalJournal {
+/** What {@link Signals} need of their step log. */
+interface SignalStepLog {
   readonly ending: Ending | undefined;
   readonly sequence: number;
   readonly handedOut: number;
@@ -19,7 +19,7 @@ interface SignalJournal {
   get(name: Key): SeenRecord | undefined;
   isLost(name: Key): boolean;
   learn(name: Key, record: SeenRecord): void;
-  store(change: JournalChange): Promise<void>;
+  store(change: StepLogChange): Promise<void>;
   refresh(): Promise<void>;
   holding<Value>(work: Promise<Value>): Promise<Value>;
   waitOutcome(name: Key, kind: "signal"): Promise<SeenRecord>;
@@ -34,7 +34,7 @@ interface SignalsInit {
   readonly client: KeyspaceClient;
   readonly queue: CollectionRef;
   readonly id: Key;
-  readonly journal: SignalJournal;
+  readonly stepLog: SignalStepLog;
 }
 
 /** A wait for one of some signals. */
@@ -76,7 +76,7 @@ export interface Received {
  */
 export class Signals {
   readonly #init: SignalsInit;
-  readonly #journal: SignalJournal;
+  readonly #stepLog: SignalStepLog;
   /** The signals that no wait has received, by their names and in the order of their arrival. */
   readonly #inbox = new Map<string, SeenRecord[]>();
   /** The sequences of the signals that were in the inbox, which a slow read must not bring back. */
@@ -94,7 +94,7 @@ export class Signals {
 
   constructor(init: SignalsInit) {
     this.#init = init;
-    this.#journal = init.journal;
+    this.#stepLog = init.stepLog;
   }
 
   get isProbing(): boolean {
@@ -103,7 +103,7 @@ export class Signals {
 
   /** Whether the handler has begun or listened to anything since it got its latest outcome. */
   get hasGoneOn(): boolean {
-    return this.#wentOnAt === this.#journal.handedOut;
+    return this.#wentOnAt === this.#stepLog.handedOut;
   }
 
   /** The name of each signal that no wait has received, except for those that {@link unheard} lists. */
@@ -115,7 +115,7 @@ export class Signals {
   unheard(): string[] {
     this.wentOn();
     const taken = [...this.#passed].flatMap(({ name }) => {
-      const { state, isVerified, signals = [] } = this.#journal.get(name) ?? {};
+      const { state, isVerified, signals = [] } = this.#stepLog.get(name) ?? {};
       return state === "completed" && !isVerified ? signals : [];
     });
     return [...taken, ...this.#kept().filter((name) => this.#hasLoser(name))];
@@ -128,7 +128,7 @@ export class Signals {
   #hasLoser(signal: string): boolean {
     this.wentOn();
     for (const { name, readers, isReplaced } of this.#passed)
-      if (readers.has(signal) && !isReplaced && this.#journal.isLost(name)) return true;
+      if (readers.has(signal) && !isReplaced && this.#stepLog.isLost(name)) return true;
     return false;
   }
 
@@ -143,7 +143,7 @@ export class Signals {
 
   /** Notes that the handler begins or listens to a step or a wait, and so has gone on from its earlier waits. */
   wentOn(): void {
-    const { handedOut, isReacting } = this.#journal;
+    const { handedOut, isReacting } = this.#stepLog;
     if (handedOut === this.#wentOnAt) return;
     this.#wentOnAt = handedOut;
     for (const wait of this.#watched) {
@@ -179,11 +179,11 @@ export class Signals {
    * if one is needed, and returns true if the job is replayed for that.
    */
   needsReplay(name: Key, signals: ReadonlyMap<string, unknown> | undefined): boolean {
-    const journal = this.#journal;
-    if (journal.ending !== undefined) return false;
-    const isNew = journal.get(name) === undefined;
+    const stepLog = this.#stepLog;
+    if (stepLog.ending !== undefined) return false;
+    const isNew = stepLog.get(name) === undefined;
     const holdsOne = (wait: SignalWait): boolean =>
-      journal.get(wait.name)?.signals.some((signal) => signals?.has(signal)) === true;
+      stepLog.get(wait.name)?.signals.some((signal) => signals?.has(signal)) === true;
     if (isNew && this.isProbing) {
       if (!this.#doubted.every(holdsOne)) {
         this.endProbe();
@@ -192,8 +192,8 @@ export class Signals {
       const lost = this.#doubted.splice(0);
       for (const wait of lost) this.#abandoned.add(wait);
       // No later signal may be handed out before these are back in the inbox.
-      const returning = this.#amend("abandon", lost).then(() => journal.refresh());
-      journal.holding(returning).catch(() => {});
+      const returning = this.#amend("abandon", lost).then(() => stepLog.refresh());
+      stepLog.holding(returning).catch(() => {});
     }
     if (signals === undefined) return false;
     for (const wait of this.#abandoned)
@@ -203,7 +203,7 @@ export class Signals {
     );
     for (const wait of unheard) this.#passed.delete(wait);
     const doubted = unheard.filter((wait) => {
-      const { state, isVerified } = journal.get(wait.name) ?? {};
+      const { state, isVerified } = stepLog.get(wait.name) ?? {};
       return isNew && (wait.taken || (state === "completed" && !isVerified));
     });
     if (doubted.length === 0) return false;
@@ -223,11 +223,11 @@ export class Signals {
         `the wait "${decodeKey(wait.name)}" is awaited after it has lost a race and a later wait for the same signal ` +
         "has taken its place; await the later wait, or use the first one in every race";
       // A suspended run could not report its failure. The handler gets the error from the wait.
-      Promise.resolve(this.#journal.awake())
-        .then(() => this.#journal.fail(message))
+      Promise.resolve(this.#stepLog.awake())
+        .then(() => this.#stepLog.fail(message))
         .catch(() => {});
     }
-    wait.listenedAt = this.#journal.handedOut;
+    wait.listenedAt = this.#stepLog.handedOut;
     wait.skipped = 0;
     this.#passed.delete(wait);
     if (wait.handedAt === undefined) this.#watched.add(wait);
@@ -235,30 +235,30 @@ export class Signals {
 
   /** Resolves with the signal that a wait receives once the handler listens, or with `undefined` if it times out. */
   async receive(wait: SignalWait, listening: Promise<void>): Promise<Received | undefined> {
-    const journal = this.#journal;
-    const { state, isInDoubt } = journal.get(wait.name) ?? {};
+    const stepLog = this.#stepLog;
+    const { state, isInDoubt } = stepLog.get(wait.name) ?? {};
     if (state === "abandoned") this.#abandoned.add(wait);
-    else if (isInDoubt && journal.ending === undefined) this.#doubted.push(wait);
-    if (this.#abandoned.has(wait) || this.#doubted.includes(wait)) return journal.afterEnd("wait");
+    else if (isInDoubt && stepLog.ending === undefined) this.#doubted.push(wait);
+    if (this.#abandoned.has(wait) || this.#doubted.includes(wait)) return stepLog.afterEnd("wait");
     if (state !== "completed")
       for (const signal of wait.readers.keys()) listIn(this.#open, signal).push(wait);
     await listening;
-    const record = await journal.waitOutcome(wait.name, "signal");
-    wait.handedAt = journal.handedOut;
+    const record = await stepLog.waitOutcome(wait.name, "signal");
+    wait.handedAt = stepLog.handedOut;
     this.#close(wait);
     if (record.state === "timed-out") return undefined;
     // The signal was there before this wait, so it was meant for an earlier wait that has lost a race.
     if (record.arrival <= wait.after)
       for (const loser of [...(this.#open.get(record.signals[0] ?? "") ?? [])]) {
         if (loser.begunAt >= wait.begunAt) break;
-        if (!journal.isLost(loser.name) || journal.get(loser.name)?.sequence) continue;
+        if (!stepLog.isLost(loser.name) || stepLog.get(loser.name)?.sequence) continue;
         loser.isReplaced = true;
         this.#close(loser);
       }
     try {
       return this.#read(wait, record);
     } catch (error) {
-      return journal.decline(
+      return stepLog.decline(
         `this release cannot read what the wait "${decodeKey(wait.name)}" has received`,
         error,
       );
@@ -272,19 +272,19 @@ export class Signals {
 
   /** If a signal comes before the `next` outcome, returns a function that stores it as the outcome of its wait. */
   nextOffer(next: SeenRecord | undefined): (() => Promise<void>) | undefined {
-    const journal = this.#journal;
-    if (journal.ending !== undefined || this.isProbing) return undefined;
+    const stepLog = this.#stepLog;
+    if (stepLog.ending !== undefined || this.isProbing) return undefined;
     let first: { readonly signal: SeenRecord; readonly wait: SignalWait } | undefined;
     let latest = Number.POSITIVE_INFINITY;
     for (const [name, [signal]] of this.#inbox) {
-      if (signal === undefined || signal.sequence > journal.sequence) continue;
+      if (signal === undefined || signal.sequence > stepLog.sequence) continue;
       // A wait does not time out if its signal has come in time, however late the handler listens to it.
       if (next?.state === "timed-out" && next.signals.includes(name) && isInTime(signal, next))
         latest = next.sequence - 1;
       if (first !== undefined && first.signal.arrival < signal.arrival) continue;
       const open = this.#open.get(name) ?? [];
       const isWanting = ({ name, listenedAt }: SignalWait): boolean =>
-        listenedAt !== undefined && isInTime(signal, journal.get(name)) && !journal.isLost(name);
+        listenedAt !== undefined && isInTime(signal, stepLog.get(name)) && !stepLog.isLost(name);
       const newest = open.findLast(isWanting);
       // Waits that were begun together, as in `Promise.all`, get their signals in their own order.
       const wait = open.find((wait) => wait.begunAt === newest?.begunAt && isWanting(wait));
@@ -294,14 +294,14 @@ export class Signals {
     const { signal, wait } = first;
     // It overtakes nothing that a run has handed out. A signal that has come back has a later sequence than its arrival.
     const { arrival } = signal;
-    const sequence = Math.min(latest, Math.max(arrival, journal.handedSequence));
-    const turn = Math.min(latest, Math.max(sequence, signal.sequence, journal.receivedSequence));
+    const sequence = Math.min(latest, Math.max(arrival, stepLog.handedSequence));
+    const turn = Math.min(latest, Math.max(sequence, signal.sequence, stepLog.receivedSequence));
     if (next !== undefined && !comesBefore({ sequence: turn, arrival }, next)) return undefined;
     return () => this.#take(signal, wait, sequence);
   }
 
   async #take(signal: SeenRecord, wait: SignalWait, sequence: number): Promise<void> {
-    const journal = this.#journal;
+    const stepLog = this.#stepLog;
     const { arrival } = signal;
     const [name = ""] = signal.signals;
     this.#inbox.get(name)?.shift();
@@ -309,28 +309,28 @@ export class Signals {
       this.#read(wait, signal);
     } catch (error) {
       PLANTED: if (globalThis.plantedBug === "unreadable-signal-dropped")
-        return journal.store({ action: "drop", arrival, error: "planted" });
+        return stepLog.store({ action: "drop", arrival, error: "planted" });
       // The schema of its sender has accepted the value, so there is a release that can read it.
       if (signal.isVerified)
-        journal.decline(`this release cannot read the signal "${name}"`, error);
+        stepLog.decline(`this release cannot read the signal "${name}"`, error);
       const { client, queue, id } = this.#init;
       const facts = { queue: queue.name, id: decodeKey(id), error };
       client.context.log.warn("a signal does not fit its schema, and was dropped", facts);
       const text = `the signal was dropped: ${error}`
         .slice(0, queueLimits.errorLength)
         .toWellFormed();
-      return journal.store({ action: "drop", arrival, error: text });
+      return stepLog.store({ action: "drop", arrival, error: text });
     }
     this.#close(wait);
     wait.taken = name;
-    await journal.store({
+    await stepLog.store({
       action: "receive",
       name: wait.name,
       arrival,
       sequence,
       after: wait.after,
     });
-    journal.learn(wait.name, { ...signal, state: "completed", sequence, isVerified: false });
+    stepLog.learn(wait.name, { ...signal, state: "completed", sequence, isVerified: false });
   }
 
   #read({ readers }: SignalWait, { signals: [signal = ""], output }: SeenRecord): Received {
@@ -349,11 +349,11 @@ export class Signals {
 
   #replay(action: "doubt" | "confirm", waits: readonly SignalWait[]): void {
     // These are rejected only when the run ends.
-    Promise.all([this.#amend(action, waits), this.#journal.handOver()]).catch(() => {});
+    Promise.all([this.#amend(action, waits), this.#stepLog.handOver()]).catch(() => {});
   }
 
   #amend(action: "doubt" | "confirm" | "abandon", waits: readonly SignalWait[]): Promise<unknown> {
-    return Promise.all(waits.map(({ name }) => this.#journal.store({ action, name })));
+    return Promise.all(waits.map(({ name }) => this.#stepLog.store({ action, name })));
   }
 }
 

@@ -35,12 +35,12 @@ import { queueLimits } from "../queue/operations/limits.ts";
 import { mergeSettings, readSettings, retryDelayMs } from "../queue/settings.ts";
 import { jobIdAttribute, stepSpan } from "../spans.ts";
 import { checkStepName, StepValues } from "./define-signal.ts";
-import type { Journal } from "./journal.ts";
 import type { StepKind } from "./operations/step-layout.ts";
 import { commitStep } from "./operations/step-operations.ts";
 import type { StepChange } from "./operations/step-report.ts";
 import type { SeenRecord } from "./outcomes.ts";
 import type { Step, StepOptions } from "./step-api.ts";
+import type { StepLog } from "./step-log.ts";
 import { StepPromise } from "./step-promise.ts";
 import { decodeStepError, encodeStepError } from "./stored-error.ts";
 
@@ -54,13 +54,13 @@ export const handlerEnded: MosaikError = new MosaikError(
 export interface StepsInit {
   readonly client: KeyspaceClient;
   readonly queue: CollectionRef;
-  readonly journal: Journal;
+  readonly stepLog: StepLog;
   /** The id of the job, and its encoded form. */
   readonly id: string;
   readonly key: Key;
   readonly scope: RunScope;
-  /** The number of the job's journal. No other job of the key space has it. */
-  readonly journalNumber: number;
+  /** The number of the job's step log. No other job of the key space has it. */
+  readonly stepLogNumber: number;
   readonly settings: JobSettings;
   /** Whether the job is handed over after each step, so that a test finds code that is unsafe to replay. */
   readonly replaysEveryStep: boolean;
@@ -116,7 +116,7 @@ const stepOptions: OptionNames<StepOptions> = { retry: true, timeoutMs: true, co
 /** The steps of one run, and what they share with its waits and children. */
 export class Steps {
   readonly #init: StepsInit;
-  readonly #journal: Journal;
+  readonly #stepLog: StepLog;
   readonly #results: StepValues<unknown>;
   /** The steps whose outcomes the handler has not got. */
   readonly #open = new Set<OpenStep>();
@@ -144,7 +144,7 @@ export class Steps {
 
   constructor(init: StepsInit) {
     this.#init = init;
-    this.#journal = init.journal;
+    this.#stepLog = init.stepLog;
     this.#results = new StepValues(init.queue.name, "result of a step");
   }
 
@@ -189,7 +189,7 @@ export class Steps {
       settings: mergeSettings(this.#init.settings, own ?? null),
       timeoutMs: own?.timeoutMs,
       hasCompensation,
-      after: this.#journal.handedSequence,
+      after: this.#stepLog.handedSequence,
       isListenedTo: false,
       isAttempting: false,
       isInDoubt: false,
@@ -206,7 +206,7 @@ export class Steps {
   refuseInStep(wait: string): void {
     const step = this.callingStep;
     if (step === undefined) return;
-    this.#journal.fail(
+    this.#stepLog.fail(
       `${wait} was called inside the step "${step}", but a job cannot sleep while a step is running; call it ` +
         "in the handler, between two steps, and do the same with run.startChild()",
     );
@@ -221,7 +221,7 @@ export class Steps {
     const isWait = kind === "sleep" || kind === "signal";
     return this.follow(isWait ? encodeKey(name) : undefined, onListen, (listening) => {
       const start = () => this.#start(beginning, isWait, (key) => work(key, listening));
-      return this.#journal.awake()?.then(start) ?? start();
+      return this.#stepLog.awake()?.then(start) ?? start();
     });
   }
 
@@ -231,16 +231,16 @@ export class Steps {
     onListen: (() => void) | undefined,
     work: (listening: Promise<void>) => Promise<Value>,
   ): Promise<Value> {
-    const journal = this.#journal;
+    const stepLog = this.#stepLog;
     const listening = Promise.withResolvers<void>();
-    journal.signals.wentOn();
+    stepLog.signals.wentOn();
     const promise = StepPromise.of(work(listening.promise), () => {
-      journal.signals.wentOn();
+      stepLog.signals.wentOn();
       listening.resolve();
       onListen?.();
-      if (wait !== undefined) journal.listened(wait);
+      if (wait !== undefined) stepLog.listened(wait);
     });
-    if (wait !== undefined) journal.beginWait(wait, promise);
+    if (wait !== undefined) stepLog.beginWait(wait, promise);
     return promise;
   }
 
@@ -250,18 +250,18 @@ export class Steps {
    * @throws `STEP_FAILED` if a step has failed that nobody has listened to.
    */
   async finish(handlerEnd: "returned" | "threw"): Promise<void> {
-    const journal = this.#journal;
+    const stepLog = this.#stepLog;
     // The steps that the handler has begun while the run was suspended start first.
-    const waking = journal.awake()?.catch(() => {});
+    const waking = stepLog.awake()?.catch(() => {});
     if (waking !== undefined) await waking;
     this.#handlerEnd ??= handlerEnd;
     ignoreRejectionsWith(handlerEnded);
     // A run that has ended has lost its job already, and only keeps its slot for its steps.
-    if (!journal.hasEnded) {
-      journal.dropWaits();
-      if (journal.signals.isProbing) {
-        journal.signals.endProbe();
-        await journal.untilEnded().catch(() => {});
+    if (!stepLog.hasEnded) {
+      stepLog.dropWaits();
+      if (stepLog.signals.isProbing) {
+        stepLog.signals.endProbe();
+        await stepLog.untilEnded().catch(() => {});
       }
     }
     while (this.#hasStepsToWaitFor()) {
@@ -310,11 +310,11 @@ export class Steps {
   async storeThrown(thrown: unknown): Promise<void> {
     const names = new Set([
       ...[...errorsBehind(thrown)].flatMap((error) => this.#failures.get(error) ?? []),
-      ...[...this.#openChildren].filter((key) => this.#journal.get(key)?.state === "failed"),
+      ...[...this.#openChildren].filter((key) => this.#stepLog.get(key)?.state === "failed"),
     ]);
     // It is rejected only if the run has ended.
     await Promise.allSettled(
-      [...names].map((name) => this.#journal.store({ action: "throw", name })),
+      [...names].map((name) => this.#stepLog.store({ action: "throw", name })),
     );
   }
 
@@ -322,7 +322,7 @@ export class Steps {
   caughtFailures(thrown: unknown): string[] {
     const behind = errorsBehind(thrown);
     return [...this.#failures].flatMap(([error, key]) => {
-      const { sequence = 0, kind } = this.#journal.get(key) ?? {};
+      const { sequence = 0, kind } = this.#stepLog.get(key) ?? {};
       const stands =
         !behind.has(error) &&
         !this.#openChildren.has(key) &&
@@ -342,20 +342,20 @@ export class Steps {
     isWait: boolean,
     work: (key: Key) => Promise<Value>,
   ): Promise<Value> {
-    const journal = this.#journal;
+    const stepLog = this.#stepLog;
     // A step that has outlived the handler may still need the steps inside it.
     const outer = this.callingStep;
     if (
-      journal.hasEnded ||
-      (outer === undefined && (this.#handlerEnd !== undefined || journal.isAtBoundary))
+      stepLog.hasEnded ||
+      (outer === undefined && (this.#handlerEnd !== undefined || stepLog.isAtBoundary))
     )
-      return journal.afterEnd(isWait ? "wait" : "step");
-    const key = journal.claim(name, kind);
+      return stepLog.afterEnd(isWait ? "wait" : "step");
+    const key = stepLog.claim(name, kind);
     for (const failed of this.#latestFailures.splice(0)) this.#openChildren.delete(failed);
     if (kind === "child") this.#openChildren.add(key);
     if (outer !== undefined) this.#nested.set(outer, [...(this.#nested.get(outer) ?? []), key]);
-    if (journal.signals.needsReplay(key, readers))
-      return journal.afterEnd(isWait ? "wait" : "step");
+    if (stepLog.signals.needsReplay(key, readers))
+      return stepLog.afterEnd(isWait ? "wait" : "step");
     if (this.#refusals.size > 0) this.#storeRefusals();
     return this.#storingRefusals?.then(() => work(key)) ?? work(key);
   }
@@ -363,7 +363,7 @@ export class Steps {
   #storeRefusals(): void {
     const stores = [...this.#refusals].map(([error, change]) => {
       this.#failures.set(error, change.name);
-      return this.#journal.store(change);
+      return this.#stepLog.store(change);
     });
     this.#refusals.clear();
     const storing = Promise.all([this.#storingRefusals, ...stores]).then(() => {
@@ -387,24 +387,24 @@ export class Steps {
   }
 
   async #runStep<Value>(step: OpenStep<Value>, key: Key): Promise<Value> {
-    const journal = this.#journal;
+    const stepLog = this.#stepLog;
     const isNested = this.callingStep !== undefined;
-    let record = journal.get(key);
+    let record = stepLog.get(key);
     step.isInDoubt = step.hasCompensation && record !== undefined && isInDoubt(record);
     this.#open.add(step);
     try {
-      if (record !== undefined && !hasOnlyBegun(record)) record = await journal.stepOutcome(key);
+      if (record !== undefined && !hasOnlyBegun(record)) record = await stepLog.stepOutcome(key);
       while (record === undefined || record.state === "waiting") {
         if (!isNested && this.#handlerEnd !== undefined && !this.#mustEnd(step))
-          await journal.untilEnded();
-        if (!isNested && journal.mustHandOver) await journal.handOver();
-        journal.forget(key);
+          await stepLog.untilEnded();
+        if (!isNested && stepLog.mustHandOver) await stepLog.handOver();
+        stepLog.forget(key);
         // It is asked for now, so that no later outcome can be handed out before it.
-        const outcome = journal.stepOutcome(key);
+        const outcome = stepLog.stepOutcome(key);
         outcome.catch(() => {});
-        await journal.busy(this.#attempt(step, key, record));
+        await stepLog.busy(this.#attempt(step, key, record));
         record = await outcome;
-        if (!isNested && this.#init.replaysEveryStep) journal.leave();
+        if (!isNested && this.#init.replaysEveryStep) stepLog.leave();
       }
       return this.#settle(step, key, record) as Value; // it is the copy of what the function has returned
     } finally {
@@ -421,10 +421,10 @@ export class Steps {
       return this.decodeResult(output);
     }
     const cause = output === null ? undefined : decodeStepError(output);
-    if (record.isInDoubt && this.#journal.ending === undefined) {
+    if (record.isInDoubt && this.#stepLog.ending === undefined) {
       // A fallback could have the same effect a second time, and nobody would undo the first.
       const message = `the step "${step.name}" has failed, but may have had an effect that must be undone: ${firstLine(error)}`;
-      this.#journal.fail(message, cause);
+      this.#stepLog.fail(message, cause);
     }
     const failure = new MosaikError(
       "STEP_FAILED",
@@ -456,7 +456,7 @@ export class Steps {
           state: "waiting",
           hasCompensation: true,
         } as const;
-        await this.#journal.store({ ...begun, attempts, postponements, error });
+        await this.#stepLog.store({ ...begun, attempts, postponements, error });
       }
       const attempt: Attempt = {
         step,
@@ -480,7 +480,7 @@ export class Steps {
   /** Lets the next attempt of a step use the names of the steps inside it again. They return their recorded outcomes. */
   #unclaimInside(name: string): void {
     for (const key of this.#nested.get(name) ?? []) {
-      this.#journal.unclaim(key);
+      this.#stepLog.unclaim(key);
       this.#unclaimInside(String(decodeKey(key)));
     }
     this.#nested.delete(name);
@@ -530,25 +530,25 @@ export class Steps {
       return this.#refuseResult(attempt, cause);
     }
     if (attempt.committed === undefined)
-      return this.#journal.store(this.#completion(attempt, output));
+      return this.#stepLog.store(this.#completion(attempt, output));
     if (result !== undefined && !equalBytes(output, attempt.committed)) {
-      this.#journal.fail(
+      this.#stepLog.fail(
         `the step "${attempt.step.name}" has returned another value than its transaction, whose value is the recorded result; ` +
           "compute the result inside the transaction, or after the step",
       );
     }
-    return this.#journal.refresh();
+    return this.#stepLog.refresh();
   }
 
   async #storeFailure(attempt: Attempt, thrown: unknown): Promise<void> {
     const { client, queue, id } = this.#init;
     const { log, random } = client.context;
     const { step, number, before } = attempt;
-    this.#journal.throwIfEnded();
+    this.#stepLog.throwIfEnded();
     if (attempt.committed !== undefined) {
-      if (attempt.controller?.signal.aborted) return this.#journal.refresh(); // it has timed out too late to matter
+      if (attempt.controller?.signal.aborted) return this.#stepLog.refresh(); // it has timed out too late to matter
       const message = `the step "${step.name}" has thrown after its transaction had completed it; move what follows the transaction into a step of its own`;
-      this.#journal.fail(message, thrown);
+      this.#stepLog.fail(message, thrown);
     }
     step.hasFailed = true;
     // An ordinary error says nothing about an earlier attempt that was interrupted. A permanent error is the other
@@ -569,7 +569,7 @@ export class Steps {
     if (dueInMs === undefined) log.warn("a step has failed for good", facts);
     else if (isFree) log.info("a step was postponed", { ...facts, retryInMs: dueInMs });
     else log.warn("a step has failed, and will be retried", { ...facts, retryInMs: dueInMs });
-    await this.#journal.store({
+    await this.#stepLog.store({
       ...this.#ended(attempt),
       ...(isFree && { attempts: number - 1, postponements: postponements + 1 }),
       error: describeFailure(thrown),
@@ -602,16 +602,16 @@ export class Steps {
     if (attempt.step.hasCompensation && attempt.committed === undefined) {
       // The step has had its effect. Without this record it would count as interrupted, and run again.
       const error = describeFailure(new PermanentError(message, { cause }));
-      await this.#journal.store({
+      await this.#stepLog.store({
         ...this.#ended(attempt),
         state: "failed",
         error,
         isInDoubt: true,
       });
       // A job that is undoing its steps has to go on with the others.
-      if (this.#journal.ending !== undefined) return;
+      if (this.#stepLog.ending !== undefined) return;
     }
-    this.#journal.fail(message, cause);
+    this.#stepLog.fail(message, cause);
   }
 
   /** If this throws, the transaction is not committed, so the step has had no effect. */
@@ -619,15 +619,15 @@ export class Steps {
     try {
       return this.#results.encode(result, this.#init.id);
     } catch (cause) {
-      if (this.#journal.ending === undefined) this.#journal.fail(unstorableResult(name), cause);
+      if (this.#stepLog.ending === undefined) this.#stepLog.fail(unstorableResult(name), cause);
       throw new PermanentError(unstorableResult(name), { cause });
     }
   }
 
   #forFunction(attempt: Attempt): Step {
-    const { queue, id, journalNumber } = this.#init;
-    const generation = attempt.before?.generation ?? this.#journal.generation;
-    const identity = [queue.name, id, journalNumber, generation, attempt.step.name];
+    const { queue, id, stepLogNumber } = this.#init;
+    const generation = attempt.before?.generation ?? this.#stepLog.generation;
+    const identity = [queue.name, id, stepLogNumber, generation, attempt.step.name];
     PLANTED: if (globalThis.plantedBug === "key-per-attempt") identity.push(attempt.number);
     return new StepContext(attempt, identity, (callback, options) =>
       this.#transact(attempt, callback, options),
@@ -641,7 +641,7 @@ export class Steps {
   ): Promise<Value> {
     const { client, queue, key: id } = this.#init;
     const throwIfOver = (): void => {
-      this.#journal.throwIfEnded();
+      this.#stepLog.throwIfEnded();
       attempt.controller?.signal.throwIfAborted();
     };
     let output: Uint8Array | undefined;
@@ -658,7 +658,7 @@ export class Steps {
       return value;
     } catch (error) {
       if (isMosaikError(error, "TOO_LARGE") && error.data?.["field"] === "steps")
-        this.#journal.failAsFull();
+        this.#stepLog.failAsFull();
       throw error;
     }
   }

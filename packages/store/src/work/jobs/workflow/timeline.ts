@@ -28,7 +28,7 @@ export async function readTimeline(
     // The job was replaced or restarted between two pages.
     if (
       last !== undefined &&
-      (page.journal !== last.journal || page.generation !== last.generation)
+      (page.stepLog !== last.stepLog || page.generation !== last.generation)
     ) {
       return readTimeline(client, queue, id, earlier, signal);
     }

@@ -9,7 +9,6 @@ import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import { checkSignal, checkStepName, type SignalDefinition, StepValues } from "./define-signal.ts";
-import type { Journal } from "./journal.ts";
 import type { StepChange } from "./operations/step-report.ts";
 import type { Received, SignalWait } from "./signals.ts";
 import type {
@@ -19,6 +18,7 @@ import type {
   SignalOutcome,
   SignalWaitOptions,
 } from "./step-api.ts";
+import type { StepLog } from "./step-log.ts";
 import type { Steps } from "./steps.ts";
 
 const signalWaitOptions: OptionNames<SignalWaitOptions> = { timeoutMs: true, name: true };
@@ -27,12 +27,12 @@ const raceOptions: OptionNames<RaceOptions> = { timeoutMs: true };
 /** The sleeps of one run, and its waits for signals. */
 export class Waits {
   readonly #queue: CollectionRef;
-  readonly #journal: Journal;
+  readonly #stepLog: StepLog;
   readonly #steps: Steps;
 
-  constructor(queue: CollectionRef, journal: Journal, steps: Steps) {
+  constructor(queue: CollectionRef, stepLog: StepLog, steps: Steps) {
     this.#queue = queue;
-    this.#journal = journal;
+    this.#stepLog = stepLog;
     this.#steps = steps;
   }
 
@@ -44,7 +44,7 @@ export class Waits {
     return this.#steps.begin({ name, kind: "sleep" }, async (key, listening) => {
       this.#open({ name: key, kind: "sleep", state: "waiting", dueInMs });
       await listening;
-      await this.#journal.waitOutcome(key, "sleep");
+      await this.#stepLog.waitOutcome(key, "sleep");
     });
   }
 
@@ -113,15 +113,15 @@ export class Waits {
         new StepValues(this.#queue.name, `signal "${name}"`, schema as Schema), // `defineSignal` has checked it
       ]),
     );
-    const journal = this.#journal;
+    const stepLog = this.#stepLog;
     const wait: SignalWait = {
       name: encodeKey(name),
       readers,
-      after: journal.handedSequence,
-      begunAt: journal.handedOut,
+      after: stepLog.handedSequence,
+      begunAt: stepLog.handedOut,
       skipped: 0,
     };
-    const onListen = (): void => journal.signals.listened(wait);
+    const onListen = (): void => stepLog.signals.listened(wait);
     return this.#steps.begin(
       { name, kind: "signal", readers, onListen },
       async (key, listening) => {
@@ -132,14 +132,14 @@ export class Waits {
           signals: [...readers.keys()],
           dueInMs,
         });
-        return toOutcome(await journal.signals.receive(wait, listening));
+        return toOutcome(await stepLog.signals.receive(wait, listening));
       },
     );
   }
 
   #open(wait: StepChange): void {
     // It is rejected only if the run has ended.
-    if (this.#journal.get(wait.name) === undefined) this.#journal.store(wait).catch(() => {});
+    if (this.#stepLog.get(wait.name) === undefined) this.#stepLog.store(wait).catch(() => {});
   }
 }
 

@@ -258,7 +258,7 @@ function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined)
     PLANTED: if (globalThis.plantedBug === "endless-debounce") dueByMs = context.now + maxDelayMs;
     delayMs = Math.min(delayMs, dueByMs - context.now);
     // An overdue job keeps its place, or steady replacements would keep it at the end of a backlog for ever. The order
-    // of a job with signals cannot be used again, because it names a journal that is being deleted.
+    // of a job with signals cannot be used again, because it names a step log that is being deleted.
     if (pending?.flow === null && dueByMs <= context.now) {
       const atMs = Math.min(pending.atMs, context.now);
       const { order } = pending;

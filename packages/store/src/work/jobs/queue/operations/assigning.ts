@@ -211,7 +211,7 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     leaseMs: job.leaseMs,
     waitedMs: atMs - job.atMs,
     isRateLimited: hasKeyRate || hasQueueRate,
-    journal: flow?.journal ?? job.order,
+    stepLog: flow?.stepLog ?? job.order,
     hasRecords: flow !== null && flow.nextNumber + flow.generation > 0,
     loggedLines,
     continues: isParked(job) ? job.token : 0,

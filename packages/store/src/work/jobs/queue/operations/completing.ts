@@ -153,7 +153,7 @@ function applyReport(
   }
   changeJob(queue, job, report);
   if (kind === "progress") return false;
-  // Only a job with a journal can have been touched.
+  // Only a job with a step log can have been touched.
   if (job.flow !== null) deleteNotice(queue.table, worker, token);
   return true;
 }

@@ -152,10 +152,10 @@ interface Decline {
   readonly workers: readonly number[];
 }
 
-/** What a job with steps knows about its journal. */
+/** What a job with steps knows about its step log. */
 export interface Flow {
   /** The number under which its entries are stored. It is the order of the job. */
-  readonly journal: number;
+  readonly stepLog: number;
   /** The number of its steps and waits, and the bytes that count against its limit. */
   readonly records: number;
   readonly bytes: number;
@@ -229,7 +229,7 @@ export const jobSettingsLayout: Layout<JobSettings> = layout.struct({
 });
 
 const flowLayout: Layout<Flow> = layout.struct({
-  journal: counterLayout,
+  stepLog: counterLayout,
   records: counterLayout,
   bytes: counterLayout,
   nextNumber: counterLayout,

@@ -84,7 +84,7 @@ export const queueLimits = {
   /** The most steps and waits of one job. Every resume reads and replays all of them. */
   steps: 25_000,
   /** The most bytes that the names, results and errors of a job's steps, and its signals, have together. */
-  journalBytes: (16 * 1_024 * KiB) as number,
+  stepLogBytes: (16 * 1_024 * KiB) as number,
   /** The most signals that a job keeps until it waits for them. */
   keptSignals: 1_000,
   /** The most signals in one `run.race`. */
@@ -93,7 +93,7 @@ export const queueLimits = {
   dueWaits: 32,
   /** The most ancestors of a child that are checked for an unfinished cancellation before the child starts. */
   checkedAncestors: 16,
-  /** The most entries of journals that one operation deletes. A timer continues with the rest. */
+  /** The most entries of step logs that one operation deletes. A timer continues with the rest. */
   sweptEntries: 4_096,
 } as const;
 

@@ -40,8 +40,8 @@ export interface JobAssignment {
   readonly waitedMs: number;
   /** Whether the run counts against a rate limit, so that the worker should report its start. */
   readonly isRateLimited: boolean;
-  /** The number of the job's journal, and whether that has records, which the run must read first. */
-  readonly journal: number;
+  /** The number of the job's step log, and whether that has records, which the run must read first. */
+  readonly stepLog: number;
   readonly hasRecords: boolean;
   /** The number of lines that the job has from earlier runs of this attempt, and that the handler will log again. */
   readonly loggedLines: number;
@@ -63,7 +63,7 @@ export interface JobDelivery {
 
 /**
  * News about a run. `revoked`: its job was cancelled, replaced or removed. `overdue`: its job has failed at its deadline.
- * `dismissed`: either of these for a parked run, which has no slot. `touched`: its journal has a new outcome.
+ * `dismissed`: either of these for a parked run, which has no slot. `touched`: its step log has a new outcome.
  */
 type RunNotice = "revoked" | "overdue" | "dismissed" | "touched";
 
@@ -91,7 +91,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
         leaseMs: counterLayout,
         waitedMs: counterLayout,
         isRateLimited: layout.flag,
-        journal: counterLayout,
+        stepLog: counterLayout,
         hasRecords: layout.flag,
         loggedLines: counterLayout,
         continues: counterLayout,

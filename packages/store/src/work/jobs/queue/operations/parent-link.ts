@@ -16,8 +16,8 @@ export interface JobRef {
 export interface FamilyLink {
   readonly parent: JobRef;
   readonly child: JobRef;
-  /** The journal of the parent, and the name of the child's record in it. */
-  readonly journal: number;
+  /** The step log of the parent, and the name of the child's record in it. */
+  readonly stepLog: number;
   readonly name: Key;
 }
 
@@ -32,7 +32,7 @@ export const jobRefFields: { readonly [Name in keyof JobRef]: Layout<JobRef[Name
 export const familyLinkLayout: Layout<FamilyLink> = layout.struct({
   parent: layout.struct(jobRefFields),
   child: layout.struct(jobRefFields),
-  journal: counterLayout,
+  stepLog: counterLayout,
   name: keyLayout,
 });
 

@@ -29,9 +29,9 @@
  * | `R` time, token | the key of a run that has started by then, while it counts against the rate limit of that key |
  * | `L` | the next key to which changed limits have to be applied |
  * | `g` second | the `AgeRecord` of the jobs that have been waiting since that second |
- * | `J` journal, … | the steps, waits and signals of a job; see step-layout.ts |
+ * | `J` step log, … | the steps, waits and signals of a job; see step-layout.ts |
  * | `P`, `C`, `Q` or `U`, … | the links between parents and children; see family-layout.ts |
- * | `G` journal | nothing: a journal whose job is gone, and whose entries are still being deleted |
+ * | `G` step log | nothing: a step log whose job is gone, and whose entries are still being deleted |
  * | `a` worker, … | what the queue has to tell a worker; see mailbox.ts |
  * | `k` worker | the `WorkerRecord` |
  * | `m` worker | the `WorkerProfile` |
@@ -78,7 +78,7 @@ export const queueKeys = {
   keyStarts: "R",
   review: "L",
   timer: "t",
-  journal: "J",
+  stepLog: "J",
   discarded: "G",
   parent: "P",
   children: "C",

@@ -48,12 +48,12 @@ export function readEnding(
   { flow, failures, losses }: JobRecord,
 ): Ending | undefined {
   if (flow === null || flow.ending === null) return undefined;
-  const { error, sequence } = readCause(table, flow.journal);
+  const { error, sequence } = readCause(table, flow.stepLog);
   return { state: flow.ending, error, sequence, failures, losses };
 }
 
-function readCause(table: ReadonlyTable, journal: number): Cause {
-  const entry = table.get(sectionPrefix(journal, "cause"));
+function readCause(table: ReadonlyTable, stepLog: number): Cause {
+  const entry = table.get(sectionPrefix(stepLog, "cause"));
   invariant(entry !== undefined, "a job that compensates has stored why");
   return layout.decode(causeLayout, entry.value);
 }
@@ -67,13 +67,13 @@ export function applyCompensations(table: Table, job: JobRecord, now: number): J
     PLANTED: if (globalThis.plantedBug === "cancel-undoes-nothing" && state === "cancelled")
       return job;
     const cause: Cause = { error, failures, losses, sequence: flow.sequence };
-    table.put(sectionPrefix(flow.journal, "cause"), layout.encode(causeLayout, cause));
+    table.put(sectionPrefix(flow.stepLog, "cause"), layout.encode(causeLayout, cause));
     // The job has used up its attempts or its losses, and the compensations need their own.
     const fresh = { state: "waiting", atMs: now, failures: 0, losses: 0 } as const;
     return { ...job, ...fresh, isResuming: true, flow: { ...flow, ending: state } };
   }
   // A compensation has failed. The dead letter keeps its `ending`, so that a retry goes on compensating.
   if (state !== "completed") return job;
-  const { sequence: _, ...cause } = readCause(table, flow.journal);
+  const { sequence: _, ...cause } = readCause(table, flow.stepLog);
   return { ...job, ...cause, state: flow.ending, output: null, flow: { ...flow, ending: null } };
 }

@@ -3,7 +3,7 @@
  *
  * | queue | key | value |
  * |---|---|---|
- * | the parent's | `C` journal, order of the child | the {@link FamilyLink}, for as long as the parent waits to hear of the child's end |
+ * | the parent's | `C` step log, order of the child | the {@link FamilyLink}, for as long as the parent waits to hear of the child's end |
  * | the child's | `P` order of the child | the {@link FamilyLink}, for as long as the child exists |
  * | either | `Q`, then `C` or `P`, another queue | the {@link Relative}, for as long as such links lead to that queue |
  * | either | `U` number | a {@link Cascade} that one write could not finish |
@@ -30,7 +30,7 @@ export interface Relative {
   readonly links: number;
 }
 
-/** Why a child has no result for its parent. `too-large`: it has completed, but the parent's journal is full. */
+/** Why a child has no result for its parent. `too-large`: it has completed, but the parent's step log is full. */
 export type ChildFailure = "failed" | "cancelled" | "replaced" | "removed" | "too-large";
 
 /** The `target` of a record of the kind `child`. */
@@ -40,8 +40,8 @@ export interface ChildTarget extends JobRef {
 
 /** Work on more links than one write may touch. */
 export type Cascade =
-  /** Cancels the children that a journal still waits for. */
-  | { readonly kind: "cancel"; readonly journal: number }
+  /** Cancels the children that a step log still waits for. */
+  | { readonly kind: "cancel"; readonly stepLog: number }
   /**
    * Goes through the links with a prefix, from the key `start` on, and ends those to a queue that was dropped. A child
    * whose order is not below `before` belongs to a new queue with that name.
@@ -63,7 +63,7 @@ const childLayout: Layout<ChildTarget> = layout.struct({
 
 /** The layout of a {@link Cascade}. */
 export const cascadeLayout: Layout<Cascade> = layout.variant("kind", {
-  cancel: { journal: counterLayout },
+  cancel: { stepLog: counterLayout },
   dropped: { queue: layout.text(), before: counterLayout, prefix: keyLayout, start: keyLayout },
 });
 
@@ -95,14 +95,14 @@ export function waitingRelatives(
   return [...relatives(children), ...parents].map(({ name }) => name);
 }
 
-/** The prefix of the links to the children of a journal. */
-export function childrenPrefix(journal: number): Key {
-  return queueKeys.children + counterKey(journal);
+/** The prefix of the links to the children of a step log. */
+export function childrenPrefix(stepLog: number): Key {
+  return queueKeys.children + counterKey(stepLog);
 }
 
 /** The key of a link in the queue of the parent. */
-export function childKey({ journal, child }: FamilyLink): Key {
-  return childrenPrefix(journal) + counterKey(child.order);
+export function childKey({ stepLog, child }: FamilyLink): Key {
+  return childrenPrefix(stepLog) + counterKey(child.order);
 }
 
 /** Encodes the `target` of a record of the kind `child`. */

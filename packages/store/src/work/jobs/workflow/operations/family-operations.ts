@@ -25,8 +25,8 @@ import { queueKeys } from "../../queue/operations/queue-keys.ts";
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
 import { heldJob } from "../../queue/operations/workers.ts";
 import { decodeChild, relativeLayout } from "./family-layout.ts";
-import { flowOf } from "./journals.ts";
 import { readStepRecord } from "./step-layout.ts";
+import { flowOf } from "./step-logs.ts";
 import { familyOf } from "./workflow-extension.ts";
 
 /** A child that a run starts. */
@@ -46,7 +46,7 @@ function queueOf({ name, codec }: ChildStart["queue"]): CollectionRef {
 }
 
 /**
- * Adds a job to any queue, and records it in the journal of the job that a run holds. Returns the id of the child.
+ * Adds a job to any queue, and records it in the step log of the job that a run holds. Returns the id of the child.
  * Repeating it has no further effect.
  */
 export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
@@ -88,13 +88,13 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
     const linkTo = (childId: Key, { order }: JobRecord): FamilyLink => ({
       parent,
       child: { queue, id: childId, order },
-      journal: flowOf(held).journal,
+      stepLog: flowOf(held).stepLog,
       name,
     });
     // A parent that was replaced or restarted meets the children that it had before.
     const isLeftOver = (link: FamilyLink): boolean => {
       if (link.parent.queue.name !== parent.queue.name || link.parent.id !== id) return false;
-      const isOwn = link.journal === flowOf(held).journal;
+      const isOwn = link.stepLog === flowOf(held).stepLog;
       return !isOwn || link.name === name || readStepRecord(table, held, link.name) === undefined;
     };
     const link = change(childTable, context, (children) => {
@@ -132,7 +132,7 @@ function add(
   const link = existing && readLink(children.table, existing);
   const replace = link !== undefined && isLeftOver(link);
   if (existing !== undefined && replace) refuseIfUnfinished(existing);
-  // The journal of the parent makes a repeated start safe. A window would only keep a retry from starting the child again.
+  // The step log of the parent makes a repeated start safe. A window would only keep a retry from starting the child again.
   const child = { ...job, replace, unique: undefined, duplicateWindowMs: undefined };
   if (enqueue(children, child) === undefined) return children.indexedJob(job.id);
   const message =

@@ -31,7 +31,7 @@ import {
   relativeKey,
   relativeLayout,
 } from "./family-layout.ts";
-import { flowOf, type Journals } from "./journals.ts";
+import { flowOf, type StepLogs } from "./step-logs.ts";
 
 /** How a child has ended. */
 export type ChildEnd =
@@ -41,7 +41,7 @@ export type ChildEnd =
 /**
  * The part of a write to a queue that connects parents and children.
  *
- * 1. The write that ends a child, in any way, also ends its record in the journal of its parent. Only after a queue was
+ * 1. The write that ends a child, in any way, also ends its record in the step log of its parent. Only after a queue was
  *    dropped does that take several writes.
  * 2. A parent hears of one end for each start of a child, because the first end removes the link in the parent's queue.
  * 3. A parent that will not complete cancels its children. One operation visits a bounded number of links, at all
@@ -52,16 +52,16 @@ export class Family {
   readonly #context: WriteContext;
   readonly #host: QueueWrite;
   readonly #relay: NoticeRelay;
-  readonly #journals: Journals;
+  readonly #stepLogs: StepLogs;
   readonly #familyOf: (queue: QueueWrite) => Family;
 
   /** @param familyOf - finds the family of a queue to which a notice is delivered. */
-  constructor(host: QueueWrite, journals: Journals, familyOf: (queue: QueueWrite) => Family) {
+  constructor(host: QueueWrite, stepLogs: StepLogs, familyOf: (queue: QueueWrite) => Family) {
     this.#table = host.table;
     this.#context = host.context;
     this.#host = host;
     this.#relay = host.relay;
-    this.#journals = journals;
+    this.#stepLogs = stepLogs;
     this.#familyOf = familyOf;
   }
 
@@ -72,12 +72,12 @@ export class Family {
     if (hasEnded(job.state)) this.#tellParent(link, endOf(this.#table, link.child.id, job));
   }
 
-  /** Makes a job of this queue wait for the end of a child. @throws `TOO_LARGE` if its journal is full. */
+  /** Makes a job of this queue wait for the end of a child. @throws `TOO_LARGE` if its step log is full. */
   becomeParent(link: FamilyLink): void {
     const { parent, child, name } = link;
-    if (!this.#journals.beginChild(parent.id, name, encodeChild(child))) {
+    if (!this.#stepLogs.beginChild(parent.id, name, encodeChild(child))) {
       const message =
-        `a job may have at most ${queueLimits.steps} steps, waits and children, with ${queueLimits.journalBytes} ` +
+        `a job may have at most ${queueLimits.steps} steps, waits and children, with ${queueLimits.stepLogBytes} ` +
         "bytes in all; let each of several children start a part of the others";
       throw new MosaikError("TOO_LARGE", message, { data: { field: "steps" } });
     }
@@ -103,7 +103,7 @@ export class Family {
   /** Cancels the unfinished children of a job. */
   cancelChildren({ flow }: JobRecord): void {
     if (!flow?.hasChildren) return;
-    this.#advance(cascadeKey(flow.journal), { kind: "cancel", journal: flow.journal });
+    this.#advance(cascadeKey(flow.stepLog), { kind: "cancel", stepLog: flow.stepLog });
   }
 
   /** Whether an unfinished cascade is going to cancel a job, because one of its ancestors will not complete. */
@@ -113,10 +113,10 @@ export class Family {
     let table = this.#table;
     let link = readLink(table, job);
     for (let left = queueLimits.checkedAncestors; link !== undefined && left > 0; left--) {
-      const { parent, journal } = link;
+      const { parent, stepLog } = link;
       const above = this.#context.has(parent.queue) ? this.#context.table(parent.queue) : undefined;
       if (above?.get(childKey(link)) === undefined) return isBeingCut(table, link);
-      if (above.get(cascadeKey(journal)) !== undefined) return true;
+      if (above.get(cascadeKey(stepLog)) !== undefined) return true;
       const ancestor = readJobRecord(above, parent.id);
       if (ancestor?.order !== parent.order || hasEnded(ancestor.state)) return false;
       table = above;
@@ -125,9 +125,9 @@ export class Family {
     return false;
   }
 
-  /** Called when a job is retried with the journal that it had. The children that are not cancelled yet may go on. */
+  /** Called when a job is retried with the step log that it had. The children that are not cancelled yet may go on. */
   keepChildren({ flow }: JobRecord): void {
-    if (flow?.hasChildren) this.#table.delete(cascadeKey(flow.journal));
+    if (flow?.hasChildren) this.#table.delete(cascadeKey(flow.stepLog));
   }
 
   /** Ends the links with a prefix that lead to a queue which is being dropped. */
@@ -174,7 +174,7 @@ export class Family {
   #advance(key: Key, cascade: Cascade): boolean {
     const range =
       cascade.kind === "cancel"
-        ? prefixRange(childrenPrefix(cascade.journal))
+        ? prefixRange(childrenPrefix(cascade.stepLog))
         : { ...prefixRange(cascade.prefix), start: cascade.start };
     const limit = this.#relay.linksLeft;
     const entries = take(this.#table, range, limit);
@@ -201,10 +201,10 @@ export class Family {
 
   /** Cancels a child, of whose end its parent then no longer hears. */
   #abandon(link: FamilyLink): void {
-    const { parent, child, journal, name } = link;
+    const { parent, child, stepLog, name } = link;
     this.#unlink(childKey(link), link);
     const job = this.#host.job(parent.id);
-    if (job?.flow?.journal === journal) this.#journals.abandonChild(job, name);
+    if (job?.flow?.stepLog === stepLog) this.#stepLogs.abandonChild(job, name);
     this.#relay.notices.push({
       queue: child.queue,
       deliver: (other) => this.#familyOf(other).#cancel(child),
@@ -232,17 +232,17 @@ export class Family {
     this.#relay.notices.push({ queue, deliver: (other) => this.#familyOf(other).#hear(link, end) });
   }
 
-  /** Stores the end of a child in the journal of its parent, where the child's retention cannot reach it. */
+  /** Stores the end of a child in the step log of its parent, where the child's retention cannot reach it. */
   #hear(link: FamilyLink, reported: ChildEnd): void {
     if (!this.#unlink(childKey(link), link)) return;
-    const { parent, child, journal, name } = link;
+    const { parent, child, stepLog, name } = link;
     const job = this.#host.job(parent.id);
     const flow = job?.flow;
     // A completed job never changes. Its watchers would otherwise see it complete once more for each child that it left.
-    if (flow?.journal !== journal || job?.state === "completed") return;
+    if (flow?.stepLog !== stepLog || job?.state === "completed") return;
     const bytes = "output" in reported ? (reported.output?.byteLength ?? 0) : 0;
-    const end = bytes > 0 && flow.bytes + bytes > queueLimits.journalBytes ? tooLarge : reported;
-    this.#journals.end(
+    const end = bytes > 0 && flow.bytes + bytes > queueLimits.stepLogBytes ? tooLarge : reported;
+    this.#stepLogs.end(
       parent.id,
       name,
       "output" in end
@@ -259,7 +259,7 @@ export class Family {
 const tooLarge: ChildEnd = {
   failure: "too-large",
   error:
-    `the child has completed, but with its result the steps of the parent would exceed ${queueLimits.journalBytes} ` +
+    `the child has completed, but with its result the steps of the parent would exceed ${queueLimits.stepLogBytes} ` +
     "bytes; let children return references in place of large results",
 };
 
@@ -285,7 +285,7 @@ function endOf(table: Table, id: Key, job: JobRecord): ChildEnd {
   return { failure: "cancelled", error: "the child was cancelled" };
 }
 
-/** Journals and tokens are numbered by one counter, so their cascades never share a key. */
+/** Step logs and tokens are numbered by one counter, so their cascades never share a key. */
 function cascadeKey(number: number): Key {
   return queueKeys.cascade + counterKey(number);
 }

@@ -11,9 +11,9 @@ import { queueLimits } from "../../queue/operations/limits.ts";
 import { retryJob } from "../../queue/operations/managing.ts";
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
 import { childrenPrefix } from "./family-layout.ts";
-import { flowOf } from "./journals.ts";
 import { type ListedRecord, readStepRecords } from "./step-layout.ts";
-import { familyOf, journalsOf } from "./workflow-extension.ts";
+import { flowOf } from "./step-logs.ts";
+import { familyOf, stepLogsOf } from "./workflow-extension.ts";
 
 /** One write of a restart. The first has an empty `start`. */
 export interface Restart {
@@ -64,7 +64,7 @@ function restartSome(queue: QueueWrite, restart: Restart): RestartPage | null {
   };
   changeFlow({ restartFrom });
   // A child that is still being cancelled needs its record.
-  if (take(queue.table, prefixRange(childrenPrefix(flowOf(job).journal)), 1).length > 0) {
+  if (take(queue.table, prefixRange(childrenPrefix(flowOf(job).stepLog)), 1).length > 0) {
     familyOf(queue).cancelChildren(job);
     return { discarded: [], next: start };
   }
@@ -74,7 +74,7 @@ function restartSome(queue: QueueWrite, restart: Restart): RestartPage | null {
     ([, { number, state, arrival }]) =>
       number >= restartFrom && (arrival === 0 || state === "completed"),
   );
-  for (const [name, record] of discarded) journalsOf(queue).retire(id, name, record);
+  for (const [name, record] of discarded) stepLogsOf(queue).retire(id, name, record);
   if (next === undefined) {
     const { generation, movedOnAfter } = flowOf(job);
     const kept = restartFrom === 0 ? 0 : movedOnAfter;
@@ -109,7 +109,7 @@ function firstDiscarded(queue: QueueWrite, job: JobRecord, { fromStep }: Restart
     throw new MosaikError("REJECTED", message, { data: { reason: "undone" } });
   }
   // An earlier write of this restart, or of one that was interrupted, may have discarded the step already.
-  const numbers = [journalsOf(queue).read(job, fromStep)?.number, restartFrom ?? undefined];
+  const numbers = [stepLogsOf(queue).read(job, fromStep)?.number, restartFrom ?? undefined];
   const first = Math.min(...numbers.filter((number) => number !== undefined));
   if (Number.isFinite(first)) return first;
   const message = "the job has no step or wait with the name of fromStep; steps() lists its names";

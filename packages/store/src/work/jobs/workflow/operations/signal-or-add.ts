@@ -8,7 +8,7 @@ import { hasEnded, isCompensating, type JobRecord } from "../../queue/operations
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { noValue } from "../../queue/operations/queue-keys.ts";
 import { readUnreceived, type StepRecord } from "./step-layout.ts";
-import { journalsOf } from "./workflow-extension.ts";
+import { stepLogsOf } from "./workflow-extension.ts";
 
 /** Signals the unfinished job with the id of `job`, and adds `job` first if there is none. */
 export const signalOrAddJob: WriteOperation<
@@ -32,9 +32,9 @@ export const signalOrAddJob: WriteOperation<
         // A replacement is never a duplicate, so the signal has a job to go to even within the duplicate window.
         enqueue(queue, { ...job, replace: true });
         for (const { signals, output, isVerified } of latestThatFit(unreceived, value))
-          journalsOf(queue).signal(job.id, signals[0] ?? "", output ?? noValue, isVerified);
+          stepLogsOf(queue).signal(job.id, signals[0] ?? "", output ?? noValue, isVerified);
       }
-      const isSent = journalsOf(queue).signal(job.id, signal, value, isValidated);
+      const isSent = stepLogsOf(queue).signal(job.id, signal, value, isValidated);
       invariant(isSent, "an unfinished job that is not compensating accepts signals");
       return { isNew, version: context.version };
     }),
@@ -47,7 +47,7 @@ function latestThatFit(signals: readonly StepRecord[], value: Uint8Array): StepR
   const lastLeftOut = latest.findLastIndex(({ output }) => {
     // The name of a signal and the key of its record count too.
     bytes += (output?.byteLength ?? 0) + 2 * queueLimits.stepNameLength;
-    return bytes > queueLimits.journalBytes;
+    return bytes > queueLimits.stepLogBytes;
   });
   return latest.slice(lastLeftOut + 1);
 }

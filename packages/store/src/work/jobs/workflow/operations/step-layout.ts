@@ -1,6 +1,6 @@
 /**
- * How the journal of a job is stored: its steps, its waits, and the signals that it has not taken yet. All keys begin
- * with `J` and the number of the journal, so that they are removed together.
+ * How the step log of a job is stored: its steps, its waits, and the signals that it has not taken yet. All keys begin
+ * with `J` and the number of the step log, so that they are removed together.
  *
  * | rest of the key | value |
  * |---|---|
@@ -29,7 +29,7 @@ import { counterLayout, errorTextLayout } from "../../queue/operations/fields.ts
 import type { JobRecord } from "../../queue/operations/job-record.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
 
-/** What a record of a journal stands for. */
+/** What a record of a step log stands for. */
 export type StepKind = "step" | "sleep" | "signal" | "child" | "compensation";
 
 /** All kinds of records. */
@@ -107,14 +107,14 @@ export interface StepRecord {
 
 const sections = { step: "s", outcome: "o", timer: "t", earlier: "e", cause: "c" } as const;
 
-/** The prefix of all entries of a journal. */
-export function journalPrefix(journal: number): Key {
-  return queueKeys.journal + counterKey(journal);
+/** The prefix of all entries of a step log. */
+export function stepLogPrefix(stepLog: number): Key {
+  return queueKeys.stepLog + counterKey(stepLog);
 }
 
-/** The prefix of one section of a journal. */
-export function sectionPrefix(journal: number, section: keyof typeof sections): Key {
-  return journalPrefix(journal) + sections[section];
+/** The prefix of one section of a step log. */
+export function sectionPrefix(stepLog: number, section: keyof typeof sections): Key {
+  return stepLogPrefix(stepLog) + sections[section];
 }
 
 /** The name of the record of a signal that no wait has received. It is a number, so no step can have it. */
@@ -151,7 +151,7 @@ export function readStepRecord(
   { flow }: JobRecord,
   name: Key,
 ): StepRecord | undefined {
-  const entry = flow && table.get(sectionPrefix(flow.journal, "step") + name);
+  const entry = flow && table.get(sectionPrefix(flow.stepLog, "step") + name);
   return entry ? layout.decode(stepLayout, entry.value) : undefined;
 }
 
@@ -190,8 +190,8 @@ export function* readEarlierRecords(
 }
 
 /**
- * The first outcomes of a journal are not in the index of outcomes, and a run that has not seen them all reads the whole
- * journal. Most jobs end before they have this many, and so each of their steps writes one entry instead of two.
+ * The first outcomes of a step log are not in the index of outcomes, and a run that has not seen them all reads the whole
+ * step log. Most jobs end before they have this many, and so each of their steps writes one entry instead of two.
  */
 export const unindexedOutcomes = 16;
 
@@ -204,7 +204,7 @@ export function* readOutcomes(
   for (const [place, value] of scanSection(table, job, "outcome", start)) {
     const name = layout.decode(keyLayout, value);
     const record = readStepRecord(table, job, name);
-    invariant(record !== undefined, "the indexes of a journal list only records that it has");
+    invariant(record !== undefined, "the indexes of a step log list only records that it has");
     yield [name, record, place];
   }
 }
@@ -216,7 +216,7 @@ function* scanSection(
   start: Key,
 ): Generator<readonly [rest: Key, value: Uint8Array]> {
   if (flow === null) return;
-  const prefix = sectionPrefix(flow.journal, section);
+  const prefix = sectionPrefix(flow.stepLog, section);
   for (const [key, entry] of table.scan({ ...prefixRange(prefix), start: prefix + start }))
     yield [key.slice(prefix.length), entry.value];
 }

@@ -19,7 +19,6 @@ import {
 import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
 import { checkWorkerQuota, heldJob } from "../../queue/operations/workers.ts";
 import { type Ending, endingLayout, readEnding } from "./compensation.ts";
-import { flowOf } from "./journals.ts";
 import {
   type ListedRecord,
   readEarlierRecords,
@@ -29,19 +28,20 @@ import {
   stepLayout,
   unindexedOutcomes,
 } from "./step-layout.ts";
+import { flowOf } from "./step-logs.ts";
 import {
   type StepChange,
   type StepReceipt,
   stepChangeLayout,
   stepReceiptLayout,
 } from "./step-report.ts";
-import { journalsOf } from "./workflow-extension.ts";
+import { stepLogsOf } from "./workflow-extension.ts";
 
-/** Some records of a journal. If more may follow, `next` is the `start` of the next page. */
+/** Some records of a step log. If more may follow, `next` is the `start` of the next page. */
 export interface StepPage {
   readonly records: readonly (readonly [name: Key, record: StepRecord])[];
-  /** The number of the journal, and the sequence of its latest outcome. */
-  readonly journal: number;
+  /** The number of the step log, and the sequence of its latest outcome. */
+  readonly stepLog: number;
   readonly sequence: number;
   /** The number of restarts of the job. */
   readonly generation: number;
@@ -57,7 +57,7 @@ export interface StepPage {
 
 const stepPageLayout: Layout<StepPage> = layout.struct({
   records: layout.list(layout.tuple(keyLayout, stepLayout)),
-  journal: counterLayout,
+  stepLog: counterLayout,
   sequence: counterLayout,
   generation: counterLayout,
   retried: layout.struct({ first: counterLayout, last: counterLayout }),
@@ -84,7 +84,7 @@ export const commitStep: WriteOperation<
     heldJob(table, input, context.peer);
     checkWorkerQuota(context);
     const receipt = change(table, context, (queue) =>
-      journalsOf(queue).record(input.id, input.change),
+      stepLogsOf(queue).record(input.id, input.change),
     );
     if (receipt.outcome === "stored") return receipt;
     if (receipt.outcome === "ignored") {
@@ -103,10 +103,10 @@ export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, boolea
   input: layout.struct({ id: keyLayout, ...signalFields }),
   output: layout.flag,
   run: (table, { id, signal, value, isValidated }, context) =>
-    change(table, context, (queue) => journalsOf(queue).signal(id, signal, value, isValidated)),
+    change(table, context, (queue) => stepLogsOf(queue).signal(id, signal, value, isValidated)),
 });
 
-/** Reads the journal for a run that holds its job. With `after`, it may leave out all but the outcomes with a higher sequence. */
+/** Reads the step log for a run that holds its job. With `after`, it may leave out all but the outcomes with a higher sequence. */
 export const readSteps: ReadOperation<
   { readonly id: Key; readonly token: number; readonly start: Key; readonly after: number | null },
   StepPage
@@ -125,7 +125,7 @@ export const readSteps: ReadOperation<
   },
 });
 
-/** Reads the journal of any job, or what its restarts have discarded. Returns `null` if there is no such job. */
+/** Reads the step log of any job, or what its restarts have discarded. Returns `null` if there is no such job. */
 export const listSteps: ReadOperation<
   { readonly id: Key; readonly start: Key; readonly earlier: boolean },
   StepPage | null
@@ -149,10 +149,10 @@ function readStepPage(
   now: number,
 ): StepPage {
   const records: [Key, StepRecord][] = [];
-  const { journal, sequence, generation, movedOnAfter, retriedAfter } = flowOf(job);
+  const { stepLog, sequence, generation, movedOnAfter, retriedAfter } = flowOf(job);
   const page = {
     records,
-    journal,
+    stepLog,
     sequence,
     generation,
     retried: { first: movedOnAfter + 1, last: retriedAfter },

@@ -54,23 +54,23 @@ export type Amendment =
   /** Gives a failed step or child all of its attempts again. */
   | { readonly action: "reset"; readonly name: Key };
 
-/** What a run can store in the journal of its job. */
-export type JournalChange = StepChange | Amendment;
+/** What a run can store in the step log of its job. */
+export type StepLogChange = StepChange | Amendment;
 
 /** A change with the run that makes it. Without a change, the run only asks to end the waits that are due. */
 export interface StepReport {
   readonly id: Key;
   readonly token: number;
-  readonly change?: JournalChange | undefined;
+  readonly change?: StepLogChange | undefined;
 }
 
 /**
- * What has become of a {@link StepReport}. If it was stored as it was sent, and nothing else has happened to the journal,
+ * What has become of a {@link StepReport}. If it was stored as it was sent, and nothing else has happened to the step log,
  * the run need not read anything.
  */
 export type StepReceipt =
   | { readonly outcome: "stored" | "ignored"; readonly sequence: number }
-  /** `stale`: the run no longer holds its job. `full`: the journal has reached a limit. */
+  /** `stale`: the run no longer holds its job. `full`: the step log has reached a limit. */
   | { readonly outcome: "stale" | "full" };
 
 /**
@@ -114,8 +114,8 @@ const amendmentLayout: Layout<Amendment> = layout.variant("action", {
   reset: named,
 });
 
-/** The layout of a {@link JournalChange}. */
-export const journalChangeLayout: Layout<JournalChange> = layout.either(
+/** The layout of a {@link StepLogChange}. */
+export const stepLogChangeLayout: Layout<StepLogChange> = layout.either(
   amendmentLayout,
   stepChangeLayout,
   (change) => "action" in change,

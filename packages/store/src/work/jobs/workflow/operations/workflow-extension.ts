@@ -4,18 +4,18 @@ import { hasEnded, type JobRecord, type JobState } from "../../queue/operations/
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
 import { applyCompensations } from "./compensation.ts";
 import { Family } from "./family.ts";
-import { Journals } from "./journals.ts";
+import { StepLogs } from "./step-logs.ts";
 
 /** What turns the jobs of a queue into workflows: steps, waits, children and compensations. */
 export class WorkflowExtension implements QueueExtension {
-  readonly journals: Journals;
+  readonly stepLogs: StepLogs;
   readonly family: Family;
   readonly #queue: QueueWrite;
 
   constructor(queue: QueueWrite) {
     this.#queue = queue;
-    this.journals = new Journals(queue.table, queue.context, queue);
-    this.family = new Family(queue, this.journals, familyOf);
+    this.stepLogs = new StepLogs(queue.table, queue.context, queue);
+    this.family = new Family(queue, this.stepLogs, familyOf);
   }
 
   /** A job that has steps to undo waits for the runs that undo them, instead of ending. */
@@ -34,7 +34,7 @@ export class WorkflowExtension implements QueueExtension {
 
   removed(job: JobRecord, how: "removed" | "replaced"): void {
     if (job.flow === null) return;
-    this.journals.discard(job);
+    this.stepLogs.discard(job);
     PLANTED: if (globalThis.plantedBug === "removed-child" && how === "removed") return;
     this.family.gone(job, how);
   }
@@ -48,21 +48,21 @@ export class WorkflowExtension implements QueueExtension {
   }
 
   suspend(id: Key, suspension: Suspension): void {
-    this.journals.suspend(id, suspension);
+    this.stepLogs.suspend(id, suspension);
   }
 
   promote(id: Key, job: JobRecord): boolean {
-    if (this.journals.endBackoffs(id)) return true;
+    if (this.stepLogs.endBackoffs(id)) return true;
     if (job.state !== "sleeping") return false;
     // A new release may no longer have the wait in which the job sleeps, and only a run can find that out.
-    this.journals.wake(id);
+    this.stepLogs.wake(id);
     return true;
   }
 }
 
 /** The steps, waits and signals of the jobs of a queue. */
-export function journalsOf(queue: QueueWrite): Journals {
-  return queue.extension(WorkflowExtension).journals;
+export function stepLogsOf(queue: QueueWrite): StepLogs {
+  return queue.extension(WorkflowExtension).stepLogs;
 }
 
 /** The parents and children of the jobs of a queue. */

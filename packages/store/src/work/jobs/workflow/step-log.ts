@@ -17,7 +17,7 @@ import { queueLimits } from "../queue/operations/limits.ts";
 import type { Ending } from "./operations/compensation.ts";
 import type { StepKind } from "./operations/step-layout.ts";
 import { readSteps, type StepPage } from "./operations/step-operations.ts";
-import type { JournalChange, StepChange, StepReceipt } from "./operations/step-report.ts";
+import type { StepChange, StepLogChange, StepReceipt } from "./operations/step-report.ts";
 import { Outcomes, type SeenRecord } from "./outcomes.ts";
 import { Signals } from "./signals.ts";
 import { never, type StepPromise } from "./step-promise.ts";
@@ -27,7 +27,7 @@ import { never, type StepPromise } from "./step-promise.ts";
  *
  * - `wait`: the handler has begun to sleep, and can be dropped.
  * - `lull`: it waits for an event, or has got an outcome since it began its waits. It stays for a while, because it may be
- *   busy with something that the journal cannot see, or be needed again soon.
+ *   busy with something that the step log cannot see, or be needed again soon.
  * - `backoff`: a step waits for its next attempt, so the handler has to stay.
  * - `hand-over`: another run is to continue at once.
  */
@@ -36,8 +36,8 @@ export type Pause = "wait" | "lull" | "backoff" | "hand-over";
 /** Stands for the sequence of a record that has not ended. */
 const unended = Number.MAX_SAFE_INTEGER;
 
-/** What a {@link Journal} needs of its run. */
-export interface JournalInit {
+/** What a {@link StepLog} needs of its run. */
+export interface StepLogInit {
   readonly client: KeyspaceClient;
   readonly queue: CollectionRef;
   readonly id: Key;
@@ -47,7 +47,7 @@ export interface JournalInit {
   /** The token of the run. It changes whenever the run continues after a suspension. */
   token(): number;
   /** Sends a change with the worker's next write. It may never be confirmed if the run loses its job. */
-  send(change: JournalChange | undefined, confirmed: (receipt: StepReceipt) => void): void;
+  send(change: StepLogChange | undefined, confirmed: (receipt: StepReceipt) => void): void;
   suspend(pause: Pause): void;
   /** The handler of a suspended run has gone on, and needs its job back. */
   wake(): void;
@@ -66,7 +66,7 @@ export interface JournalInit {
  * 3. A wait gets neither a signal nor its outcome while it is known to have lost all of its races.
  * 4. The run is suspended when nothing is under way, and the handler listens to a record that has not ended.
  */
-export class Journal {
+export class StepLog {
   readonly signals: Signals;
   /** The number of outcomes that the handler has got, and the highest sequence among them. */
   handedOut = 0;
@@ -75,7 +75,7 @@ export class Journal {
   receivedSequence = 0;
   /** Whether the handler got an outcome in this turn of the event loop. */
   isReacting = false;
-  readonly #init: JournalInit;
+  readonly #init: StepLogInit;
   readonly #outcomes = new Outcomes();
   /** The names that this run has used. */
   readonly #claimed = new Set<Key>();
@@ -115,10 +115,10 @@ export class Journal {
   #isAtBoundary = false;
   #end: { readonly reason: unknown; readonly dropsWaits: boolean } | undefined;
 
-  constructor(init: JournalInit) {
+  constructor(init: StepLogInit) {
     this.#init = init;
     this.#turn = new OncePerTurn(init.client.context.clock, () => this.#advance());
-    this.signals = new Signals({ ...init, journal: this });
+    this.signals = new Signals({ ...init, stepLog: this });
   }
 
   /** The run has seen the outcomes up to this sequence. */
@@ -160,7 +160,7 @@ export class Journal {
   async load(): Promise<void> {
     await this.#readUntilCurrent("all");
     this.throwIfEnded();
-    invariant(this.#head !== undefined, "a run that has not ended has read its journal");
+    invariant(this.#head !== undefined, "a run that has not ended has read its step log");
     const { first, last } = this.#head.retried;
     const failures = [...this.records()].filter(([, record]) => {
       const { kind, state, sequence, attempts, isInDoubt, wasThrown } = record;
@@ -254,7 +254,7 @@ export class Journal {
   }
 
   /** Stores a change with the worker's next write. @throws the reason if the run ends first. */
-  async store(change: JournalChange): Promise<void> {
+  async store(change: StepLogChange): Promise<void> {
     const receipt = await this.#send(change);
     if (receipt.outcome === "full") this.failAsFull();
     // The run is stale, and its worker is about to abort it.
@@ -433,11 +433,11 @@ export class Journal {
     throw error;
   }
 
-  /** Makes the job a dead letter, because its journal has reached a limit. */
+  /** Makes the job a dead letter, because its step log has reached a limit. */
   failAsFull(): never {
     return this.fail(
       `the job has more than ${queueLimits.steps} steps and waits, or their results have more than ` +
-        `${queueLimits.journalBytes} bytes together; do more in each step, store large results elsewhere, or let a ` +
+        `${queueLimits.stepLogBytes} bytes together; do more in each step, store large results elsewhere, or let a ` +
         "new job continue the work",
     );
   }
@@ -475,7 +475,7 @@ export class Journal {
     this.#suspension = undefined;
   }
 
-  #send(change: JournalChange | undefined): Promise<StepReceipt> {
+  #send(change: StepLogChange | undefined): Promise<StepReceipt> {
     return this.busy(
       new Promise((resolve, reject) => {
         this.throwIfEnded();

@@ -22,19 +22,19 @@ import { queueLimits } from "../../queue/operations/limits.ts";
 import { postNotice } from "../../queue/operations/mailbox.ts";
 import { noValue, queueKeys } from "../../queue/operations/queue-keys.ts";
 import {
-  journalPrefix,
   readStepRecord,
   type StepKind,
   type StepRecord,
   sectionPrefix,
   signalKey,
   stepLayout,
+  stepLogPrefix,
   unindexedOutcomes,
 } from "./step-layout.ts";
 import type {
   Amendment,
-  JournalChange,
   StepChange,
+  StepLogChange,
   StepReceipt,
   StepReport,
 } from "./step-report.ts";
@@ -42,8 +42,8 @@ import type {
 /** How a wait has ended. */
 export type WaitOutcome = Pick<StepRecord, "state"> & Partial<StepRecord>;
 
-/** What {@link Journals} need of the write that they are a part of. */
-export interface JournalHost {
+/** What {@link StepLogs} need of the write that they are a part of. */
+export interface StepLogHost {
   job(id: Key): JobRecord | undefined;
   /** Stores a change that affects neither the state of a job nor its place in an index. */
   change(id: Key, job: JobRecord): void;
@@ -53,21 +53,21 @@ export interface JournalHost {
 }
 
 /**
- * The part of a write to a queue that changes the journals of its jobs.
+ * The part of a write to a queue that changes the step logs of its jobs.
  *
  * 1. A record ends once, and gets the next sequence of its job then. Waits that are due end before anything else does.
  * 2. A job sleeps only if its last run has seen every outcome, and the next outcome wakes it.
  * 3. A signal gets the next sequence when it arrives, and stays until a run gives it to a wait. Only a run knows which
  *    waits its handler has, and which values it can read.
  */
-export class Journals {
+export class StepLogs {
   readonly #table: Table;
   readonly #context: WriteContext;
-  readonly #host: JournalHost;
-  /** The number of entries of discarded journals that this write may still delete. */
+  readonly #host: StepLogHost;
+  /** The number of entries of discarded step logs that this write may still delete. */
   #deletionsLeft: number = queueLimits.sweptEntries;
 
-  constructor(table: Table, context: WriteContext, host: JournalHost) {
+  constructor(table: Table, context: WriteContext, host: StepLogHost) {
     this.#table = table;
     this.#context = context;
     this.#host = host;
@@ -99,7 +99,7 @@ export class Journals {
   }
 
   /** Stores what a run says about a step or a wait. The caller has checked that the run holds the job. */
-  record(id: Key, change: JournalChange | undefined): StepReceipt {
+  record(id: Key, change: StepLogChange | undefined): StepReceipt {
     this.#endDue(id);
     let outcome: "stored" | "ignored" | "full" = "ignored";
     if (change !== undefined && "action" in change) this.#amend(id, change);
@@ -107,7 +107,7 @@ export class Journals {
     return outcome === "full" ? { outcome } : { outcome, sequence: this.#flow(id).sequence };
   }
 
-  /** Begins the wait for a child, or begins it again. Returns false if the journal is full. */
+  /** Begins the wait for a child, or begins it again. Returns false if the step log is full. */
   beginChild(id: Key, name: Key, target: Uint8Array): boolean {
     const before = this.read(this.#job(id), name);
     const begun = { kind: "child", state: "waiting", attempts: 1, target } as const;
@@ -135,8 +135,8 @@ export class Journals {
    */
   abandonChild(job: JobRecord, name: Key): void {
     const step = this.read(job, name);
-    invariant(step !== undefined, "a child has a record in the journal of its parent");
-    this.#store(flowOf(job).journal, name, step, { ...step, attempts: 0 });
+    invariant(step !== undefined, "a child has a record in the step log of its parent");
+    this.#store(flowOf(job).stepLog, name, step, { ...step, attempts: 0 });
   }
 
   /** Ends a wait and lets its job know. Returns false if the job has no such record that is waiting. */
@@ -162,8 +162,8 @@ export class Journals {
     if (job === undefined) throw new MosaikError("NOT_FOUND", "the queue has no such job");
     if (hasEnded(job.state) || isCompensating(job)) return false;
     const { signals, bytes } = this.#flow(id);
-    if (bytes + value.byteLength > queueLimits.journalBytes) {
-      const message = `the steps and signals of the job would exceed ${queueLimits.journalBytes} bytes; send a reference in place of the value`;
+    if (bytes + value.byteLength > queueLimits.stepLogBytes) {
+      const message = `the steps and signals of the job would exceed ${queueLimits.stepLogBytes} bytes; send a reference in place of the value`;
       throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
     }
     if (signals >= queueLimits.keptSignals) {
@@ -184,7 +184,7 @@ export class Journals {
     const { now } = this.#context;
     const job = this.#job(id);
     const flow = this.#flow(id);
-    const [timer] = take(this.#table, prefixRange(sectionPrefix(flow.journal, "timer")), 1);
+    const [timer] = take(this.#table, prefixRange(sectionPrefix(flow.stepLog, "timer")), 1);
     const dueAt = timer === undefined ? neverMs : readCounter(timer[0], timeOffset);
     const wakeAt = wakeInMs === null ? dueAt : Math.min(dueAt, now + wakeInMs);
     // What has happened while the report was on its way would otherwise wake nobody.
@@ -209,8 +209,8 @@ export class Journals {
 
   /** Ends the backoff of the steps of a job that wait for their next attempt. Returns whether there was one. */
   endBackoffs(id: Key): boolean {
-    const { journal, sequence } = this.#flow(id);
-    const timers = prefixRange(sectionPrefix(journal, "timer"));
+    const { stepLog, sequence } = this.#flow(id);
+    const timers = prefixRange(sectionPrefix(stepLog, "timer"));
     for (const [key] of take(this.#table, timers, queueLimits.batchJobs)) {
       const name = key.slice(timeOffset + counterKeyBytes);
       const step = this.#indexed(id, name);
@@ -228,8 +228,8 @@ export class Journals {
    */
   retire(id: Key, name: Key, step: StepRecord): void {
     this.#replace(id, name, step, undefined);
-    const { journal, records, compensations, hasUndone } = this.#flow(id);
-    const key = sectionPrefix(journal, "earlier") + counterKey(step.number) + name;
+    const { stepLog, records, compensations, hasUndone } = this.#flow(id);
+    const key = sectionPrefix(stepLog, "earlier") + counterKey(step.number) + name;
     this.#table.put(key, layout.encode(stepLayout, step));
     this.#changeFlow(id, {
       records: records - 1,
@@ -239,16 +239,16 @@ export class Journals {
       this.#keepSignal(id, step, true);
   }
 
-  /** Deletes the journal of a job. What this write has no time for is left to {@link sweep}. */
+  /** Deletes the step log of a job. What this write has no time for is left to {@link sweep}. */
   discard({ flow }: JobRecord): void {
     PLANTED: if (globalThis.plantedBug === "journal-stays") return;
-    if (flow === null || this.#deleteSome(flow.journal)) return;
-    this.#table.put(queueKeys.discarded + counterKey(flow.journal), noValue);
+    if (flow === null || this.#deleteSome(flow.stepLog)) return;
+    this.#table.put(queueKeys.discarded + counterKey(flow.stepLog), noValue);
   }
 
-  /** Goes on deleting discarded journals. */
+  /** Goes on deleting discarded step logs. */
   sweep(): void {
-    // Each journal that is found empty costs a little, so their number is bounded too.
+    // Each step log that is found empty costs a little, so their number is bounded too.
     const found = take(this.#table, prefixRange(queueKeys.discarded), queueLimits.batchJobs);
     for (const [key] of found) {
       if (!this.#deleteSome(readCounter(key, 1))) return;
@@ -257,9 +257,9 @@ export class Journals {
     if (found.length === queueLimits.batchJobs) this.#host.wakeBy(this.#context.now);
   }
 
-  /** Returns whether the journal is gone. Otherwise it sets the timer. */
-  #deleteSome(journal: number): boolean {
-    const entries = take(this.#table, prefixRange(journalPrefix(journal)), this.#deletionsLeft);
+  /** Returns whether the step log is gone. Otherwise it sets the timer. */
+  #deleteSome(stepLog: number): boolean {
+    const entries = take(this.#table, prefixRange(stepLogPrefix(stepLog)), this.#deletionsLeft);
     for (const [key] of entries) this.#table.delete(key);
     this.#deletionsLeft -= entries.length;
     if (this.#deletionsLeft > 0) return true;
@@ -328,11 +328,11 @@ export class Journals {
     };
     const records = flow.records + Number(before === undefined);
     const bytes = flow.bytes + sizeOf(name, step) - sizeOf(name, before);
-    // A job that has failed by filling its journal must still be able to undo each of its steps.
+    // A job that has failed by filling its step log must still be able to undo each of its steps.
     const room = flow.ending === null ? 1 : 2;
-    if (records > room * queueLimits.steps || bytes > room * queueLimits.journalBytes)
+    if (records > room * queueLimits.steps || bytes > room * queueLimits.stepLogBytes)
       return "full";
-    this.#store(flow.journal, name, before, step);
+    this.#store(flow.stepLog, name, before, step);
     if (change.pauseMs !== undefined) this.#host.pauseUntil(now + change.pauseMs);
     const sequence = Math.max(flow.sequence, step.sequence);
     // A job that makes progress is not what kills its workers, and over months it may lose many of them.
@@ -473,7 +473,7 @@ export class Journals {
   #endDue(id: Key): void {
     const { flow } = this.#job(id);
     if (flow === null) return;
-    const start = sectionPrefix(flow.journal, "timer");
+    const start = sectionPrefix(flow.stepLog, "timer");
     const end = start + counterKey(this.#context.now + 1);
     for (const [key] of take(this.#table, { start, end }, queueLimits.dueWaits)) {
       const name = key.slice(timeOffset + counterKeyBytes);
@@ -490,7 +490,7 @@ export class Journals {
     this.#changeFlow(id, { sequence });
   }
 
-  /** Lets a job know that its journal has a new outcome. */
+  /** Lets a job know that its step log has a new outcome. */
   #notify(id: Key): void {
     const job = this.#job(id);
     if (job.state === "sleeping") {
@@ -506,22 +506,22 @@ export class Journals {
     before: StepRecord | undefined,
     after: StepRecord | undefined,
   ): void {
-    const { journal, bytes } = this.#flow(id);
-    this.#changeFlow(id, { bytes: bytes + this.#store(journal, name, before, after) });
+    const { stepLog, bytes } = this.#flow(id);
+    this.#changeFlow(id, { bytes: bytes + this.#store(stepLog, name, before, after) });
   }
 
-  /** Stores or deletes a record with its index entry, and returns the number of bytes by which the journal has grown. */
+  /** Stores or deletes a record with its index entry, and returns the number of bytes by which the step log has grown. */
   #store(
-    journal: number,
+    stepLog: number,
     name: Key,
     before: StepRecord | undefined,
     after: StepRecord | undefined,
   ): number {
-    const [oldKey] = (before && indexEntry(journal, name, before)) ?? [];
+    const [oldKey] = (before && indexEntry(stepLog, name, before)) ?? [];
     if (oldKey !== undefined) this.#table.delete(oldKey);
-    const entry = after && indexEntry(journal, name, after);
+    const entry = after && indexEntry(stepLog, name, after);
     if (entry !== undefined) this.#table.put(...entry);
-    const key = sectionPrefix(journal, "step") + name;
+    const key = sectionPrefix(stepLog, "step") + name;
     if (after === undefined) this.#table.delete(key);
     else this.#table.put(key, layout.encode(stepLayout, after));
     return sizeOf(name, after) - sizeOf(name, before);
@@ -537,13 +537,13 @@ export class Journals {
 
   #job(id: Key): JobRecord {
     const job = this.#host.job(id);
-    invariant(job !== undefined, "only the journal of an existing job is changed");
+    invariant(job !== undefined, "only the step log of an existing job is changed");
     return job;
   }
 
   #indexed(id: Key, name: Key): StepRecord {
     const step = this.read(this.#job(id), name);
-    invariant(step !== undefined, "the indexes of a journal list only records that it has");
+    invariant(step !== undefined, "the indexes of a step log list only records that it has");
     return step;
   }
 }
@@ -553,11 +553,11 @@ const timeOffset = sectionPrefix(0, "timer").length;
 
 /** The flow of a job, or an empty one if it has none yet. */
 export function flowOf({ flow, order }: JobRecord): Flow {
-  return flow ?? { ...emptyFlow, journal: order };
+  return flow ?? { ...emptyFlow, stepLog: order };
 }
 
 const emptyFlow: Flow = {
-  journal: 0,
+  stepLog: 0,
   records: 0,
   nextNumber: 0,
   bytes: 0,
@@ -597,17 +597,17 @@ function sizeOf(name: Key, step: StepRecord | undefined): number {
 
 /** The entry by which a record is found: by its time while it waits, and then by its sequence. */
 function indexEntry(
-  journal: number,
+  stepLog: number,
   name: Key,
   { kind, state, sequence, dueAt }: StepRecord,
 ): readonly [Key, Uint8Array] | undefined {
   if (sequence === 0) {
     return dueAt > 0
-      ? [sectionPrefix(journal, "timer") + counterKey(dueAt) + name, noValue]
+      ? [sectionPrefix(stepLog, "timer") + counterKey(dueAt) + name, noValue]
       : undefined;
   }
   if (sequence <= unindexedOutcomes) return undefined;
   // A wait that has received a signal has no sequence of its own, and its run knows of it anyway.
   if (kind === "signal" && state === "completed") return undefined;
-  return [sectionPrefix(journal, "outcome") + counterKey(sequence), layout.encode(keyLayout, name)];
+  return [sectionPrefix(stepLog, "outcome") + counterKey(sequence), layout.encode(keyLayout, name)];
 }
