@@ -41,7 +41,7 @@ export const costs = {
   lookup: 2,
   /** Changing a record or an index, once it has been found. */
   change: 2,
-  /** Adding, removing or listing a collection in the catalog. */
+  /** Adding, removing or listing a collection in the inventory. */
   collection: 8,
   /** Decoding a call and answering it. */
   call: 2,

@@ -1,5 +1,5 @@
 import { isMosaikError, sleep } from "@mosaik/primitives";
-import { cancelMove, catalogPages, moveData, planMove, readMove } from "@mosaik/store/tools";
+import { cancelMove, inventoryPages, moveData, planMove, readMove } from "@mosaik/store/tools";
 import type { Dice } from "./dice.ts";
 import type { FaultName } from "./faults/index.ts";
 import type { Machine } from "./machine.ts";
@@ -119,7 +119,7 @@ class Moves implements WorkloadRun {
     if (!sim.areSetsIntact) return;
     const places: { name: string; space: string }[] = [];
     for (const space of sim.conditions.spaces) {
-      for await (const page of catalogPages(this.#lastProcess.node.data.client, { space }))
+      for await (const page of inventoryPages(this.#lastProcess.node.data.client, { space }))
         for (const { name } of page) places.push({ name, space });
     }
     for (const { collections } of sim.sets) {

@@ -1,4 +1,4 @@
-import { catalogPages } from "@mosaik/store/tools";
+import { inventoryPages } from "@mosaik/store/tools";
 import type { InspectFlags, namedThings } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { withNode } from "../network/join.ts";
@@ -31,7 +31,7 @@ export async function printNames(
         const names: string[] = [];
         for (const { name: space } of spaces.filter(({ problem }) => problem === undefined)) {
           const query = { space, signal: session.deadline };
-          for await (const page of catalogPages(session.node.data.client, query))
+          for await (const page of inventoryPages(session.node.data.client, query))
             names.push(...page.map(({ name }) => name));
         }
         return names;

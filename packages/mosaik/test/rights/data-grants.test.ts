@@ -18,9 +18,9 @@ import { dataNodeOffer, spaceOffer } from "../../../store/src/client/offers.ts";
 import { peerLimits } from "../../../store/src/config.ts";
 import { joinParts } from "../../../store/src/engine/commands.ts";
 import {
-  catalogCollection,
   createCollection,
   dropCollection,
+  inventoryCollection,
 } from "../../../store/src/engine/common-operations.ts";
 import {
   abandonLease,
@@ -176,7 +176,7 @@ describe("a node that may only read a map", () => {
       expect(attempts).toBe(4);
       const collections = [{ name: "prices", spans: [["", null] as const] }];
       const reserving = node.data.client.run(
-        call(catalogCollection, reserveKeys, { id: 1, collections }),
+        call(inventoryCollection, reserveKeys, { id: 1, collections }),
       );
       expect(await missing(reserving)).toBe("write:collection:prices");
     }));

@@ -2,7 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import { abortable, backoffMs, MosaikError, onAbort, sleep } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { moveBackoff, requestTimeoutMs } from "../config.ts";
-import { catalogCollection } from "../engine/common-operations.ts";
+import { inventoryCollection } from "../engine/common-operations.ts";
 import type { LeaseTerms } from "../engine/lock/lease-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import { decodeWriteOutcome, type ReadPoint, type Written } from "../engine/requests.ts";
@@ -382,7 +382,7 @@ export class KeyspaceClient implements Executor {
         return;
       }
     }
-    this.at(first?.collection ?? catalogCollection).submit(write);
+    this.at(first?.collection ?? inventoryCollection).submit(write);
   }
 
   async #submitIfTogether(write: RoutedWrite, check: SpaceCheck): Promise<void> {
@@ -423,7 +423,7 @@ export class KeyspaceClient implements Executor {
     const subject = subjectOf(collection);
     const ask = () => {
       const client = this.at(collection);
-      const asking = client.read(call(catalogCollection, findWhereabouts, subject));
+      const asking = client.read(call(inventoryCollection, findWhereabouts, subject));
       const check = ({ output }: Awaited<typeof asking>): void => {
         if ("space" in output)
           throw movingError(subject, output.kind === "moved" ? output.space : undefined);

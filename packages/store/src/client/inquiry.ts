@@ -2,7 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import { isMosaikError, onAbort, type PeerId, waitAtMost } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { inquiryLimits } from "../config.ts";
-import { catalogCollection } from "../engine/common-operations.ts";
+import { inventoryCollection } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
 import { decodeReadOutcome } from "../engine/requests.ts";
 import type { Subject, Whereabouts } from "../engine/spaces/names.ts";
@@ -95,7 +95,7 @@ export class Inquiry {
     const outcomes = await promise;
     link.close();
     return subjects.map((subject, at) => {
-      const question = call(catalogCollection, findWhereabouts, subject);
+      const question = call(inventoryCollection, findWhereabouts, subject);
       try {
         return decodeReadOutcome(outcomes[at] ?? new Uint8Array(), question).output;
       } catch (error) {

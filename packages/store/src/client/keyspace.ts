@@ -3,12 +3,12 @@ import { checkOptions, checkType, MosaikError, waitOptions } from "@mosaik/primi
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
 import {
-  catalogCollection,
   dropCollection,
+  inventoryCollection,
   lookUpCollection,
-  readCatalog,
+  readInventory,
 } from "../engine/common-operations.ts";
-import { type CatalogQuery, type CollectionInfo, call } from "../engine/operation.ts";
+import { type CollectionInfo, call, type InventoryQuery } from "../engine/operation.ts";
 import { about, type SpaceOptions, spaceIn } from "../engine/spaces/names.ts";
 import { compareKeys } from "../engine/table.ts";
 import { version } from "../version.ts";
@@ -88,7 +88,8 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
           const all: CollectionInfo[] = [];
           await client.meetNetwork(options);
           for (const space of client.spaces())
-            for await (const page of catalogPages(client, { ...options, space })) all.push(...page);
+            for await (const page of inventoryPages(client, { ...options, space }))
+              all.push(...page);
           return all.sort((a, b) => compareKeys(a.name, b.name));
         },
         drop: async (name, options) => {
@@ -102,8 +103,8 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
           }
           const space = await searchSpaces(client, name, options);
           if (space === undefined) return false;
-          const catalog = about(catalogCollection, { name, space });
-          const collection = await client.run(call(catalog, lookUpCollection, name), options);
+          const inventory = about(inventoryCollection, { name, space });
+          const collection = await client.run(call(inventory, lookUpCollection, name), options);
           if (collection !== undefined)
             await client.run(call({ ...collection, space }, dropCollection, null), options);
           return collection !== undefined;
@@ -115,16 +116,16 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
   };
 }
 
-/** Yields the records of the catalog of one space, sorted by name, a page at a time. */
-export async function* catalogPages(
+/** Yields the records of the inventory of one space, sorted by name, a page at a time. */
+export async function* inventoryPages(
   client: KeyspaceClient,
-  options: (WaitOptions & SpaceOptions & Pick<CatalogQuery, "onlyQueuesAndLogs">) | undefined,
+  options: (WaitOptions & SpaceOptions & Pick<InventoryQuery, "onlyQueuesAndLogs">) | undefined,
 ): AsyncGenerator<readonly CollectionInfo[], void> {
   const place = spaceIn(options);
-  const catalog = { ...catalogCollection, ...place };
+  const inventory = { ...inventoryCollection, ...place };
   for (let after = ""; ; ) {
     const query = { after, onlyQueuesAndLogs: options?.onlyQueuesAndLogs };
-    const page = await client.run(call(catalog, readCatalog, query), options);
+    const page = await client.run(call(inventory, readInventory, query), options);
     const last = page.at(-1);
     if (last === undefined) return;
     yield page.map((record) => ({ ...record, ...place }));

@@ -8,7 +8,7 @@ import {
   reservedPrefix,
   retryBackoff,
 } from "../config.ts";
-import { catalogCollection, probe } from "../engine/common-operations.ts";
+import { inventoryCollection, probe } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
 import {
   defaultSpace,
@@ -183,7 +183,7 @@ export class Places implements Disposable {
     PLANTED: if (globalThis.plantedBug === "asks-every-space")
       await Promise.all(served().map((space) => this.#inquiryOf(space).ask(subject)));
     const askOwn = () =>
-      client.run(call(catalogCollection, findWhereabouts, subject)).catch(absentIfNotAllowed);
+      client.run(call(inventoryCollection, findWhereabouts, subject)).catch(absentIfNotAllowed);
     const spaceIn = (answer: Whereabouts) => ("space" in answer ? answer.space : declared);
     // What has been moved must be found even if the space that it has left is down, or is no more.
     let asking = served().includes(declared) ? askOwn() : undefined;
@@ -292,7 +292,9 @@ export class Places implements Disposable {
     const { signal } = done;
     try {
       const knowing = this.#until(() => this.#knowsNetwork(), signal);
-      const probing = this.#clientOf(space).read(call(catalogCollection, probe, null), { signal });
+      const probing = this.#clientOf(space).read(call(inventoryCollection, probe, null), {
+        signal,
+      });
       await Promise.race([knowing, probing]);
       // A space in this very process answers before the catalog has arrived.
       if (this.#discovery.isJoining || this.#isAsking(dataNodeOffer))

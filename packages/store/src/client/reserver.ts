@@ -1,7 +1,7 @@
 import { abortable, isMosaikError, randomInteger, waitAtMost } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { reservationLimits, reservationMs } from "../config.ts";
-import { catalogCollection } from "../engine/common-operations.ts";
+import { inventoryCollection } from "../engine/common-operations.ts";
 import type { CollectionKeys } from "../engine/head.ts";
 import { type Call, call } from "../engine/operation.ts";
 import type { Written } from "../engine/requests.ts";
@@ -48,7 +48,7 @@ export class Reserver {
     await this.#takePlace(signal);
     // A counter would repeat the ids of a process that has crashed and had the same peer id.
     const id = randomInteger(random, 0, 2 ** 30);
-    const ending = call(catalogCollection, endReservation, id);
+    const ending = call(inventoryCollection, endReservation, id);
     let isCommitted = false;
     const end = (): void => {
       if (!this.#requested.delete(id)) return;
@@ -94,7 +94,7 @@ export class Reserver {
     // Repeating the request keeps its place, and makes up for a report that was lost with its link.
     for (;;) {
       try {
-        const request = call(catalogCollection, reserveKeys, { id, collections });
+        const request = call(inventoryCollection, reserveKeys, { id, collections });
         const { outputs } = await this.#write([request], signal);
         if (outputs[0] === "held") return;
       } catch (error) {

@@ -15,7 +15,7 @@ import {
   requestTimeoutMs,
   waitingReportMs,
 } from "../config.ts";
-import { catalogCollection, probe } from "../engine/common-operations.ts";
+import { inventoryCollection, probe } from "../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import {
   decodeFailure,
@@ -178,7 +178,7 @@ export class SpaceClient {
       ...spaceHost,
       clock: context.clock,
       session: this.#writes,
-      whereabouts: (subject) => this.run(call(catalogCollection, findWhereabouts, subject)),
+      whereabouts: (subject) => this.run(call(inventoryCollection, findWhereabouts, subject)),
     });
     this.#reads = new ReadQueue(host);
     this.#subscriptions = new Subscriptions(() => this.#connection.attachedLink);
@@ -239,7 +239,7 @@ export class SpaceClient {
   }
 
   #probe(): Promise<unknown> {
-    return this.read(call(catalogCollection, probe, null));
+    return this.read(call(inventoryCollection, probe, null));
   }
 
   /** The error for a request that no data node has carried out: the cause, and the remedy. */

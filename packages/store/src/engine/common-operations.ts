@@ -87,7 +87,7 @@ export const countEntries: ReadOperation<null, number> = defineRead({
   run: (table) => table.count(),
 });
 
-/** Whether a collection is in the catalog. Like every operation, it fails if the name has another kind or codec. */
+/** Whether a collection is in the inventory. Like every operation, it fails if the name has another kind or codec. */
 export const exists: ReadOperation<null, boolean> = defineRead({
   name: "exists",
   needs: (_input, { collection }) => [
@@ -100,7 +100,7 @@ export const exists: ReadOperation<null, boolean> = defineRead({
   run: (_table, _input, context, collection) => context.has(collection),
 });
 
-/** Adds a collection to the catalog, which fixes its kind and its codec, and stores its limit. */
+/** Adds a collection to the inventory, which fixes its kind and its codec, and stores its limit. */
 export const createCollection: WriteOperation<null, void> = defineWrite({
   name: "create",
   needs: (_input, { collection }) => [
@@ -140,11 +140,11 @@ export const commonOperations: readonly AnyOperation[] = [
 ];
 
 /** Lists the collections whose names sort after `after`, a page at a time. An empty page is the last. */
-export const readCatalog: ReadOperation<
+export const readInventory: ReadOperation<
   { readonly after: string; readonly onlyQueuesAndLogs?: boolean | undefined },
   readonly CollectionInfo[]
 > = defineRead({
-  name: "catalog.list",
+  name: "inventory.list",
   needs: "read",
   input: layout.struct({
     after: layout.text(collectionNameMax),
@@ -157,7 +157,7 @@ export const readCatalog: ReadOperation<
 
 /** Finds the kind and the codec of a collection that the client wants to drop. */
 export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> = defineRead({
-  name: "catalog.find",
+  name: "inventory.find",
   needs: (name) => [
     { anyOf: [`manage:collection:${name}`, `manage:queue:${name}`, `manage:log:${name}`] },
   ],
@@ -172,23 +172,30 @@ export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> 
 
 /** Reads nothing, and needs no right. A client uses it to wait for a data node. */
 export const probe: ReadOperation<null, null> = defineRead({
-  name: "catalog.probe",
+  name: "inventory.probe",
   needs: () => [],
   input: noInput,
   output: layout.constant(null),
   run: () => null,
 });
 
-/** The catalog is addressed like a collection, although it has no entries. */
-export const catalogCollection: CollectionRef = {
-  name: "mosaik/catalog",
-  kind: "catalog",
+/** The inventory is addressed like a collection, although it has no entries. */
+export const inventoryCollection: CollectionRef = {
+  name: "mosaik/inventory",
+  kind: "inventory",
   codec: "",
 };
 
-/** The kind of {@link catalogCollection}. */
-export const catalogKind: Kind = {
-  name: "catalog",
-  ownCollections: [catalogCollection],
-  operations: [readCatalog, lookUpCollection, findWhereabouts, probe, reserveKeys, endReservation],
+/** The kind of {@link inventoryCollection}. */
+export const inventoryKind: Kind = {
+  name: "inventory",
+  ownCollections: [inventoryCollection],
+  operations: [
+    readInventory,
+    lookUpCollection,
+    findWhereabouts,
+    probe,
+    reserveKeys,
+    endReservation,
+  ],
 };

@@ -31,8 +31,8 @@ import { putEntry } from "./entry-operations.ts";
 import type { Head, Reservation } from "./head.ts";
 import { withholdLock } from "./lock/operations.ts";
 import {
-  type CatalogQuery,
   type CollectionRef,
+  type InventoryQuery,
   inCollection,
   type ReadContext,
   type Requirement,
@@ -181,7 +181,7 @@ export class KeyspaceMachine
     const { version } = this.#head;
     try {
       const result = this.#apply(command);
-      this.store.catalog.trim();
+      this.store.inventory.trim();
       return result;
     } catch (error) {
       // Watchers are told how far they have got by this version. If it counted the write that the engine could not
@@ -289,7 +289,7 @@ export class KeyspaceMachine
         now: point.readAt,
         epoch: this.#head.epoch,
         peer,
-        collections: (query: CatalogQuery) => this.store.list(query, budget),
+        collections: (query: InventoryQuery) => this.store.list(query, budget),
         has: (ref: CollectionRef) => this.store.has(ref) && !moves.isHidden(ref.name),
         table,
       };
@@ -342,7 +342,7 @@ export class KeyspaceMachine
     return writeLeadingChunks(
       { ...this.#head },
       this.#sessions.capture(),
-      this.store.catalog.capture(),
+      this.store.inventory.capture(),
     );
   }
 
@@ -352,7 +352,7 @@ export class KeyspaceMachine
       case "head":
         Object.assign(this.#head, chunk.head);
         this.#sessions.begin(chunk.horizon);
-        this.store.catalog.load(chunk.catalog);
+        this.store.inventory.load(chunk.inventory);
         this.store.log.reset(chunk.head.version);
         break;
       case "sessions":
@@ -376,7 +376,7 @@ export class KeyspaceMachine
   /** The group also compares the outcome of every write, so the totals are enough to notice a state that diverges. */
   fingerprint(): Uint8Array {
     const { version, now, reservations } = this.#head;
-    const { collections, entries, bytes } = this.store.catalog.totals;
+    const { collections, entries, bytes } = this.store.inventory.totals;
     const sizes = [collections, entries, bytes, this.quota.storedBytes];
     return encodeData([version, now, reservations.queue.length, ...sizes]);
   }
@@ -434,7 +434,7 @@ export class KeyspaceMachine
   #expire(due: DueEntry): boolean {
     const { collectionId, key, engineKey } = due;
     const { store } = this;
-    const collection = store.catalog.openById(collectionId);
+    const collection = store.inventory.openById(collectionId);
     if (collection === undefined) {
       store.discard(engineKey);
       return false;

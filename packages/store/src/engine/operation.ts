@@ -59,7 +59,7 @@ export interface Payer {
 }
 
 /** Selects a page of the application's collections and queues. */
-export interface CatalogQuery {
+export interface InventoryQuery {
   /** The lowest name, which is included. Default: the first name. */
   readonly start?: string | undefined;
   /** The most collections in the page, which must be at least 1. */
@@ -76,8 +76,8 @@ export interface ReadContext {
   /** The peer id of the client. It is empty for the requests of the data nodes themselves. */
   readonly peer: string;
   /** A page of the application's collections, sorted by name. */
-  collections(query: CatalogQuery): readonly CollectionInfo[];
-  /** Whether a collection is in the catalog, and this request could use it. */
+  collections(query: InventoryQuery): readonly CollectionInfo[];
+  /** Whether a collection is in the inventory, and this request could use it. */
   has(collection: CollectionRef): boolean;
   /** Where a subject is, as far as this space knows. */
   whereabouts(subject: Subject): Whereabouts;
@@ -138,7 +138,7 @@ export interface WriteContext extends ReadContext {
    * @param use - `glance` if the write only reads it, and would also work without it. A move may then part the two.
    */
   table(collection: CollectionRef, use?: "glance"): Table;
-  /** Adds a collection to the catalog, if it is not there yet. Storing an entry does that too. */
+  /** Adds a collection to the inventory, if it is not there yet. Storing an entry does that too. */
   create(collection: CollectionRef): void;
   /** Removes a collection with its entries, so that its name is free again. */
   drop(collection: CollectionRef): void;

@@ -57,9 +57,9 @@ export class Quota {
     return this.sizeOf(this.#store.footprint);
   }
 
-  /** The size of the entries and of the catalog, without indexes such as that of TTLs. */
+  /** The size of the entries and of the inventory, without indexes such as that of TTLs. */
   get contentBytes(): number {
-    const { collections, entries, bytes } = this.#store.catalog.totals;
+    const { collections, entries, bytes } = this.#store.inventory.totals;
     return bytes + (entries + collections) * this.#head.quota.overheadBytes;
   }
 

@@ -2,8 +2,8 @@ import type { SessionsCapture } from "@mosaik/groups";
 import { inBatches } from "@mosaik/primitives";
 import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import { snapshotChunkBytes } from "../config.ts";
-import type { CatalogHead } from "./catalog.ts";
 import type { Head } from "./head.ts";
+import type { InventoryHead } from "./inventory.ts";
 import { entryLayout, keyLayout } from "./operation.ts";
 import type { Entry, Key } from "./table.ts";
 import { decodeData, encodeData } from "./wire.ts";
@@ -17,7 +17,7 @@ export type Chunk =
   | {
       readonly kind: "head";
       readonly head: Head;
-      readonly catalog: CatalogHead;
+      readonly inventory: InventoryHead;
       readonly horizon: number;
     }
   | { readonly kind: "sessions"; readonly records: readonly Uint8Array[] }
@@ -27,9 +27,9 @@ export type Chunk =
 export function* writeLeadingChunks(
   head: Head,
   sessions: SessionsCapture,
-  catalog: CatalogHead,
+  inventory: InventoryHead,
 ): Generator<Uint8Array> {
-  yield encodeChunk({ kind: "head", head, catalog, horizon: sessions.horizon });
+  yield encodeChunk({ kind: "head", head, inventory, horizon: sessions.horizon });
   const limits = { bytesMax: snapshotChunkBytes, bytesOf: ({ length }: Uint8Array) => length };
   for (const records of inBatches(sessions.records, limits)) {
     yield encodeChunk({ kind: "sessions", records });

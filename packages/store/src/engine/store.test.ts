@@ -4,16 +4,16 @@ import { memoryEngine } from "./engine.ts";
 import { Store } from "./store.ts";
 import { WritableTable } from "./tables.ts";
 
-test("a rollback restores the entries, the indexes and the catalog, whatever the write has done", () => {
+test("a rollback restores the entries, the indexes and the inventory, whatever the write has done", () => {
   const random = seededRandom(1);
   const upTo = (most: number) => randomInteger(random, 0, most);
   const limits = [undefined, { evicts: false }, { entries: 2, evicts: true }];
   const engine = memoryEngine();
   const store = new Store(engine);
   const state = () => ({
-    ...store.catalog.capture(),
+    ...store.inventory.capture(),
     records: [...engine.scan({})],
-    sizes: { ...store.catalog.totals },
+    sizes: { ...store.inventory.totals },
     chores: [store.nextExpiry, store.hasUntidyCache],
     logged: store.log.latest,
   });

@@ -2,16 +2,21 @@ import { formatBytes, invariant, MosaikError } from "@mosaik/primitives";
 import { choreUnitBytes, costs, largeValueBytes, replacedBytesMax } from "../config.ts";
 import { Accounts, type Charge, chargeValueBytes } from "./accounts.ts";
 import { Budget, costOfBytes } from "./budget.ts";
-import { CollectionCatalog } from "./catalog.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
 import { enginePrefixes, indexMark } from "./indexes.ts";
-import type { CatalogQuery, CollectionInfo, CollectionLimit, CollectionRef } from "./operation.ts";
+import { CollectionInventory } from "./inventory.ts";
+import type {
+  CollectionInfo,
+  CollectionLimit,
+  CollectionRef,
+  InventoryQuery,
+} from "./operation.ts";
 import {
   type AgeIndex,
-  catalogFootprint,
   emptyCollection,
   type Footprint,
+  inventoryFootprint,
   isOverLimit,
   type StoredCollection,
 } from "./stored-collection.ts";
@@ -30,8 +35,8 @@ import {
   valueLength,
 } from "./table.ts";
 
-/** A change of the catalog that watchers do not see. `limit` and `ages` are what the collection had before. */
-type CatalogChange =
+/** A change of the inventory that watchers do not see. `limit` and `ages` are what the collection had before. */
+type InventoryChange =
   | { readonly kind: "created"; readonly collection: StoredCollection }
   | {
       readonly kind: "limited";
@@ -66,7 +71,7 @@ const noMoves: MovingCollections = { isStill: () => false, isHidden: () => false
 const expiryPrefix = enginePrefixes.expiries;
 
 /**
- * The collections of the key space in one engine, with their catalog and the index of expiries.
+ * The collections of the key space in one engine, with their inventory and the index of expiries.
  *
  * Every change belongs to a write, which ends with either `commit` or `rollback`. A write changes the engine at once,
  * and lists each change with the entry that it replaced. The change log needs that list anyway, and `rollback` reads
@@ -76,7 +81,7 @@ const expiryPrefix = enginePrefixes.expiries;
  */
 export class Store {
   readonly log: ChangeLog = new ChangeLog();
-  readonly catalog: CollectionCatalog;
+  readonly inventory: CollectionInventory;
   /** The budget of writes and chores. Each read has its own. */
   readonly budget: Budget = new Budget();
   readonly accounts: Accounts;
@@ -84,32 +89,32 @@ export class Store {
   readonly #moves: MovingCollections;
   #work = 0;
   /** The changes of the current write, in order. */
-  #changes: (LoggedChange | CatalogChange)[] = [];
+  #changes: (LoggedChange | InventoryChange)[] = [];
   /** The earliest time in the index of expiries; `undefined` if it has to be looked up again. */
   #nextExpiry: number | undefined;
 
   constructor(engine: Engine, moves: MovingCollections = noMoves) {
     this.#moves = moves;
-    this.catalog = new CollectionCatalog(engine);
-    this.accounts = new Accounts(engine, this.catalog.totals, this.budget);
+    this.inventory = new CollectionInventory(engine);
+    this.accounts = new Accounts(engine, this.inventory.totals, this.budget);
     this.#engine = engine;
   }
 
   /** The earliest time at which an entry expires; infinite if none does. */
   get nextExpiry(): number {
     if (this.#nextExpiry === undefined) {
-      const [first] = this.#engine.scan({ start: this.catalog.totals.timersFrom }, expiryPrefix);
+      const [first] = this.#engine.scan({ start: this.inventory.totals.timersFrom }, expiryPrefix);
       this.#nextExpiry = first ? readCounter(first[0]) : Number.POSITIVE_INFINITY;
     }
     return this.#nextExpiry;
   }
 
   get hasGarbage(): boolean {
-    return this.catalog.totals.garbage > 0;
+    return this.inventory.totals.garbage > 0;
   }
 
   get hasUntidyCache(): boolean {
-    return this.catalog.totals.untidyCaches > 0;
+    return this.inventory.totals.untidyCaches > 0;
   }
 
   /** Whether there are chores other than expiry: garbage, or a cache that has to be tidied. */
@@ -119,7 +124,7 @@ export class Store {
 
   /** The number and the size of the records of all collections. Garbage is not included. */
   get footprint(): Footprint {
-    return this.catalog.totals;
+    return this.inventory.totals;
   }
 
   /**
@@ -137,13 +142,13 @@ export class Store {
 
   /** Whether a collection exists with exactly this name, kind and codec. */
   has({ name, kind, codec }: CollectionRef): boolean {
-    const stored = this.catalog.peek(name);
+    const stored = this.inventory.peek(name);
     return stored?.kind === kind && stored.codec === codec;
   }
 
   /** A page of the application's collections, without the copies that a move has left here or is still filling. */
-  list(query: CatalogQuery, budget: Budget = this.budget): CollectionInfo[] {
-    const page = this.catalog.list(query, (name) => this.#moves.isHidden(name));
+  list(query: InventoryQuery, budget: Budget = this.budget): CollectionInfo[] {
+    const page = this.inventory.list(query, (name) => this.#moves.isHidden(name));
     budget.charge(costs.lookup + page.length * costs.collection);
     return page;
   }
@@ -154,12 +159,12 @@ export class Store {
    * @throws `INCOMPATIBLE` if it is of another kind or has another codec.
    */
   find(ref: CollectionRef): StoredCollection | undefined {
-    return checkMatch(ref, this.catalog.open(ref.name));
+    return checkMatch(ref, this.inventory.open(ref.name));
   }
 
   /** Like {@link find}, but only for reading. The result is valid until the next write. */
   peek(ref: CollectionRef): StoredCollection | undefined {
-    return checkMatch(ref, this.catalog.peek(ref.name));
+    return checkMatch(ref, this.inventory.peek(ref.name));
   }
 
   /** The collection with a name, which is created if it does not exist. It takes over the limit of `ref`, if any. */
@@ -171,17 +176,17 @@ export class Store {
 
   #add(ref: CollectionRef): StoredCollection {
     this.budget.add(costs.collection);
-    const collection = emptyCollection(ref, ++this.catalog.totals.lastId);
-    this.catalog.add(collection);
+    const collection = emptyCollection(ref, ++this.inventory.totals.lastId);
+    this.inventory.add(collection);
     this.#changes.push({ kind: "created", collection });
     return collection;
   }
 
-  /** Removes a collection from the catalog. Its entries become garbage. */
+  /** Removes a collection from the inventory. Its entries become garbage. */
   drop(collection: StoredCollection, version: number): void {
     this.budget.add(costs.collection);
-    this.catalog.remove(collection);
-    for (const id of garbageOf(collection)) this.catalog.addGarbage(id);
+    this.inventory.remove(collection);
+    for (const id of garbageOf(collection)) this.inventory.addGarbage(id);
     this.#changes.push({ collection, change: { kind: "cleared", version }, before: undefined });
   }
 
@@ -238,7 +243,7 @@ export class Store {
    * `workMax`.
    */
   tidyCache(version: number, now: number, workMax: number): void {
-    const cache = this.catalog.openUntidyCache();
+    const cache = this.inventory.openUntidyCache();
     if (cache.ages?.missingFrom !== undefined)
       return this.#completeAges(cache, cache.ages, workMax);
     while (this.#work < workMax && isOverLimit(cache)) {
@@ -276,11 +281,11 @@ export class Store {
   }
 
   /** Charges what a change has stored, or refunds what it has removed. At the commit, this never has to be undone. */
-  #account(one: LoggedChange | CatalogChange, payer: string | undefined): void {
+  #account(one: LoggedChange | InventoryChange, payer: string | undefined): void {
     const { collection } = one;
     if (!isLogged(one)) {
       if (one.kind === "created" && payer !== undefined)
-        this.#setCharge(collection, undefined, { peer: payer, ...catalogFootprint(collection) });
+        this.#setCharge(collection, undefined, { peer: payer, ...inventoryFootprint(collection) });
       return;
     }
     const { change } = one;
@@ -303,39 +308,39 @@ export class Store {
       key === undefined ? enginePrefixes.names + prefix : prefix + key,
       cost && { ...cost, records: cost.records + 1, recordBytes: cost.recordBytes + ownBytes },
     );
-    if (this.catalog.holds(collection)) this.#count(collection, added, added * ownBytes);
+    if (this.inventory.holds(collection)) this.#count(collection, added, added * ownBytes);
   }
 
   /** Undoes the current write. */
   rollback(): void {
     for (const one of this.#changes.toReversed()) {
       if (isLogged(one)) this.#revert(one);
-      else this.#revertCatalog(one);
+      else this.#revertInventory(one);
     }
     this.#endWrite();
   }
 
   #endWrite(): void {
-    // A full cache is too large for a moment in each of its writes, which the catalog need not store.
-    for (const { collection } of this.#changes) this.catalog.reviewCache(collection);
+    // A full cache is too large for a moment in each of its writes, which the inventory need not store.
+    for (const { collection } of this.#changes) this.inventory.reviewCache(collection);
     this.#changes = [];
   }
 
   #revert({ collection, change, before }: LoggedChange): void {
     if (change.kind === "cleared") {
-      for (const id of garbageOf(collection)) this.catalog.removeGarbage(id);
-      this.catalog.add(collection);
+      for (const id of garbageOf(collection)) this.inventory.removeGarbage(id);
+      this.inventory.add(collection);
     } else this.#replace(collection, change.key, before);
   }
 
-  #revertCatalog(change: CatalogChange): void {
+  #revertInventory(change: InventoryChange): void {
     const { collection } = change;
     switch (change.kind) {
       case "created":
-        this.catalog.totals.lastId--;
-        return this.catalog.remove(collection);
+        this.inventory.totals.lastId--;
+        return this.inventory.remove(collection);
       case "limited":
-        if (collection.ages !== change.ages) this.catalog.totals.lastId--; // the new index has taken an id
+        if (collection.ages !== change.ages) this.inventory.totals.lastId--; // the new index has taken an id
         collection.limit = change.limit;
         collection.ages = change.ages;
     }
@@ -348,7 +353,7 @@ export class Store {
   *due(now: number, collection?: string): Generator<DueEntry> {
     const isStill = collection !== undefined && this.#moves.isStill(collection);
     if (!isStill && this.nextExpiry > now) return;
-    const start = isStill ? "" : this.catalog.totals.timersFrom;
+    const start = isStill ? "" : this.inventory.totals.timersFrom;
     for (const [indexKey] of this.#engine.scan({ start, end: counterKey(now + 1) }, expiryPrefix)) {
       const engineKey = indexKey.slice(counterKeyBytes);
       const collectionId = readCounter(engineKey);
@@ -369,16 +374,16 @@ export class Store {
   }
 
   #setTimersFrom(indexKey: Key): void {
-    this.catalog.totals.timersFrom = indexKey;
+    this.inventory.totals.timersFrom = indexKey;
     this.#nextExpiry = undefined;
   }
 
   /** Stores an entry that arrives from another space. Nobody can see it yet, so it is neither logged nor ever undone. */
   adopt(collection: StoredCollection, key: Key, entry: Entry, payer: string | undefined): void {
-    const { timersFrom } = this.catalog.totals;
+    const { timersFrom } = this.inventory.totals;
     const before = this.#replace(collection, key, entry);
     // Its timer has to wait like the others of its collection.
-    if (this.catalog.totals.timersFrom !== timersFrom) this.#setTimersFrom(timersFrom);
+    if (this.inventory.totals.timersFrom !== timersFrom) this.#setTimersFrom(timersFrom);
     const change = { kind: "put", version: entry.version, key, entry } as const;
     if (payer !== undefined) this.#account({ collection, change, before }, payer);
   }
@@ -399,7 +404,7 @@ export class Store {
   collectGarbage(work: number): void {
     const workMax = this.#work + work;
     while (this.hasGarbage && this.#work < workMax) {
-      const id = this.catalog.firstGarbage();
+      const id = this.inventory.firstGarbage();
       const found: (readonly [Key, Entry])[] = [];
       let left = workMax - ++this.#work;
       let isLast = true;
@@ -410,7 +415,7 @@ export class Store {
         if (!isLast) break;
       }
       for (const [key] of found) this.discard(key);
-      if (isLast) this.catalog.removeGarbage(id);
+      if (isLast) this.inventory.removeGarbage(id);
     }
   }
 
@@ -434,7 +439,7 @@ export class Store {
     // kind of garbage.
     if (limit?.evicts && formerAges === undefined) {
       const missingFrom = collection.entries > 0 ? "" : undefined;
-      collection.ages = { id: ++this.catalog.totals.lastId, missingFrom };
+      collection.ages = { id: ++this.inventory.totals.lastId, missingFrom };
     }
   }
 
@@ -454,7 +459,7 @@ export class Store {
     }
     for (const [key, entry] of found) this.#moveAge(cache, id, key, undefined, entry);
     cache.ages = { id, missingFrom: next };
-    this.catalog.reviewCache(cache);
+    this.inventory.reviewCache(cache);
   }
 
   /** Keeps the index of a cache in step with a change of an entry. */
@@ -479,8 +484,8 @@ export class Store {
   #count(collection: StoredCollection, records: number, recordBytes: number): void {
     collection.records += records;
     collection.recordBytes += recordBytes;
-    this.catalog.totals.records += records;
-    this.catalog.totals.recordBytes += recordBytes;
+    this.inventory.totals.records += records;
+    this.inventory.totals.recordBytes += recordBytes;
   }
 
   /** Replaces or removes an entry, keeps the sizes and the indexes in step, and returns the former entry. */
@@ -490,8 +495,8 @@ export class Store {
     const bytes = sizeOf(key, after) - sizeOf(key, before);
     collection.entries += entries;
     collection.bytes += bytes;
-    this.catalog.totals.entries += entries;
-    this.catalog.totals.bytes += bytes;
+    this.inventory.totals.entries += entries;
+    this.inventory.totals.bytes += bytes;
     const expiring = Number((after?.expiresAt ?? 0) !== 0) - Number((before?.expiresAt ?? 0) !== 0);
     collection.expiring += expiring;
     this.#count(collection, entries + expiring, bytes + expiring * key.length);
@@ -521,7 +526,7 @@ export class Store {
     if (expires !== 0) {
       const indexKey = counterKey(expires) + engineKey;
       this.#engine.set(expiryPrefix + indexKey, indexMark);
-      if (indexKey < this.catalog.totals.timersFrom) this.#setTimersFrom(indexKey);
+      if (indexKey < this.inventory.totals.timersFrom) this.#setTimersFrom(indexKey);
     }
     if (expired === this.#nextExpiry) this.#nextExpiry = undefined;
     else if (expires !== 0 && this.#nextExpiry !== undefined) {
@@ -543,7 +548,7 @@ function checkMatch(
   );
 }
 
-function isLogged(change: LoggedChange | CatalogChange): change is LoggedChange {
+function isLogged(change: LoggedChange | InventoryChange): change is LoggedChange {
   return "change" in change;
 }
 

@@ -2,7 +2,7 @@ import type { CollectionLimit, CollectionRef } from "./operation.ts";
 import { counterKey, type Key } from "./table.ts";
 
 /**
- * A collection in the catalog of the store. Clearing a collection replaces this record with a
+ * A collection in the inventory of the store. Clearing a collection replaces this record with a
  * record that has a new `id`.
  */
 export interface StoredCollection extends CollectionRef {
@@ -39,13 +39,13 @@ export interface AgeIndex {
   readonly missingFrom?: Key | undefined;
 }
 
-/** Queues and event logs have an index of their own in the catalog, because data nodes keep examining them. */
+/** Queues and event logs have an index of their own in the inventory, because data nodes keep examining them. */
 export function isQueueOrLog({ kind }: Pick<CollectionRef, "kind">): boolean {
   return kind === "queue" || kind === "event-log";
 }
 
-/** The records of a collection in the catalog. They count too, or empty collections could fill a data node. */
-export function catalogFootprint({ name, kind, codec }: CollectionRef): Footprint {
+/** The records of a collection in the inventory. They count too, or empty collections could fill a data node. */
+export function inventoryFootprint({ name, kind, codec }: CollectionRef): Footprint {
   const records = isQueueOrLog({ kind }) ? 3 : 2;
   return { records, recordBytes: records * name.length + codec.length };
 }
@@ -55,7 +55,7 @@ const noTies: readonly string[] = [];
 /** The record of a new collection without a limit. */
 export function emptyCollection(ref: CollectionRef, id: number): StoredCollection {
   const { name, kind, codec } = ref;
-  const { records, recordBytes } = catalogFootprint(ref);
+  const { records, recordBytes } = inventoryFootprint(ref);
   return {
     name,
     kind,

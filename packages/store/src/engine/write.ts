@@ -2,10 +2,10 @@ import { spareBytes, spareTicketShare } from "../config.ts";
 import type { Head } from "./head.ts";
 import type {
   Call,
-  CatalogQuery,
   CollectionInfo,
   CollectionRef,
   EndedLease,
+  InventoryQuery,
   Kind,
   Payer,
   WriteContext,
@@ -84,7 +84,7 @@ export class Write implements WriteContext, WithMoves {
     return this.#target.reservations;
   }
 
-  collections(query: CatalogQuery): readonly CollectionInfo[] {
+  collections(query: InventoryQuery): readonly CollectionInfo[] {
     return this.#target.store.list(query);
   }
 

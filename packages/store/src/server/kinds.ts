@@ -1,7 +1,7 @@
 import { listKind } from "../collections/list/operations.ts";
 import { cellKind, mapKind, onceKind, setKind } from "../collections/map/operations.ts";
 import { priorityQueueKind } from "../collections/priority-queue/operations.ts";
-import { catalogKind } from "../engine/common-operations.ts";
+import { inventoryKind } from "../engine/common-operations.ts";
 import { holderKind, leaseKind } from "../engine/lock/ending-operations.ts";
 import { lockKind } from "../engine/lock/operations.ts";
 import type { Kind } from "../engine/operation.ts";
@@ -17,7 +17,7 @@ import { toolsKind } from "./tools/operations.ts";
  */
 export const builtInKinds: readonly Kind[] = [
   // mosaik's own
-  catalogKind,
+  inventoryKind,
   leaseKind,
   holderKind,
   lockKind,

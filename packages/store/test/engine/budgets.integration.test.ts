@@ -200,7 +200,7 @@ function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
         call(locksCollection, claimLock, { name: holder, lease: id, mayWait: true }),
       ]);
   switch (collection.kind) {
-    case "catalog":
+    case "inventory":
       return page.map((key) =>
         call({ ...of("queue"), name: `subject${nameOf(key)}` }, createCollection, null),
       );

@@ -10,8 +10,8 @@ import {
   type WriteFrame,
 } from "../../src/engine/commands.ts";
 import {
-  catalogCollection,
   commonOperations,
+  inventoryCollection,
   readPage,
 } from "../../src/engine/common-operations.ts";
 import { memoryEngine } from "../../src/engine/engine.ts";
@@ -48,7 +48,7 @@ const writes = [
     ),
   ],
   [
-    call(catalogCollection, reserveKeys, {
+    call(inventoryCollection, reserveKeys, {
       id: 1,
       collections: [
         {
@@ -60,7 +60,7 @@ const writes = [
         },
       ],
     }),
-    call(catalogCollection, endReservation, 2),
+    call(inventoryCollection, endReservation, 2),
   ],
 ].map(encodeWrite);
 const reads = [

@@ -185,7 +185,7 @@ describe("the state machine of the key space", () => {
     expect(subject.content()).toEqual([["nail", 1]]);
     expect(subject.machine.store.list({ limit: 10 })).toEqual(before);
     expect(subject.machine.store.nextExpiry).toBe(1_500);
-    const totals = () => subject.machine.store.catalog.totals;
+    const totals = () => subject.machine.store.inventory.totals;
     expect(totals()).toMatchObject({ collections: 1, entries: 1, bytes: 5 });
     expect(subject.write(...calls)).toEqual(["ok"]);
     expect(totals()).toMatchObject({ collections: 2, entries: 2, bytes: 8 });
@@ -389,7 +389,7 @@ describe("the state machine of the key space", () => {
     expect(input.value.buffer).toBe(bytes.buffer);
   });
 
-  test("has the same state whichever collections are in the cache of its catalog", () => {
+  test("has the same state whichever collections are in the cache of its inventory", () => {
     const count = cachedCollectionsMax + 100;
     const carts = Array.from({ length: count }, (_, at) => ({ ...prices, name: `cart ü${at}` }));
     const [warm, cold] = [new Subject(), new Subject()];

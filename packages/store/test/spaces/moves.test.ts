@@ -98,7 +98,7 @@ class Space {
   }
 
   tiesOf(name: string): readonly string[] | undefined {
-    return this.machine.store.catalog.peek(name)?.ties;
+    return this.machine.store.inventory.peek(name)?.ties;
   }
 }
 
@@ -153,7 +153,7 @@ test("the source can forget the largest set of queues with schedules", () => {
   const id = space.freeze(...names);
   space.step(commitMove, id);
   space.step(forgetSet, id);
-  expect(space.machine.store.catalog.totals.collections).toBe(0);
+  expect(space.machine.store.inventory.totals.collections).toBe(0);
 });
 
 describe("the target", () => {

@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { Transaction } from "../../src/client/transaction/transaction.ts";
 import { defineMap } from "../../src/collections/map/map.ts";
 import { reservationLimits, reservationMs } from "../../src/config.ts";
-import { catalogCollection } from "../../src/engine/common-operations.ts";
+import { inventoryCollection } from "../../src/engine/common-operations.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import { call } from "../../src/engine/operation.ts";
 import {
@@ -63,7 +63,7 @@ async function holdHome(node: Client): Promise<void> {
 
 function reserve({ data }: Client, id: number, name: string) {
   const collections = [{ name, spans: [["", null] as const] }];
-  return data.client.run(call(catalogCollection, reserveKeys, { id, collections }));
+  return data.client.run(call(inventoryCollection, reserveKeys, { id, collections }));
 }
 
 describe("a transaction that keeps losing", () => {
@@ -207,6 +207,6 @@ test("a write goes on if its data node sees a reservation begin and end in one t
     const counting = views.increment("home");
     await cluster.sleep(20);
     settled.mockRestore();
-    await holder.data.client.run(call(catalogCollection, endReservation, 1));
+    await holder.data.client.run(call(inventoryCollection, endReservation, 1));
     expect(await cluster.within(reservationMs, counting)).toBe(1);
   }));

@@ -12,7 +12,7 @@ import {
 import * as v from "valibot";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
-import { listMatching } from "./catalog.ts";
+import { listMatching } from "./inventory.ts";
 import { reachSpaces } from "./spaces.ts";
 
 const entriesPerPage = 50;

@@ -1,9 +1,9 @@
 import { listSchedulesIn } from "@mosaik/store/tools";
 import * as v from "valibot";
 import { defineQuery } from "../procedure.ts";
-import { scanCatalog } from "./catalog.ts";
 import { hasEntries } from "./collections.ts";
 import { listAllLocks } from "./coordination.ts";
+import { scanInventory } from "./inventory.ts";
 import { reachSpaces } from "./spaces.ts";
 
 /** How many of the largest collections, queues and event logs are listed. */
@@ -15,8 +15,8 @@ export const featureProcedures = {
     v.object({}),
     async (_, context) => {
       const [collections, queuesAndLogs] = await Promise.all([
-        scanCatalog(context, "all", hasEntries),
-        scanCatalog(context, "queues-and-logs"),
+        scanInventory(context, "all", hasEntries),
+        scanInventory(context, "queues-and-logs"),
       ]);
       const all = [...collections.records, ...queuesAndLogs.records];
       return {
@@ -36,8 +36,8 @@ export const featureProcedures = {
       if (silentSpaces.length > 0)
         return { collections: true, queues: true, logs: true, locks: true, schedules: true };
       const [collections, { records, isCut }, { locks }, firstSchedules] = await Promise.all([
-        scanCatalog(context, "all", hasEntries, 1),
-        scanCatalog(context, "queues-and-logs"),
+        scanInventory(context, "all", hasEntries, 1),
+        scanInventory(context, "queues-and-logs"),
         listAllLocks(context),
         Promise.all(
           spaces.map((space) => listSchedulesIn(node.data.client, space, { signal }).next()),

@@ -3,7 +3,7 @@ import { openLogByName } from "@mosaik/store/tools";
 import * as v from "valibot";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
-import { listMatching } from "./catalog.ts";
+import { listMatching } from "./inventory.ts";
 
 const eventsPerPage = 25;
 /** The most characters of an event's value in a table, and of a single event. */

@@ -12,7 +12,7 @@ import * as v from "valibot";
 import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
-import { listMatching } from "./catalog.ts";
+import { listMatching } from "./inventory.ts";
 
 /** One call reads the history or the failures of at most this many queues, because each costs a few reads. */
 const detailedMax = 64;

@@ -27,7 +27,7 @@ import {
   reservationMs,
   transactionTimeoutMs,
 } from "../../config.ts";
-import { catalogCollection } from "../../engine/common-operations.ts";
+import { inventoryCollection } from "../../engine/common-operations.ts";
 import type { CollectionKeys } from "../../engine/head.ts";
 import { type Call, call } from "../../engine/operation.ts";
 import { bytesOfKeys } from "../../engine/reservations.ts";
@@ -234,7 +234,7 @@ async function runAttempts<Value>(
     conflicts.hasIncremented ||= attempt.hasIncremented(conflict);
     // A reservation that runs out before the commit would delay others for nothing.
     wanted = isShort ? keysToReserve(attempt, conflicts.lostCommits) : [];
-    home = client.at(attempt.collections[0] ?? catalogCollection);
+    home = client.at(attempt.collections[0] ?? inventoryCollection);
     const backoff = conflictBackoff(clock.monotonic() - startedMs, timeoutMs);
     pauseMs = backoffMs(backoff, ++conflicts.count, random);
   }

@@ -11,7 +11,7 @@ import type { DiskEngine } from "./disk-engine.ts";
 export type DataEngine = (files: MachineFiles) => Promise<DiskEngine>;
 
 /**
- * The state machine of the key space on the disk engine. The entries and the catalog stay on the disk. The head and the
+ * The state machine of the key space on the disk engine. The entries and the inventory stay on the disk. The head and the
  * sessions are in memory, and each checkpoint stores them in the chunks that a snapshot begins with.
  */
 export class DiskMachine
@@ -49,7 +49,7 @@ export class DiskMachine
   }
 
   get stateBytes(): number {
-    return this.store.catalog.totals.bytes;
+    return this.store.inventory.totals.bytes;
   }
 
   checkpoint(record: Uint8Array): Promise<void> {

@@ -153,7 +153,7 @@ export class Moves {
   /** Whether anything of a subject is stored here. */
   has(subject: Subject, context: Pick<ReadContext, "table">): boolean {
     if (subject.sort !== "collection") return this.#registry.stores(subject, context);
-    return this.store.catalog.peek(ownerOf(subject.name)) !== undefined;
+    return this.store.inventory.peek(ownerOf(subject.name)) !== undefined;
   }
 
   /** Begins, advances or ends the current move. */
@@ -189,7 +189,7 @@ export class Moves {
     for (const unit of units) {
       const collection = unit.startsWith(reservedPrefix)
         ? undefined
-        : this.store.catalog.open(unit);
+        : this.store.inventory.open(unit);
       if (collection === undefined) continue;
       for (const tie of ties) {
         if (tie !== unit && !collection.ties.includes(tie))

@@ -19,7 +19,7 @@ export const subjectLayout: Layout<Subject> = layout.struct({
 
 /** Tells where a subject is. Any grant for the subject is enough. */
 export const findWhereabouts: ReadOperation<Subject, Whereabouts> = defineRead({
-  name: "catalog.where",
+  name: "inventory.where",
   needs: (subject) => [needToFind(subject)],
   input: subjectLayout,
   output: layout.variant("kind", {

@@ -9,7 +9,7 @@ import {
   turnLimits,
 } from "../../config.ts";
 import type { CommandResult, FrameFailure, Stamp, WriteFrame } from "../../engine/commands.ts";
-import { catalogCollection } from "../../engine/common-operations.ts";
+import { inventoryCollection } from "../../engine/common-operations.ts";
 import { unlessEngineFails } from "../../engine/engine.ts";
 import type { Reservation } from "../../engine/head.ts";
 import { call, type Requirement } from "../../engine/operation.ts";
@@ -246,7 +246,7 @@ export class ClientLink implements FrameSource {
     const { machine } = this.#server.member;
     const { epoch, now } = machine.head;
     const outcomes = (epoch === 0 ? [] : subjects).flatMap((subject) => {
-      const request = encodeRead(call(catalogCollection, findWhereabouts, subject), undefined);
+      const request = encodeRead(call(inventoryCollection, findWhereabouts, subject), undefined);
       return unlessEngineFails(() => machine.read(request, now, this.#rights.reader)) ?? [];
     });
     if (outcomes.length === subjects.length) this.#link.send({ kind: "found", outcomes });

@@ -54,7 +54,7 @@ export class Reporter implements Disposable {
     const { lastMoves } = machine.head.pastMoves;
     const { role, members } = group.status.value;
     const isVoter = members.some(({ id, voting }) => id === group.me && voting);
-    const { collections, entries, bytes } = machine.store.catalog.totals;
+    const { collections, entries, bytes } = machine.store.inventory.totals;
     const { quota } = machine;
     const { move } = machine.head;
     const [smallest] = machine.head.quota.capacities;

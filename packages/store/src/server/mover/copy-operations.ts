@@ -56,7 +56,7 @@ import {
   stopLeases,
 } from "./operations.ts";
 
-/** A collection with all that its record in the catalog has to take along. */
+/** A collection with all that its record in the inventory has to take along. */
 export interface MovedCollection extends CollectionInfo {
   readonly ties: readonly string[];
   /** The peer against whose quota the record counts, if any. */
@@ -133,7 +133,7 @@ export const readTies: ReadOperation<
   run: (_table, after, context) =>
     context
       .collections({ start: keyAfter(after), limit: moveLimits.tiesPage })
-      .map(({ name }) => [name, movesOf(context).store.catalog.peek(name)?.ties ?? []] as const),
+      .map(({ name }) => [name, movesOf(context).store.inventory.peek(name)?.ties ?? []] as const),
 });
 
 /** Creates a collection at the target, unless it is there. */
@@ -200,7 +200,7 @@ export const readCopy: ReadOperation<PageStart, CopyPage> = defineRead({
   run: (_table, { id, name, start }, context) => {
     const { store } = movesOf(context);
     checkMember(context, id, { sort: "collection", name }, "frozen", "moved");
-    const collection = stored(store.catalog.peek(name));
+    const collection = stored(store.inventory.peek(name));
     let next: CopyCursor | undefined;
     let [count, bytes] = [0, 0];
     const entries = writeBytes((page) => {
@@ -236,7 +236,7 @@ export const writeCopy: WriteOperation<PageStart & { readonly entries: Uint8Arra
     run: (_table, { id, name, start, entries }, context) => {
       const { store, quota } = movesOf(context);
       checkMember(context, id, { sort: "collection", name }, "arriving");
-      const collection = stored(store.catalog.open(name));
+      const collection = stored(store.inventory.open(name));
       if (quota.exceeds(0)) throw quota.refusal(entries.length);
       // What is adopted cannot be undone, so the whole page is decoded first.
       const page: CopiedEntry[] = [];

@@ -3,7 +3,7 @@ import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { checkCollectionName } from "../../client/definition.ts";
 import { nameKey } from "../../client/lock/names.ts";
 import { copyRates, moveLimits } from "../../config.ts";
-import { catalogCollection } from "../../engine/common-operations.ts";
+import { inventoryCollection } from "../../engine/common-operations.ts";
 import { call } from "../../engine/operation.ts";
 import {
   isInSet,
@@ -229,7 +229,7 @@ async function findSource(
       asked.add(space);
       const answer = await client
         .inSpace(space)
-        .run(call(catalogCollection, findWhereabouts, member), wait);
+        .run(call(inventoryCollection, findWhereabouts, member), wait);
       if ("space" in answer) space = answer.space;
       isAbsent = answer.kind === "absent";
     }
@@ -303,7 +303,7 @@ async function findTies(
   const objections: string[] = [];
   for (const [objection, staying] of [...parted].slice(0, moveLimits.names)) {
     // A tie outlasts a collection that was dropped, or that an earlier move has taken away.
-    const { kind } = await source.run(call(catalogCollection, findWhereabouts, staying), wait);
+    const { kind } = await source.run(call(inventoryCollection, findWhereabouts, staying), wait);
     if (kind === "here" || (kind === "absent" && staying.sort !== "collection"))
       objections.push(objection);
   }

@@ -100,14 +100,14 @@ export function collectionsIn(
   { collections }: Pick<MoveSet, "collections">,
 ): StoredCollection[] {
   const moves = movesOf(context);
-  const { catalog } = moves.store;
+  const { inventory } = moves.store;
   const found: StoredCollection[] = [];
   for (const owner of collections) {
     for (const name of [
       owner,
-      ...catalog.namesFrom(owner + companionSeparator, moveLimits.collections),
+      ...inventory.namesFrom(owner + companionSeparator, moveLimits.collections),
     ]) {
-      const collection = catalog.peek(name);
+      const collection = inventory.peek(name);
       if (collection !== undefined) found.push(collection);
     }
     if (found.length <= moveLimits.collections) continue;
@@ -375,7 +375,7 @@ function withEnd(context: WriteContext, end: MoveEnd): MoveEnd[] {
 function dropSet(set: MoveSet, context: WriteContext): void {
   const { store } = movesOf(context);
   for (const found of collectionsIn(context, set)) {
-    const collection = store.catalog.open(found.name) ?? found;
+    const collection = store.inventory.open(found.name) ?? found;
     if (collection.kind === "queue") dropSchedulesOf(collection, context);
     store.drop(collection, context.version);
   }

@@ -1,8 +1,8 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
-import { catalogPages, type Keyspace } from "../../client/keyspace.ts";
+import { inventoryPages, type Keyspace } from "../../client/keyspace.ts";
 import { reservedPrefix } from "../../config.ts";
-import { catalogCollection, dropCollection, probe } from "../../engine/common-operations.ts";
+import { dropCollection, inventoryCollection, probe } from "../../engine/common-operations.ts";
 import { type CollectionInfo, type CollectionRef, call } from "../../engine/operation.ts";
 import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
 import { isQueueOrLog } from "../../engine/stored-collection.ts";
@@ -24,13 +24,13 @@ export async function* listCollections(
   { client }: Pick<Keyspace, "client">,
   options?: WaitOptions & SpaceOptions & { readonly onlyQueuesAndLogs?: boolean | undefined },
 ): AsyncGenerator<CollectionReport[], void> {
-  for await (const page of catalogPages(client, options)) {
+  for await (const page of inventoryPages(client, options)) {
     const reports = await Promise.all(page.map((one) => describeListed(client, one, options)));
     yield reports.filter((report) => report !== null);
   }
 }
 
-/** Describes a record of the catalog. A queue or a log costs a read, and is `null` if it has been dropped since. */
+/** Describes a record of the inventory. A queue or a log costs a read, and is `null` if it has been dropped since. */
 export async function describeListed(
   client: KeyspaceClient,
   collection: CollectionInfo,
@@ -81,7 +81,7 @@ export async function probeSpace(
   { client }: Pick<Keyspace, "client">,
   space: string,
 ): Promise<void> {
-  await client.run(call({ ...catalogCollection, space }, probe, null));
+  await client.run(call({ ...inventoryCollection, space }, probe, null));
 }
 
 /** The read is addressed to the space, and not to the collection, so that it does not wait for a move. */

@@ -1,5 +1,5 @@
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
-import { catalogPages } from "../../client/keyspace.ts";
+import { inventoryPages } from "../../client/keyspace.ts";
 import { reservedPrefix } from "../../config.ts";
 import { isInSet } from "../../engine/spaces/move.ts";
 import { ownerOf, type Subject } from "../../engine/spaces/names.ts";
@@ -57,7 +57,7 @@ async function namesIn(
   const before = await readMove(client, space, options);
   const { locks } = await listLocks({ client }, { ...options, space });
   const subjects: Subject[] = locks.map(({ kind, name }) => ({ sort: kind, name }));
-  for await (const page of catalogPages(client, { ...options, space })) {
+  for await (const page of inventoryPages(client, { ...options, space })) {
     // Companions follow their owners, and mosaik's own collections exist in every space.
     const own = page.filter(
       ({ name }) => name === ownerOf(name) && !name.startsWith(reservedPrefix),

@@ -4,7 +4,7 @@
  *
  * @module
  */
-export { catalogPages } from "../../client/keyspace.ts";
+export { inventoryPages } from "../../client/keyspace.ts";
 export { requestTimeoutMs } from "../../config.ts";
 export { OpaqueValue } from "../../engine/encoding/any-value.ts";
 export type { LockSort } from "../../engine/rights.ts";

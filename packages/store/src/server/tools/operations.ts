@@ -49,7 +49,7 @@ export interface CollectionReport {
   readonly queue?: QueueStatus;
 }
 
-/** Describes a collection by its record in the catalog alone, which is enough unless it is a queue or an event log. */
+/** Describes a collection by its record in the inventory alone, which is enough unless it is a queue or an event log. */
 export function reportOfRecord({ entries, ...stored }: CollectionInfo): CollectionReport {
   // Leaving out the expired entries that are not removed yet could take thousands of steps for each collection.
   const size = stored.kind === "priority-queue" ? countItems(entries) : entries;

@@ -2,8 +2,8 @@
 
 /** A map as the model knows it. */
 export interface ModelMap {
-  /** The size of its two records in the catalog, in bytes. */
-  readonly catalogBytes: number;
+  /** The size of its two records in the inventory, in bytes. */
+  readonly inventoryBytes: number;
   readonly limit: { entries?: number; bytes?: number; whenFull?: "evict" };
   /** Its entries, the one that was written longest ago first. */
   readonly entries: Map<string, ModelEntry>;
@@ -36,8 +36,8 @@ export class Model {
 
   get usedBytes(): number {
     let bytes = 0;
-    for (const { catalogBytes, limit, entries } of this.maps.values()) {
-      bytes += catalogBytes + 2 * overheadBytes;
+    for (const { inventoryBytes, limit, entries } of this.maps.values()) {
+      bytes += inventoryBytes + 2 * overheadBytes;
       for (const { keyBytes, valueBytes, hasTtl } of entries.values()) {
         const records = 1 + Number(hasTtl) + Number(limit.whenFull === "evict");
         bytes += valueBytes + records * (keyBytes + overheadBytes);

@@ -175,7 +175,7 @@ class QuotaRun implements WorkloadRun {
     this.#definitions.set(name, definition);
     const entries = this.#model.maps.get(name)?.entries ?? new Map();
     this.#model.maps.set(name, {
-      catalogBytes: 2 * name.length + definition.codec.length,
+      inventoryBytes: 2 * name.length + definition.codec.length,
       limit,
       entries,
     });

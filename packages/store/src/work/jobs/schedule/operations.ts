@@ -91,7 +91,7 @@ export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = def
     context.checkPlace(ownerOfSchedule(queue, terms.name));
     if (job !== null) {
       context.table(job.queue); // refuses a name that no queue can have
-      // Only a collection in the catalog can be dropped, which is what ends its schedules.
+      // Only a collection in the inventory can be dropped, which is what ends its schedules.
       context.create(job.queue);
       table.put(scheduleKeys.job + id, layout.encode(scheduledJobLayout, job));
     }

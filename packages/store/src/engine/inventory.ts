@@ -3,7 +3,7 @@ import { layout } from "@mosaik/primitives/binary";
 import { cachedCollectionsMax, collectionNameMax, reservedPrefix } from "../config.ts";
 import type { Engine } from "./engine.ts";
 import { enginePrefixes, indexEntry, indexMark, lastIndexId } from "./indexes.ts";
-import { type CatalogQuery, type CollectionInfo, keyLayout } from "./operation.ts";
+import { type CollectionInfo, type InventoryQuery, keyLayout } from "./operation.ts";
 import { limitLayout } from "./requests.ts";
 import {
   emptyCollection,
@@ -13,8 +13,8 @@ import {
 } from "./stored-collection.ts";
 import { counterKey, type Key, prefixRange, readCounter, textKey } from "./table.ts";
 
-/** The numbers that describe the whole catalog. They are kept up to date, so that nobody has to walk through it. */
-interface CatalogTotals {
+/** The numbers that describe the whole inventory. They are kept up to date, so that nobody has to walk through it. */
+interface InventoryTotals {
   /** The last id that was given to a collection or to the index of a cache. */
   lastId: number;
   /** The number of the application's collections and queues. */
@@ -32,9 +32,9 @@ interface CatalogTotals {
   timersFrom: Key;
 }
 
-/** The part of the catalog that is not in the engine. Its size does not depend on the data. */
-export interface CatalogHead {
-  readonly totals: Readonly<CatalogTotals>;
+/** The part of the inventory that is not in the engine. Its size does not depend on the data. */
+export interface InventoryHead {
+  readonly totals: Readonly<InventoryTotals>;
   readonly own: readonly (readonly [name: string, record: Uint8Array])[];
 }
 
@@ -62,8 +62,8 @@ const recordLayout = layout.struct({
  * write {@link open}s the record and changes it in place, and the record returns to the engine when it leaves the cache
  * or the state is captured. The caches differ between data nodes, so no result may depend on them.
  */
-export class CollectionCatalog {
-  readonly totals: CatalogTotals = {
+export class CollectionInventory {
+  readonly totals: InventoryTotals = {
     lastId: lastIndexId,
     collections: 0,
     entries: 0,
@@ -120,14 +120,14 @@ export class CollectionCatalog {
 
   /** A page of the application's collections, sorted by name. */
   list(
-    { start = "", limit, onlyQueuesAndLogs }: CatalogQuery,
+    { start = "", limit, onlyQueuesAndLogs }: InventoryQuery,
     isHidden: (name: string) => boolean,
   ): CollectionInfo[] {
     const page: CollectionInfo[] = [];
     const prefix = onlyQueuesAndLogs ? enginePrefixes.queues : enginePrefixes.collections;
     for (const [key] of this.#engine.scan({ start: textKey(start) }, prefix)) {
       const collection = this.peek(nameOf(key));
-      invariant(collection !== undefined, "the catalog lists stored collections");
+      invariant(collection !== undefined, "the inventory lists stored collections");
       if (isHidden(collection.name)) continue;
       if (page.push(infoOf(collection)) >= limit) break;
     }
@@ -169,7 +169,7 @@ export class CollectionCatalog {
     if (isQueueOrLog(collection)) this.#engine.delete(enginePrefixes.queues + textKey(name));
   }
 
-  /** Whether a record that the current command has opened is still in the catalog. */
+  /** Whether a record that the current command has opened is still in the inventory. */
   holds(collection: StoredCollection): boolean {
     const { name } = collection;
     return (this.#opened.get(name) ?? this.#own.get(name)) === collection;
@@ -186,7 +186,7 @@ export class CollectionCatalog {
   /** Opens the oldest of the caches that have to be tidied. There must be one. */
   openUntidyCache(): StoredCollection {
     const cache = this.openById(this.#firstId("untidyCaches"));
-    invariant(cache !== undefined, "an untidy cache is in the catalog");
+    invariant(cache !== undefined, "an untidy cache is in the inventory");
     return cache;
   }
 
@@ -213,8 +213,8 @@ export class CollectionCatalog {
     }
   }
 
-  /** Brings the engine up to date, and returns the rest of the catalog. Call it only between two commands. */
-  capture(): CatalogHead {
+  /** Brings the engine up to date, and returns the rest of the inventory. Call it only between two commands. */
+  capture(): InventoryHead {
     this.trim(0);
     // Sorted, because the order of the map depends on rollbacks and restores, and equal states must give equal chunks.
     const own = [...this.#own.values()]
@@ -223,8 +223,8 @@ export class CollectionCatalog {
     return { totals: { ...this.totals }, own };
   }
 
-  /** Loads what {@link capture} has returned into a new catalog. */
-  load({ totals, own }: CatalogHead): void {
+  /** Loads what {@link capture} has returned into a new inventory. */
+  load({ totals, own }: InventoryHead): void {
     Object.assign(this.totals, totals);
     for (const [name, record] of own) this.#own.set(name, decodeRecord(name, record));
   }

@@ -1,5 +1,5 @@
 import type { CollectionInfo } from "@mosaik/store";
-import { catalogPages, describeListed } from "@mosaik/store/tools";
+import { describeListed, inventoryPages } from "@mosaik/store/tools";
 import { inspectorLimits } from "../config.ts";
 import type { ProcedureContext } from "../procedure.ts";
 import { reachSpaces } from "./spaces.ts";
@@ -7,8 +7,8 @@ import { reachSpaces } from "./spaces.ts";
 /** Queues and event logs have an index of their own, so no number of other collections can hide them. */
 type Part = "all" | "queues-and-logs";
 
-/** Reads the catalog of each space that answers, until it has `max` records that match or has looked at `scannedMax`. */
-export async function scanCatalog(
+/** Reads the inventory of each space that answers, until it has `max` records that match or has looked at `scannedMax`. */
+export async function scanInventory(
   context: ProcedureContext,
   part: Part,
   matches: (record: CollectionInfo) => boolean = () => true,
@@ -35,7 +35,7 @@ async function scanSpace(
   const records: CollectionInfo[] = [];
   let scanned = 0;
   const options = { onlyQueuesAndLogs: part === "queues-and-logs", space, signal };
-  for await (const page of catalogPages(node.data.client, options)) {
+  for await (const page of inventoryPages(node.data.client, options)) {
     for (const record of page) {
       if (scanned++ === inspectorLimits.scannedMax) return { records, isCut: true };
       if (!matches(record)) continue;
@@ -53,7 +53,12 @@ export async function listMatching(
   matches: (record: CollectionInfo) => boolean,
 ) {
   const { node, signal } = context;
-  const { records, ...scan } = await scanCatalog(context, part, matches, inspectorLimits.listedMax);
+  const { records, ...scan } = await scanInventory(
+    context,
+    part,
+    matches,
+    inspectorLimits.listedMax,
+  );
   const reports = await Promise.all(
     records.map((record) => describeListed(node.data.client, record, { signal })),
   );
