@@ -48,7 +48,10 @@ export function errorCodes({ files, modules }: Repository): Violation[] {
     if (file.startsWith("tooling/tidy/") || file.startsWith("findings/")) continue;
     for (const { 1: code = "", index } of text.matchAll(mention)) {
       if (known.has(code) || systemCode.test(code)) continue;
-      if (file.startsWith("packages/adapters/src/gateway/") && httpCodes.includes(`"${code}"`))
+      if (
+        /^packages\/adapters\/(src|test)\/gateway\//.test(file) &&
+        httpCodes.includes(`"${code}"`)
+      )
         continue;
       report(file, index, `there is no error code ${code}`, `use a code of ${listFile}`);
     }

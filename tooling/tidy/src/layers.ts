@@ -10,6 +10,37 @@ export type Layers = Readonly<Record<string, readonly (readonly string[])[]>>;
  * entry points, lie above all layers.
  */
 export const layers: Layers = {
+  "packages/cli/src/": [
+    ["environment.ts", "error-pages.ts", "errors.ts", "exit.ts", "version.ts"],
+    ["config/"],
+    ["output/"],
+    ["network/"],
+    ["terminal/", "inspector/"],
+    ["commands/"],
+  ],
+  "packages/groups/src/": [
+    ["raft/"],
+    [
+      "storage/",
+      "config.ts",
+      "define-machine.ts",
+      "group-key.ts",
+      "groups.ts",
+      "machine-definition.ts",
+      "machine-versions.ts",
+      "persistent-machine.ts",
+      "state-machine.ts",
+      "version.ts",
+      "wire.ts",
+      "write-buffers.ts",
+    ],
+    ["peers/"],
+    ["snapshots/"],
+    ["replica/"],
+    ["client/"],
+    ["member/"],
+    ["backup/"],
+  ],
   "packages/store/src/": [
     ["engine/", "config.ts", "version.ts"],
     ["client/"],
