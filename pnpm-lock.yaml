@@ -738,9 +738,6 @@ importers:
       effect:
         specifier: 4.2.1
         version: 4.2.1
-      msgpackr:
-        specifier: 2.1.3
-        version: 2.1.3
       superjson:
         specifier: 2.2.6
         version: 2.2.6
@@ -4720,9 +4717,6 @@ packages:
   msgpackr-extract@3.0.7:
     resolution: {integrity: sha512-/dOQboWnkR1cjm88XyH/cGSivECGgyQu3814+bNUAq5wACQC8Ya/CViB9WApvWJ5Hya/JJQQmUeBFOZj8MLjGA==}
     hasBin: true
-
-  msgpackr@2.1.3:
-    resolution: {integrity: sha512-C8pQ8SJjwH9C9JiCe5asXWvJC3melOxMuBj7vpTY95096ay6r1wPXG0XN56wMaRpzRPE3hdf4ufukia/j+beKQ==}
 
   msgpackr@2.1.4:
     resolution: {integrity: sha512-TvP18sX5U3MXoHHSUZen/FagaNTEJObyb8OlnJcNbqN6Ux/oCwYJrHhCOzi31bItyW/Efz1IDnRDKQ23j4ZuvA==}
@@ -9589,10 +9583,6 @@ snapshots:
       '@msgpackr-extract/msgpackr-extract-linux-x64': 3.0.7
       '@msgpackr-extract/msgpackr-extract-win32-x64': 3.0.7
     optional: true
-
-  msgpackr@2.1.3:
-    optionalDependencies:
-      msgpackr-extract: 3.0.7
 
   msgpackr@2.1.4:
     optionalDependencies:

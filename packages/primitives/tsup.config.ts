@@ -3,7 +3,6 @@ import { lazyBuiltins, library } from "../../tooling/config/tsup.shared.ts";
 
 const entries = {
   index: "src/index.ts",
-  msgpack: "src/msgpack.ts",
   binary: "src/binary/index.ts",
   cron: "src/cron.ts",
   "sorted-tree": "src/sorted-tree.ts",
@@ -19,8 +18,6 @@ const entries = {
 const builtIn = [
   // It exports only for `import`, and tsx turns our imports into `require` in a CommonJS project.
   "cborg",
-  // Its optional native part has an install script, for which pnpm would refuse the installation.
-  "msgpackr",
 ];
 
 export default defineConfig({

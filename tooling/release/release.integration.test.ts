@@ -90,7 +90,7 @@ describe("the SBOMs of a release", () => {
   }
 
   it("list what is bundled into a package and into those that it needs, and nothing else", async () => {
-    const bundled = ["cborg", "msgpackr", "libp2p", "@libp2p/tls", "ws", "dns-packet"];
+    const bundled = ["cborg", "libp2p", "@libp2p/tls", "ws", "dns-packet"];
     expect(await listedFor("mosaik")).toEqual(expect.arrayContaining([...bundled, "croner"]));
     expect(await listedFor("mosaik")).not.toContain("preact");
     expect(await listedFor("@mosaik/cli")).toEqual(expect.arrayContaining([...bundled, "preact"]));

@@ -21,19 +21,6 @@ export const plainValue = treeOf(
   fc.oneof(text, number, fc.boolean(), fc.constant(null), fc.uint8Array()),
 );
 
-/** Further values that MessagePack keeps. */
-export const packableValue = treeOf(
-  fc.oneof(
-    text,
-    number,
-    fc.boolean(),
-    fc.constantFrom(null, undefined, NaN, Infinity, -Infinity),
-    fc.uint8Array(),
-    fc.date({ noInvalidDate: true }),
-    fc.bigInt({ min: -(2n ** 63n), max: 2n ** 64n - 1n }),
-  ),
-);
-
 const url = fc.webUrl().map((address) => new URL(address));
 const error = fc
   .record({ name: fc.constantFrom("Error", "TypeError", "Own"), message: fc.string() })

@@ -865,7 +865,7 @@ function codecOption() {
   return new Option(
     "--codec <codec>",
     "encoding of items (default: the codec that the stream's nodes use)",
-  ).choices(["superjson", "json", "msgpack", "raw"] as const);
+  ).choices(["superjson", "json", "raw"] as const);
 }
 
 function spacesOption() {

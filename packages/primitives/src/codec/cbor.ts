@@ -14,9 +14,8 @@ import {
 
 /**
  * A codec for canonical CBOR (RFC 8949, section 4.2), in which each value has exactly one encoding.
- * mosaik uses it for everything that is signed or hashed. It is slower than MessagePack. It
- * supports finite numbers, strings, bytes, booleans, `null`, arrays and plain objects, and leaves
- * out properties that are `undefined`.
+ * mosaik uses it for everything that is signed or hashed. It supports finite numbers, strings,
+ * bytes, booleans, `null`, arrays and plain objects, and leaves out properties that are `undefined`.
  */
 export const cborCodec: Codec = {
   id: "cbor/1",

@@ -1,5 +1,4 @@
 import { cborCodec, encodeUtf8, jsonCodec, superjsonCodec } from "@mosaik/primitives";
-import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { describe, expect, it } from "vitest";
 import { type Decode, decodeTotally } from "./total.ts";
 
@@ -45,12 +44,6 @@ describe("a depth bomb is refused in no time", () => {
     );
   });
 
-  it("in MessagePack, as arrays and as maps", () => {
-    defuse(msgpackCodec.decode, repeat([0x91], levels));
-    defuse(msgpackCodec.decode, repeat([0x81, 0xa1, 0x61], levels));
-    defuse(msgpackCodec.decode, repeat([0xdd, 0, 0, 0, 1], levels));
-  });
-
   it("in CBOR, as arrays, maps and tags", () => {
     defuse(cborCodec.decode, repeat([0x81], levels));
     defuse(cborCodec.decode, repeat([0xa1, 0x61, 0x61], levels));
@@ -62,15 +55,6 @@ describe("a depth bomb is refused in no time", () => {
 describe("a length that lies is refused before anything is allocated", () => {
   const lie = [0xff, 0xff, 0xff, 0xff];
   const rest = new Array<number>(1000).fill(0);
-
-  it("in MessagePack: arrays, maps, texts, bytes and extensions", () => {
-    for (const token of [0xdd, 0xdf, 0xdb, 0xc6, 0xc9]) {
-      defuse(msgpackCodec.decode, Uint8Array.from([token, ...lie]));
-      defuse(msgpackCodec.decode, Uint8Array.from([token, ...lie, ...rest]));
-    }
-    // Arrays that each ask for all that is left, one inside the other.
-    defuse(msgpackCodec.decode, repeat([0xdc, 0xff, 0xff], 40_000));
-  });
 
   it("in CBOR: arrays, maps, texts and bytes", () => {
     for (const token of [0x9a, 0xba, 0x7a, 0x5a]) {

@@ -16,12 +16,11 @@ import {
   streamId,
   superjsonCodec,
 } from "@mosaik/primitives";
-import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { ed25519 } from "@mosaik/primitives/system";
 import fc from "fast-check";
 import * as v from "valibot";
 import { describe, expect, inject, it } from "vitest";
-import { annotated, cborPieces, jsonPieces, msgpackPieces, mutated } from "./hostile.ts";
+import { annotated, cborPieces, jsonPieces, mutated } from "./hostile.ts";
 import { type Decode, decodeTotally } from "./total.ts";
 
 const runs = inject("fuzzCases");
@@ -38,7 +37,6 @@ const dated = {
   u: undefined,
 };
 const typed = { bytes: Uint8Array.of(1, 2, 3), error: new Error("e", { cause: -0 }), n: [NaN] };
-const packable = { at: new Date(1.7e12 + 1), big: 5n, u: undefined, bytes: Uint8Array.of(1, 2) };
 
 const Ping = defineMessage("ping", {
   bytesMax: 128,
@@ -65,11 +63,6 @@ const cases: Record<string, Case> = {
     decode: superjsonCodec.decode,
     valid: encoded(superjsonCodec, dated, typed),
     pieces: fc.oneof(annotated, jsonPieces),
-  },
-  msgpack: {
-    decode: msgpackCodec.decode,
-    valid: encoded(msgpackCodec, packable),
-    pieces: msgpackPieces,
   },
   cbor: { decode: cborCodec.decode, valid: encoded(cborCodec), pieces: cborPieces },
   raw: { decode: rawCodec.decode, valid: [encodeUtf8("raw")], pieces: cborPieces },

@@ -1,6 +1,5 @@
 import { discovery } from "@mosaik/discovery";
 import { type Codec, jsonCodec, rawCodec, superjsonCodec } from "@mosaik/primitives";
-import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { defineStream, type StreamDefinition, type Streams, streams } from "@mosaik/streams";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import type { InspectFlags } from "../../config/options.ts";
@@ -24,7 +23,6 @@ export function startStreamNode(init: BaseInit): Promise<StreamNode> {
 const codecs = {
   superjson: superjsonCodec,
   json: jsonCodec,
-  msgpack: msgpackCodec,
   raw: rawCodec,
 } as const;
 
