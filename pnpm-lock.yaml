@@ -725,6 +725,9 @@ importers:
       sorted-btree:
         specifier: ^2.1.0
         version: 2.1.0
+      superjson:
+        specifier: ^2.2.7
+        version: 2.2.7
     devDependencies:
       arktype:
         specifier: 3.0.7
@@ -738,9 +741,6 @@ importers:
       effect:
         specifier: 4.2.1
         version: 4.2.1
-      superjson:
-        specifier: 2.2.6
-        version: 2.2.6
       valibot:
         specifier: 1.6.0
         version: 1.6.0(typescript@6.0.3)
@@ -5398,8 +5398,8 @@ packages:
     resolution: {integrity: sha512-mJiVjfd2vokfDxsQPOwJ/PtanO87LhpYY88ubI5dUB1Ab58Txbyje3+jpm+/83R/fevaq/107NNhtYBLuoTrFg==}
     engines: {node: '>=10'}
 
-  superjson@2.2.6:
-    resolution: {integrity: sha512-H+ue8Zo4vJmV2nRjpx86P35lzwDT3nItnIsocgumgr0hHMQ+ZGq5vrERg9kJBo5AWGmxZDhzDo+WVIJqkB0cGA==}
+  superjson@2.2.7:
+    resolution: {integrity: sha512-QK/H+tosbovdRvIuGqcWn8g3IxPZY7B8ZPowCAmWsV8bPvCk+bGMlZt90C4AxZjnzMO2WBRDacr1+0i1AOy/5g==}
     engines: {node: '>=16'}
 
   supports-color@10.2.2:
@@ -10423,7 +10423,7 @@ snapshots:
     dependencies:
       copy-anything: 3.0.5
 
-  superjson@2.2.6:
+  superjson@2.2.7:
     dependencies:
       copy-anything: 4.1.5
 

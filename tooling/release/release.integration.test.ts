@@ -91,7 +91,9 @@ describe("the SBOMs of a release", () => {
 
   it("list what is bundled into a package and into those that it needs, and nothing else", async () => {
     const bundled = ["cborg", "libp2p", "@libp2p/tls", "ws", "dns-packet"];
-    expect(await listedFor("mosaik")).toEqual(expect.arrayContaining([...bundled, "croner"]));
+    expect(await listedFor("mosaik")).toEqual(
+      expect.arrayContaining([...bundled, "croner", "superjson"]),
+    );
     expect(await listedFor("mosaik")).not.toContain("preact");
     expect(await listedFor("@mosaik/cli")).toEqual(expect.arrayContaining([...bundled, "preact"]));
     expect(await listedFor("@mosaik/primitives")).not.toContain("libp2p");

@@ -21,6 +21,9 @@ export const plainValue = treeOf(
   fc.oneof(text, number, fc.boolean(), fc.constant(null), fc.uint8Array()),
 );
 
+/** Values of JSON with dates anywhere in them. */
+export const datedValue = treeOf(fc.oneof(text, number, fc.date({ noInvalidDate: true })));
+
 const url = fc.webUrl().map((address) => new URL(address));
 const error = fc
   .record({ name: fc.constantFrom("Error", "TypeError", "Own"), message: fc.string() })

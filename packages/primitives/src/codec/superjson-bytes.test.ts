@@ -37,7 +37,7 @@ describe("values of another realm, as under jest", () => {
 describe("bytes in the default codec", () => {
   it("add about a hundred bytes to a value, whatever their length", () => {
     const photo = { name: "cat.jpg", data: new Uint8Array(65_536).fill(200) };
-    expect(superjsonCodec.encode(photo).byteLength).toBe(65_536 + 107);
+    expect(superjsonCodec.encode(photo).byteLength).toBe(65_536 + 116);
     expect(Buffer.compare(roundTrip(photo).data, photo.data)).toBe(0);
   });
 
@@ -98,8 +98,9 @@ describe("bytes in the default codec", () => {
 
   it("are refused unless the references add up to the bytes that were sent", () => {
     const detailOf = (references: unknown[], type = "Uint8Array"): string => {
-      const values = { ...references.map(() => [["bytes", type]]) };
-      const text = encodeUtf8(JSON.stringify({ json: references, meta: { values, v: 1 } }));
+      const values = { ...references.map(() => [["custom", "bytes"]]) };
+      const json = references.map((reference) => [type, reference].flat());
+      const text = encodeUtf8(JSON.stringify({ json, meta: { values, v: 1 } }));
       const bytes = concatBytes(Uint8Array.of(0, 0, 0, 0, text.length), text, new Uint8Array(4));
       const decoded = superjsonCodec.decode(bytes);
       return decoded.ok ? "ok" : String(decoded.error.detail);

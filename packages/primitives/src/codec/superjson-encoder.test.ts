@@ -56,7 +56,8 @@ describe("the superjson encoder", () => {
 
   it("refuses what superjson would write as something else", () => {
     const named = Object.assign(new Error("e"), { name: 5 });
-    for (const value of [() => {}, Symbol("s"), named, 10n ** 20_000n]) {
+    const numbered = Object.assign(new Error("e"), { message: 5 });
+    for (const value of [() => {}, Symbol("s"), named, numbered, 10n ** 20_000n]) {
       expect(detailOf(value)).toBe("unencodable");
     }
     expect(detailOf([{ toJSON: () => undefined }])).toBe("ok");

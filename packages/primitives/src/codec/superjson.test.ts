@@ -32,7 +32,7 @@ describe("superjson", () => {
     );
   });
 
-  it("keeps the items of a Set in place that are met again, which superjson swaps", () => {
+  it("keeps the items of a Set in place that are met again", () => {
     const [first, second] = [{ n: 1 }, { n: 2 }];
     const value = { all: new Set([first, second]), first, second };
     expect(roundTrip(value)).toEqual(value);
@@ -74,6 +74,17 @@ describe("superjson", () => {
     const decoded = superjsonCodec.decode(encodeUtf8(text));
     const value = { a: shared, b: new Set([shared, { other: 1n }]) };
     expect(decoded).toEqual({ ok: true, value });
+  });
+
+  it("never applies referentialEqualities", () => {
+    const shared = { at: new Date(5) };
+    const decoded = superjsonCodec.decode(encodeUtf8(SuperJSON.stringify([shared, shared])));
+    expect(decoded).toEqual({ ok: true, value: [shared, shared] });
+    expect(decoded.ok && new Set(decoded.value as unknown[]).size).toBe(2);
+  });
+
+  it("writes an object with a toJSON method as its result, whatever its fields hold", () => {
+    expect(roundTrip([{ at: new Date(5), toJSON: () => "five" }])).toEqual(["five"]);
   });
 
   it("brings an object met twice back as two", () => {
@@ -148,6 +159,7 @@ describe("revive", () => {
   it("revives each kind only from what its writer makes of it", () => {
     const kinds = {
       bigint: [5, "0x10", "1.5", "", " 1", "1n", "9".repeat(20_000), [1], null],
+      undefined: [5, "", {}],
       number: [5, "5", "nan", null, {}],
       Date: [5, "x", null, ["2020"], {}],
       regexp: [5, "/(/", "/a/zz", null],

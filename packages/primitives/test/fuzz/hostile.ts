@@ -32,7 +32,7 @@ const path = fc
 const kind = fc.constantFrom<unknown>(
   ...["undefined", "bigint", "number", "Date", "regexp", "URL", "Error", "set", "map", "x", null],
   ...["Uint8Array", "Float64Array", "Buffer", "Object"].map((name) => ["typed-array", name]),
-  ...["Uint8Array", "Float64Array", "Buffer", "ArrayBuffer"].map((name) => ["bytes", name]),
+  ["custom", "bytes"],
   ...[["class", "Object"], ["symbol", "iterator"], ["custom", "x"], ["__proto__"]],
 );
 const tree = fc.letrec<{ tree: unknown }>((tie) => ({
@@ -46,7 +46,9 @@ const tree = fc.letrec<{ tree: unknown }>((tie) => ({
 const slot = fc.constantFrom<unknown>(
   ...["1", "NaN", "-0", "/x/g", "2020-01-01T00:00:00.000Z", "https://a.example/", 4e9, null, true],
   ...[[], ["1", "1"], [["a", "1"]], { a: "1" }, { name: "n", message: "m" }, { length: 4e9 }],
-  ...["00ff", [0, 0], [0, 4e9], [-1, 1]],
+  ...["Uint8Array", "Float64Array", "Buffer", "ArrayBuffer"].flatMap((type) =>
+    [["00ff"], [0, 0], [0, 4e9], [-1, 1]].map((place) => [type, ...place]),
+  ),
 );
 const equalities = fc.dictionary(path, fc.array(path, { maxLength: 3 }), { maxKeys: 3 });
 

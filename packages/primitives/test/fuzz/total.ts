@@ -10,7 +10,7 @@ const kinds = new Set<unknown>([
   null,
   ...guarded,
   ...[RegExp, URL, Int8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array].map(proto),
-  ...[Uint32Array, Float32Array, Float64Array, Buffer].map(proto),
+  ...[Uint32Array, Float32Array, Float64Array, Buffer, ArrayBuffer].map(proto),
 ]);
 const untouched = guarded.map(describe);
 

@@ -1,0 +1,297 @@
+// The superjson library converts the types that JSON lacks. It trusts its input, so this file checks each value before
+// the library writes it, and each annotation before the library applies it.
+
+import { SuperJSON, type SuperJSONResult } from "superjson";
+import { decodeHex } from "../bytes.ts";
+import { MosaikError } from "../error.ts";
+import { type Binary, binaryTypeOf, createBinary, isBinary, viewBytes } from "./binary.ts";
+import {
+  builtInTypeOf,
+  codecDepthMax,
+  forbiddenKey,
+  isForbiddenKey,
+  isPlainObject,
+  isSuspect,
+  throwIfBadShape,
+  throwIfOpaque,
+  tooDeep,
+} from "./codec.ts";
+import { serializeDates } from "./superjson-dates.ts";
+
+/** Takes the bytes of binary values, and returns what stands for them in the text. */
+export interface BytesSink {
+  add(bytes: Uint8Array): readonly [offset: number, length: number] | readonly [hex: string];
+}
+
+/** Returns a copy of the bytes at a place that a {@link BytesSink} has named. */
+export interface BytesSource {
+  take(offset: unknown, length: unknown): Uint8Array<ArrayBuffer>;
+}
+
+/** What the library sees in place of a binary value: its type, and what the {@link BytesSink} returned. */
+class BytesReference {
+  readonly json: (string | number)[];
+
+  constructor(json: (string | number)[]) {
+    this.json = json;
+  }
+}
+
+/** A private instance, which knows none of the classes that the application registers with superjson. */
+const library = /* @__PURE__ */ createLibrary();
+
+function createLibrary(): SuperJSON {
+  // With `dedupe`, a value could not be read without its `referentialEqualities`.
+  const instance = new SuperJSON({ dedupe: false });
+  instance.registerCustom<BytesReference, BytesReference["json"]>(
+    {
+      isApplicable: (value) => value instanceof BytesReference,
+      serialize: ({ json }) => json,
+      deserialize: (json) => new BytesReference(json),
+    },
+    "bytes",
+  );
+  return instance;
+}
+
+/** The most digits of a bigint. Parsing more takes over a millisecond, and the time grows faster than their number. */
+const bigintDigitsMax = 16_384;
+
+/**
+ * The text of a value in superjson, without `referentialEqualities`, because values are trees.
+ *
+ * @throws `INVALID_VALUE` if the text would not decode to the value.
+ */
+export function annotate(value: unknown, sink: BytesSink): string {
+  const dated = serializeDates(value);
+  if (dated !== undefined) return envelope(JSON.stringify(dated.json), dated.values);
+  const normalizer = new Normalizer(sink);
+  const { json, meta } = library.serialize(normalizer.visit(value, codecDepthMax));
+  const text: string | undefined = JSON.stringify(json);
+  if (text === undefined) throw unencodable("this value");
+  // Nothing has checked what a `toJSON` method returns, so the text is checked instead.
+  if (normalizer.callsToJson && isSuspect(text)) throwIfBadShape(JSON.parse(text));
+  return envelope(text, meta?.values);
+}
+
+function envelope(text: string, values: unknown): string {
+  if (values === undefined) return `{"json":${text}}`;
+  return `{"json":${text},"meta":{"values":${JSON.stringify(values)},"v":1}}`;
+}
+
+/**
+ * Copies a value into a tree that the library writes without loss, or refuses it. The library does not look into
+ * instances of classes, and does not recognize the objects of another realm, which are common under Jest.
+ */
+class Normalizer {
+  callsToJson = false;
+  readonly #sink: BytesSink;
+
+  constructor(sink: BytesSink) {
+    this.#sink = sink;
+  }
+
+  visit(value: unknown, depthLeft: number): unknown {
+    if (typeof value === "bigint" && String(value).length > bigintDigitsMax) {
+      throw unencodable(`a bigint with more than ${bigintDigitsMax} digits`);
+    }
+    if (typeof value !== "object" || value === null) return value;
+    if (depthLeft === 0) throw tooDeep();
+    return this.#object(value, depthLeft - 1);
+  }
+
+  #object(value: object, depthLeft: number): unknown {
+    if (Array.isArray(value)) return this.#items(value, depthLeft);
+    if (isPlainObject(value) && !hasToJson(value)) return this.#fields(value, depthLeft);
+    if (isBinary(value)) {
+      return new BytesReference([binaryTypeOf(value), ...this.#sink.add(viewBytes(value))]);
+    }
+    // A subclass of `Error`, such as `DOMException`, may have a type name of its own.
+    switch (value instanceof Error ? "Error" : builtInTypeOf(value)) {
+      case "Date":
+        if (Number.isNaN((value as Date).getTime())) throw unencodable("an invalid Date");
+        return new Date(value as Date);
+      case "Map": {
+        const entries = this.#items([...(value as Map<unknown, unknown>)], depthLeft);
+        return new Map(entries as [unknown, unknown][]); // the copy of a pair is a pair
+      }
+      case "Set":
+        return new Set(this.#items([...(value as Set<unknown>)], depthLeft));
+      case "Error":
+      case "DOMException":
+        return Object.assign(new Error(), this.#fields(errorFields(value as Error), depthLeft));
+      case "RegExp":
+        return new RegExp(value as RegExp);
+      case "URL":
+        return new URL(String(value));
+    }
+    if (hasToJson(value)) {
+      this.callsToJson = true;
+      // The fields are not written, so the library must not annotate them.
+      return { toJSON: (key: string) => value.toJSON(key) };
+    }
+    throwIfOpaque("superjson", value);
+    return this.#fields(value, depthLeft);
+  }
+
+  #items(items: readonly unknown[], depthLeft: number): unknown[] {
+    const copy: unknown[] = [];
+    for (let at = 0; at < items.length; at++) {
+      if (!(at in items)) throw unencodable("an array with holes");
+      copy.push(this.visit(items[at], depthLeft));
+    }
+    return copy;
+  }
+
+  #fields(object: object, depthLeft: number): object {
+    const copy: Record<string, unknown> = { ...object };
+    for (const key of Object.keys(copy)) {
+      if (isForbiddenKey(key)) throw forbiddenKey(key);
+      const item = copy[key];
+      const normalized = this.visit(item, depthLeft);
+      if (normalized !== item) copy[key] = normalized;
+    }
+    return copy;
+  }
+}
+
+function hasToJson(value: object): value is { toJSON(key: string): unknown } {
+  return "toJSON" in value && typeof value.toJSON === "function";
+}
+
+function errorFields(error: Error): Record<string, unknown> {
+  const { name, message } = error;
+  if (!isText(name) || !isText(message)) {
+    throw unencodable("an error whose name or message is not a string");
+  }
+  return "cause" in error ? { name, message, cause: error.cause } : { name, message };
+}
+
+function unencodable(what: string): MosaikError<"INVALID_VALUE"> {
+  return new MosaikError("INVALID_VALUE", `superjson cannot encode ${what}`, {
+    detail: "unencodable",
+  });
+}
+
+/**
+ * Applies the annotations of a peer to its JSON, in place. The library gets one checked annotation at a time. It never
+ * sees a peer's paths or `referentialEqualities`.
+ *
+ * 1. An annotation names a slot by own keys of plain objects and indices of arrays that exist.
+ * 2. A kind is revived only from the JSON that a writer makes of it, so each slot is revived at most once and all work
+ *    is linear in the bytes.
+ * 3. Only the kinds of {@link isWrittenAs} and binary values are made: no class, symbol or other custom type.
+ *
+ * @param annotation `[kind, children?]` for a value to revive, else its children by escaped path.
+ * @throws `INVALID_VALUE`, or what a constructor throws.
+ */
+export function revive(json: unknown, annotation: unknown, attachments: BytesSource): unknown {
+  if (!Array.isArray(annotation)) {
+    reviveChildren(json, annotation, attachments);
+    return json;
+  }
+  const [kind, children] = annotation as unknown[]; // an array: checked above
+  if (children !== undefined) reviveChildren(json, children, attachments);
+  if (!isWrittenAs(kind, json)) throw malformed("a value does not fit its annotation");
+  const checked = { json, meta: { values: [kind], v: 1 } } as SuperJSONResult; // by `isWrittenAs`
+  const value = library.deserialize(checked, { inPlace: true });
+  if (value instanceof BytesReference) return reviveBinary(value, attachments);
+  if (value instanceof Date && Number.isNaN(value.getTime())) throw malformed("not a date");
+  // No stack is sent, and loggers print the stack in place of the message.
+  if (value instanceof Error) value.stack = `${value.name}: ${value.message}`;
+  return value;
+}
+
+function reviveChildren(json: unknown, children: unknown, attachments: BytesSource): void {
+  if (!isPlainObject(children)) throw malformed("the annotations are not an object");
+  for (const path of Object.keys(children)) {
+    const keys = parsePath(path);
+    let parent = json;
+    for (let index = 0; index < keys.length - 1; index++) parent = slot(parent, keys[index])[0];
+    const key = keys.at(-1);
+    const [value, owner] = slot(parent, key);
+    owner[key ?? ""] = revive(value, children[path], attachments);
+  }
+}
+
+/** The value at an own key, and the object or array it sits in. */
+function slot(parent: unknown, key: string | undefined): [unknown, Record<string, unknown>] {
+  const container = isPlainObject(parent) || (Array.isArray(parent) && key !== "length");
+  if (!container || key === undefined || !Object.hasOwn(parent, key)) {
+    throw malformed("an annotation refers to a missing value");
+  }
+  const owner = parent as Record<string, unknown>; // has the key, checked above
+  return [owner[key], owner];
+}
+
+/** The keys of a path: dots between them, dots and backslashes within them escaped. */
+function parsePath(path: string): string[] {
+  if (!path.includes("\\")) return path.split(".");
+  const keys: string[] = [""];
+  for (let index = 0; index < path.length; index++) {
+    let char = path.charAt(index);
+    if (char === ".") {
+      keys.push("");
+      continue;
+    }
+    if (char === "\\") {
+      char = path.charAt(++index);
+      if (char !== "." && char !== "\\") throw malformed("an annotation has an invalid path");
+    }
+    keys[keys.length - 1] += char;
+  }
+  return keys;
+}
+
+/** True if the kind is allowed, and the JSON has the form in which the library writes that kind. */
+function isWrittenAs(kind: unknown, json: unknown): boolean {
+  if (Array.isArray(kind)) {
+    const [family, name] = kind;
+    if (!Array.isArray(json) || !isText(name)) return false;
+    if (family === "custom") return name === "bytes";
+    // Other programs may write bytes with the library alone, as a list of numbers.
+    const isNumber = (item: unknown) => typeof item === "number" || isWrittenAs("number", item);
+    return family === "typed-array" && numberListType.test(name) && json.every(isNumber);
+  }
+  switch (kind) {
+    case "undefined":
+      return json === null;
+    case "bigint":
+      return isText(json) && json.length <= bigintDigitsMax && /^-?\d+$/.test(json);
+    case "number":
+      return json === "NaN" || json === "Infinity" || json === "-Infinity" || json === "-0";
+    case "Date":
+    case "regexp":
+    case "URL":
+      return isText(json);
+    case "Error":
+      return isPlainObject(json) && isText(json["name"]) && isText(json["message"]);
+    case "set":
+      return Array.isArray(json);
+    case "map":
+      return Array.isArray(json) && json.every(Array.isArray);
+    default:
+      return false;
+  }
+}
+
+const numberListType = /^((Int|Uint)(8|16|32)|Uint8Clamped|Float(32|64))Array$/;
+
+function reviveBinary({ json }: BytesReference, attachments: BytesSource): Binary {
+  const [type, hexOrOffset, length] = json;
+  const bytes = isText(hexOrOffset)
+    ? new Uint8Array(decodeHex(hexOrOffset))
+    : attachments.take(hexOrOffset, length);
+  const value = createBinary(type, bytes.buffer);
+  if (value === undefined) throw malformed("unknown type of value");
+  return value;
+}
+
+function isText(json: unknown): json is string {
+  return typeof json === "string";
+}
+
+/** Creates the error for bytes that no writer of superjson produces. */
+export function malformed(what: string): MosaikError<"INVALID_VALUE"> {
+  return new MosaikError("INVALID_VALUE", `superjson: ${what}`, { detail: "malformed" });
+}
