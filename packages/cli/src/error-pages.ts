@@ -179,6 +179,7 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "no-capacity": "retry later, or raise the limits of the node",
   settings: "start and upgrade the members that the message names, then retry",
   "async-schema": "use a synchronous schema",
+  "converting-schema": "convert the value outside the schema",
   malformed: "use the same codec on both sides",
   unencodable: "use another codec, or send plain data",
   "too-deep": "use a flatter structure",

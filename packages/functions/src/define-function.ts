@@ -9,7 +9,6 @@ import {
   isMosaikError,
   MosaikError,
   type OptionNames,
-  type PreparedValue,
   prepareValue,
   type Schema,
   type SchemaOption,
@@ -296,7 +295,7 @@ function validateValue(
   schema: Schema | undefined,
   value: unknown,
   code: ValueErrorCode,
-): PreparedValue<unknown> {
+): unknown {
   try {
     return prepareValue(schema, codec, value);
   } catch (cause) {
@@ -306,12 +305,12 @@ function validateValue(
 
 function encodeValid(
   { name, codec }: Pick<AnyFunction, "name" | "codec">,
-  { value, encodedInput }: PreparedValue<unknown>,
+  value: unknown,
   code: ValueErrorCode,
 ): Uint8Array {
   let bytes: Uint8Array;
   try {
-    bytes = encodedInput ?? codec.encode(value);
+    bytes = codec.encode(value);
   } catch (cause) {
     throw invalid(name, code, cause);
   }
@@ -337,12 +336,8 @@ export function encodeInput(
 } {
   const code = "INVALID_VALUE";
   if (itemSchemaOf(definition.input) === undefined) {
-    const prepared = validateValue(definition, definition.input, input, code);
-    return {
-      value: encodeValid(definition, prepared, code),
-      items: undefined,
-      valid: prepared.value,
-    };
+    const valid = validateValue(definition, definition.input, input, code);
+    return { value: encodeValid(definition, valid, code), items: undefined, valid };
   }
   const items = itemsIn(definition, definition.input, input, code);
   return { value: new Uint8Array(0), items, valid: items };
@@ -386,12 +381,6 @@ export function decodeCallValue(
 }
 
 /**
- * The declared errors that this process has received, each with a function that decodes its data as
- * it was sent.
- */
-const receivedErrors = new WeakMap<DeclaredError, () => unknown>();
-
-/**
  * Decodes an error that a function declares.
  *
  * @throws `UNREADABLE_VALUE` if its data does not fit the schema or the codec.
@@ -401,13 +390,8 @@ export function decodeError(
   code: string,
   bytes: Uint8Array,
 ): DeclaredError {
-  const decode = (schema: Schema | undefined, from: Uint8Array): unknown =>
-    decodeCallValue(definition, schema, from, "UNREADABLE_VALUE");
-  const data = decode(definition.errors[code], bytes) as ErrorData; // by its schema
-  const error = new DeclaredError(definition.name, code, data);
-  const sent = new Uint8Array(bytes); // a view would keep all that arrived with it in memory
-  receivedErrors.set(error, () => decode(undefined, sent));
-  return error;
+  const data = decodeCallValue(definition, definition.errors[code], bytes, "UNREADABLE_VALUE");
+  return new DeclaredError(definition.name, code, data as ErrorData); // by its schema
 }
 
 /**
@@ -416,10 +400,7 @@ export function decodeError(
  * @throws `UNREADABLE_VALUE` if it does not fit the schema or the codec.
  */
 export function encodeError(definition: AnyFunction, error: DeclaredError): Uint8Array {
-  // A handler that forwards its call may let the error of the next handler pass. Its `data` has been through
-  // the schema already, and must not be transformed again.
-  const data = receivedErrors.get(error)?.() ?? error.data;
-  return encodeCallValue(definition, definition.errors[error.code], data, "UNREADABLE_VALUE");
+  return encodeCallValue(definition, definition.errors[error.code], error.data, "UNREADABLE_VALUE");
 }
 
 function parse(schema: Schema, value: unknown): unknown {

@@ -20,16 +20,16 @@ import {
   defineMap,
   definePriorityQueue,
   defineQueue,
-  defineSet,
   defineStream,
   defineView,
   itemsOf,
 } from "../src/index.ts";
 import { defineZone, zones } from "../src/zones/index.ts";
 
-const cents = z.number().transform((euros) => euros * 100);
+/** Accepts cents as they are, and euros as text. */
+const cents = z.union([z.number(), z.string().transform((euros) => Number(euros) * 100)]);
 /** Its input and output have different types, so the compiler checks which one each side has. */
-const Price = z.object({ price: z.string().transform(Number).pipe(cents) });
+const Price = z.object({ price: cents });
 
 const start = (network: SimulatedNetwork, founders: "this-node" | "another-node") =>
   network.start({
@@ -59,7 +59,7 @@ async function take<Item>(items: AsyncIterable<Item>, count: number): Promise<It
   return taken;
 }
 
-it("consumers, filters, keys, late consumers and views of a stream see items converted once", () =>
+it("consumers, filters, keys, late consumers and views of a stream see items normalized", () =>
   withTwoNodes(async (shop, bank, network) => {
     const keys = new Set<number>();
     const partitionBy = ({ price }: { price: number }): number => keys.add(price).size;
@@ -82,7 +82,7 @@ it("consumers, filters, keys, late consumers and views of a stream see items con
     await producer.send({ price: "5" });
     expect(producer.trySend({ price: "6" })).toBe("sent");
     // @ts-expect-error producers send the input type
-    await expect(producer.send({ price: 500 })).rejects.toThrow("expected string");
+    await expect(producer.send({ price: true })).rejects.toThrow("price: Invalid input");
 
     const both = [{ price: 500 }, { price: 600 }];
     expect(await take<{ price: number }>(all, 2)).toEqual(both);
@@ -100,7 +100,7 @@ it("consumers, filters, keys, late consumers and views of a stream see items con
     expect(total.get("all")).toBe(900); // the initial state stands for both items
   }));
 
-it("inputs, outputs, items and errors of a function are converted once", () =>
+it("inputs, outputs, items and errors of a function are normalized", () =>
   withTwoNodes(async (shop, bank) => {
     const keys: number[] = [];
     const Quote = defineFunction("quote", {
@@ -120,7 +120,9 @@ it("inputs, outputs, items and errors of a function are converted once", () =>
     expect(Quote.isError(error, "TooDear") && error.data.price).toBe(700);
     expect(keys).toEqual([500, 600]);
     // @ts-expect-error callers give the input type
-    await expect(bank.functions.call(Quote, { price: 5 })).rejects.toThrow("expected string");
+    await expect(bank.functions.call(Quote, { price: true })).rejects.toThrow(
+      "price: Invalid input",
+    );
 
     const Echo = defineFunction("echo", { input: itemsOf(Price), output: itemsOf(Price) });
     shop.functions.serve(Echo, async function* (items) {
@@ -132,20 +134,20 @@ it("inputs, outputs, items and errors of a function are converted once", () =>
     expect(await take(await bank.functions.call(Echo, given), 1)).toEqual([{ price: 50_100 }]);
   }));
 
-it("an error that a handler passes on from another handler is not converted again", () =>
+it("an error that a handler passes on from another handler keeps its data", () =>
   withTwoNodes(async (shop, bank) => {
     const Forward = defineFunction("forward", {
       input: z.number(),
       errors: { TooDear: z.object({ limit: cents }) },
     });
     shop.functions.serve(Forward, async (hops) => {
-      if (hops === 0) throw Forward.error("TooDear", { limit: 5 });
+      if (hops === 0) throw Forward.error("TooDear", { limit: "5" });
       await shop.functions.call(Forward, hops - 1);
     });
     await expect(bank.functions.call(Forward, 2)).rejects.toHaveProperty("data", { limit: 500 });
   }));
 
-it("items and calls in a zone are converted once", () =>
+it("items and calls in a zone are normalized", () =>
   withTwoNodes(async (shop, bank) => {
     const Trading = defineZone("trading", { join: () => true });
     const [atShop, atBank] = [await shop.zones.join(Trading), await bank.zones.join(Trading)];
@@ -158,7 +160,7 @@ it("items and calls in a zone are converted once", () =>
     expect(await take(consumer, 1)).toEqual([{ price: 500 }]);
   }));
 
-it("a machine gets commands that are converted once", () =>
+it("a machine gets commands that are normalized", () =>
   withTwoNodes(async (shop) => {
     const machine = defineMachine("till", {
       command: Price,
@@ -173,18 +175,18 @@ it("a machine gets commands that are converted once", () =>
     expect(await till.execute({ price: "5" })).toBe(500);
   }));
 
-it("values of collections are converted once, and compareAndSet expects what was read", () =>
+it("values of collections are normalized, and compareAndSet expects what was read", () =>
   withTwoNodes(async (shop, bank) => {
     const Prices = defineMap("prices", { schema: cents });
     const prices = await shop.open(Prices);
     await prices.setMany([
-      ["nail", 5],
-      ["house", 500],
+      ["nail", "5"],
+      ["house", "500"],
     ]);
-    expect(await prices.compareAndSet("nail", 5, 6)).toBe(false);
-    expect(await prices.compareAndSet("house", 500, 6)).toBe(false);
-    expect(await prices.compareAndSet("nail", 500, 6)).toBe(true);
-    await shop.transaction((tx) => tx.open(Prices).set("saw", 7));
+    expect(await prices.compareAndSet("nail", 5, "6")).toBe(false);
+    expect(await prices.compareAndSet("house", 500, "6")).toBe(false);
+    expect(await prices.compareAndSet("nail", 500, "6")).toBe(true);
+    await shop.transaction((tx) => tx.open(Prices).set("saw", "7"));
     const copy = await (await bank.open(Prices)).replica();
     expect(Object.fromEntries(copy.entries())).toEqual({ nail: 600, house: 50_000, saw: 700 });
 
@@ -203,19 +205,11 @@ it("values of collections are converted once, and compareAndSet expects what was
     expect(values).toEqual([{ price: 600 }, { price: 600 }, { price: 600 }]);
   }));
 
-it("jobs and their results are converted once", () =>
+it("jobs and their results are normalized", () =>
   withTwoNodes(async (shop) => {
     const orders = await shop.open(defineQueue("orders", { schema: Price, result: Price }));
     orders.work(({ price }) => ({ price: String(price + 1) }));
     expect(await orders.waitFor(await orders.add({ price: "5" }))).toEqual({ price: 50_100 });
-  }));
-
-it("keys that would be converted twice are refused", () =>
-  withTwoNodes(async (shop) => {
-    const byPrice = await shop.open(defineMap("by-price", { key: cents, schema: z.string() }));
-    await expect(byPrice.set(5, "nail")).rejects.toThrow("converts");
-    const seen = await shop.open(defineSet("seen", { schema: cents }));
-    await expect(seen.add(5)).rejects.toThrow("converts");
   }));
 
 it("a value with 200 KiB of bytes is stored, and readers cannot change what was committed", () =>

@@ -175,6 +175,7 @@ interface Details {
   INVALID_VALUE:
     | "schema"
     | "async-schema"
+    | "converting-schema"
     | "malformed"
     | "unencodable"
     | "too-deep"

@@ -128,7 +128,7 @@ export {
   readTuning,
   waitOptions,
 } from "./options.ts";
-export { encodeOutput, type PreparedValue, prepareValue } from "./prepare-value.ts";
+export { encodeOutput, prepareValue } from "./prepare-value.ts";
 export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
 export { jitter, type Random, randomInteger, sample, seededRandom } from "./random.ts";
 export { ignoreRejectionsWith } from "./rejections.ts";

@@ -3,11 +3,10 @@ import { type as type2 } from "arktype2";
 import { Schema as Effect } from "effect";
 import fc from "fast-check";
 import * as v from "valibot";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import * as z from "zod";
 import { binaryValue } from "../test/values.ts";
-import { cborCodec } from "./codec/cbor.ts";
-import { type Codec, jsonCodec, rawCodec } from "./codec/codec.ts";
+import type { Codec } from "./codec/codec.ts";
 import { superjsonCodec } from "./codec/superjson.ts";
 import { type Schema, validate } from "./error.ts";
 import { encodeOutput, prepareValue } from "./prepare-value.ts";
@@ -15,8 +14,8 @@ import { copyValue, isSameValue } from "./value-tree.ts";
 
 /** What the writer gets from the schema, what travels, and what a reader gets. */
 function transmit(schema: Schema, input: unknown, codec: Codec = superjsonCodec) {
-  const { value: written, encodedInput } = prepareValue(schema, codec, input);
-  const bytes = encodedInput ?? codec.encode(written);
+  const written = prepareValue(schema, codec, input);
+  const bytes = codec.encode(written);
   const decode = (): unknown => {
     const decoded = codec.decode(bytes);
     if (!decoded.ok) throw decoded.error;
@@ -39,7 +38,6 @@ const toCents = (euros: number): number => euros * 100;
 const cents = z.number().transform(toCents);
 const id = z.string().default(() => crypto.randomUUID());
 const price = { price: 5 };
-const converted = { price: 500 };
 
 class Money {
   readonly #cents: number;
@@ -58,118 +56,63 @@ class Row {
   readonly password = row.password;
 }
 
-describe("a conversion is applied once", () => {
-  const day = "2027-01-01";
-  const effectCents = Effect.Struct({ price: Effect.NumberFromString });
-  it.each<[string, Schema, unknown, unknown]>([
-    ["zod transform", z.object({ price: cents }), price, converted],
-    [
-      "zod, in a field named default",
-      z.object({ default: cents }),
-      { default: 5 },
-      { default: 500 },
-    ],
-    ["zod lazy", z.lazy(() => z.object({ price: cents })), price, converted],
-    ["zod overwrite", z.number().overwrite(toCents), 5, 500],
-    ["zod codec", z.codec(z.string(), z.number(), { decode: Number, encode: String }), "5", 5],
-    ["zod, in a map", z.map(z.string(), cents), new Map([["a", 5]]), new Map([["a", 500]])],
-    ["zod, a default that is converted", z.number().default(5).transform(toCents), undefined, 500],
-    ["valibot transform", v.pipe(v.number(), v.transform(toCents)), 5, 500],
-    ["valibot toDate", v.pipe(v.string(), v.toDate()), day, new Date(day)],
-    ["valibot parseJson", v.pipe(v.string(), v.parseJson()), "[1]", [1]],
-    ["arktype 3 pipe", type({ price: type("number").pipe(toCents) }), price, converted],
-    ["arktype 3 parse", type("string.numeric.parse"), "5", 5],
-    ["arktype 2 pipe", type2({ price: type2("number").pipe(toCents) }), price, converted],
-    ["effect", Effect.toStandardSchemaV1(effectCents), { price: "5" }, price],
-    [
-      "another library",
-      handWritten((it: typeof price) => ({ price: toCents(it.price) })),
-      price,
-      converted,
-    ],
-  ])("with %s", (_name, schema, input, output) => {
-    expect(transmit(schema, input)).toStrictEqual({ written: output, sent: input, read: output });
+const refusal = expect.objectContaining({ code: "INVALID_VALUE", detail: "converting-schema" });
+
+describe("a conversion is refused", () => {
+  let count = 0;
+  it.each<[string, Schema, unknown]>([
+    ["zod transform", z.object({ price: cents }), price],
+    ["zod overwrite", z.number().overwrite(toCents), 5],
+    ["zod codec", z.codec(z.string(), z.number(), { decode: Number, encode: String }), "5"],
+    ["zod, in a map", z.map(z.string(), cents), new Map([["a", 5]])],
+    ["valibot transform", v.pipe(v.number(), v.transform(toCents)), 5],
+    ["valibot toDate", v.pipe(v.string(), v.toDate()), "2027-01-01"],
+    ["arktype 3 parse", type("string.numeric.parse"), "5"],
+    ["arktype 2 pipe", type2({ price: type2("number").pipe(toCents) }), price],
+    ["effect", Effect.toStandardSchemaV1(Effect.NumberFromString), "5"],
+    ["a default that is converted", id.transform((it) => `#${it}`), undefined],
+    ["a default that does not fit", z.string().min(1).default(""), undefined],
+    ["a transform that depends on state", z.number().transform(() => ++count), 0],
+    ["a new instance", z.number().transform((euros) => new Money(euros)), 5],
+    ["instances that differ only in private", z.any().transform((it) => new Money(it)), 5],
+  ])("with %s", (_name, schema, input) => {
+    expect(() => prepareValue(schema, superjsonCodec, input)).toThrow(refusal);
   });
 
   it("if the validator changes its argument, and the caller's value stays as it is", () => {
-    const inPlace = (order: { items: { price: number }[]; at: Date }) => {
+    const inPlace = handWritten((order: { items: { price: number }[] }) => {
       for (const item of order.items) item.price *= 100;
-      order.at.setTime(order.at.getTime() + 1);
       return order;
-    };
-    const shape = z.object({ items: z.array(z.object({ price: z.number() })), at: z.date() });
-    for (const schema of [handWritten(inPlace), z.preprocess(inPlace, shape)]) {
-      const order = { items: [{ price: 5 }], at: new Date(0) };
-      expect(transmit(schema, order).read).toEqual({ items: [converted], at: new Date(1) });
-      expect(order).toEqual({ items: [price], at: new Date(0) });
-    }
+    });
+    const order = { items: [{ price: 5 }] };
+    expect(() => prepareValue(inPlace, superjsonCodec, order)).toThrow(refusal);
+    expect(order).toEqual({ items: [price] });
   });
 
-  it("if it returns an instance of a class, even one whose state is private", () => {
-    const schemas = [
-      z.object({ euros: z.number().default(0) }).transform(({ euros }) => new Money(euros)),
-      z
-        .union([z.instanceof(Money), z.any().transform(({ euros }) => new Money(euros))])
-        .pipe(z.any()),
-    ];
-    for (const schema of schemas) {
-      expect(transmit(schema, { euros: 5 }).read).toHaveProperty("cents", 500);
-    }
-    const link = z.string().transform((text) => new URL(text));
-    expect(transmit(link, "https://example.com/").read).toEqual(new URL("https://example.com/"));
+  it("but a value that is too deep is not taken for one", () => {
+    const Nested: z.ZodType = z.lazy(() => z.array(Nested));
+    const deep = JSON.parse("[".repeat(65) + "]".repeat(65));
+    expect(() => transmit(Nested, deep)).toThrow("64 levels");
   });
+});
 
-  it("if an instance keeps a part of the input in private", () => {
-    class Box {
-      readonly #content: unknown;
-      constructor(content: unknown) {
-        this.#content = content;
-      }
-      get content(): unknown {
-        return this.#content;
-      }
-    }
-    const schema = z.object({ box: z.unknown().transform((content) => new Box(content)) });
-    expect(transmit(schema, { box: price }).read).toHaveProperty("box.content", price);
-  });
+it("the schema runs once if its output equals the input, in any order of fields", () => {
+  const runs = vi.fn(z.object({ id, at: z.date() })["~standard"].validate);
+  const schema: Schema = { "~standard": { version: 1, vendor: "test", validate: runs } };
+  prepareValue(schema, superjsonCodec, { at: new Date(0), id: "a" });
+  expect(runs).toHaveBeenCalledTimes(1);
+});
 
-  it("if it returns instances that refer to each other", () => {
-    class Folder {
-      readonly children: Folder[] = [];
-      readonly parent: Folder | undefined;
-      constructor(parent?: Folder) {
-        this.parent = parent;
-        parent?.children.push(this);
-      }
-    }
-    const schema = z.null().transform(() => new Folder(new Folder()));
-    expect(transmit(schema, null).read).toHaveProperty("parent.children.length", 1);
-  });
-
-  it("if it only changes the order of fields", () => {
-    const reversed = z
-      .record(z.string(), z.number())
-      .transform((fields) => Object.fromEntries(Object.entries(fields).reverse()));
-    const { read } = transmit(z.array(reversed), [{ a: 1, b: 2 }]);
-    expect(JSON.stringify(read)).toBe('[{"b":2,"a":1}]');
-  });
-
-  it("with a codec that sorts fields", () => {
-    const { read } = transmit(z.record(z.string(), cents), { b: 1, a: 2 }, cborCodec);
-    expect(read).toEqual({ a: 200, b: 100 });
-  });
-
-  it("with a codec that could not encode the output", () => {
-    const length = z.instanceof(Uint8Array).transform((bytes) => bytes.length);
-    expect(transmit(length, new Uint8Array(3), rawCodec).read).toBe(3);
-    expect(transmit(z.string().transform(BigInt), "5", jsonCodec).read).toBe(5n);
-  });
-
-  it("if it passes parts of the input on without looking at them", () => {
-    const schema = z.object({ price: cents, extra: z.unknown() });
-    const renamed = schema.transform(({ price, extra }) => new Map([[price, extra]]));
-    const extra = { deep: [{ deeper: 1 }] };
-    expect(transmit(renamed, { price: 5, extra }).read).toEqual(new Map([[500, extra]]));
+it("an earlier form is sent in the current form", () => {
+  const Current = z.object({ cents: z.number(), currency: z.string() });
+  const Former = z
+    .object({ price: cents })
+    .transform((it) => ({ currency: "EUR", cents: it.price }));
+  const current = { cents: 500, currency: "EUR" };
+  expect(transmit(z.union([Current, Former]), row)).toEqual({
+    written: current,
+    sent: current,
+    read: current,
   });
 });
 
@@ -204,128 +147,20 @@ describe("what a schema normalizes is sent normalized", () => {
   });
 });
 
-describe.each<[string, Schema]>([
-  ["no conversion", z.object({ id, price: z.number() })],
-  ["a conversion", z.object({ id, price: cents })],
-  [
-    "a renaming",
-    z.object({ id, price: cents }).transform(({ id, price }) => ({ id, cents: price })),
-  ],
-  ["a class", z.object({ id, price: z.number().transform((euros) => new Money(euros)) })],
+it.each<[string, Schema]>([
+  ["zod", z.object({ id, price: z.number() })],
   [
     "valibot",
-    v.object({
-      id: v.optional(v.string(), () => crypto.randomUUID()),
-      price: v.pipe(v.number(), v.transform(toCents)),
-    }),
+    v.object({ id: v.optional(v.string(), () => crypto.randomUUID()), price: v.number() }),
   ],
   [
     "arktype",
-    type({
-      "+": "delete",
-      id: ["string", "=", () => crypto.randomUUID()],
-      price: type("number").pipe(toCents),
-    }),
+    type({ "+": "delete", id: ["string", "=", () => crypto.randomUUID()], price: "number" }),
   ],
-])("beside %s", (_name, item) => {
-  const list = handWritten((items: unknown[]) =>
-    items.map((each) => {
-      const result = validate(item, each);
-      if (!result.ok) throw result.error;
-      return result.value;
-    }),
-  );
-
-  it("a generated default is fixed once, and a stripped field is not sent", () => {
-    const { written, sent, read } = transmit(list, [price, { price: 6, password: "secret" }]);
-    expect(read).toEqual(written);
-    expect(sent).toEqual([5, 6].map((price) => ({ price, id: expect.any(String) })));
-  });
-});
-
-describe("a stripped field is not sent", () => {
-  const Price = z.object({ price: z.number() });
-  const Cents = z.object({ price: cents });
-  const prices = (rows: readonly { readonly price: number }[]) => rows.map((it) => it.price);
-  const inMap = (item: unknown) => new Map([["a", item]]);
-  const link = new URL("https://example.com/");
-  const money = z.object({ price: z.number().transform((euros) => new Money(euros)) });
-  const valibot = v.pipe(
-    v.array(v.object({ price: v.number() })),
-    v.transform((rows) => prices(rows)),
-  );
-  const effect = Effect.Struct({ price: Effect.NumberFromString });
-  it.each<[string, Schema, unknown, unknown]>([
-    ["in a map", z.map(z.string(), Cents), inMap(row), inMap(price)],
-    ["in the key of a map", z.map(Cents, z.number()), new Map([[row, 1]]), new Map([[price, 1]])],
-    ["in a set", z.set(Cents), new Set([row]), new Set([price])],
-    ["in a map, beside a new instance", z.map(z.string(), money), inMap(row), inMap(price)],
-    ["from rows that become numbers", z.array(Price).transform(prices), [row], [price]],
-    ["from rows that valibot turns into numbers", valibot, [row], [price]],
-    ["from instances that become numbers", z.array(Price).transform(prices), [new Row()], [price]],
-    [
-      "from rows that are filtered",
-      z.array(Cents).transform((it) => it.slice(1)),
-      [row, row],
-      [price, price],
-    ],
-    [
-      "beside a renamed field of effect",
-      Effect.toStandardSchemaV1(effect.pipe(Effect.encodeKeys({ price: "euros" }))),
-      { euros: "5", password: "secret" },
-      { euros: "5" },
-    ],
-    [
-      "beside a URL",
-      Cents.extend({ link: z.instanceof(URL) }),
-      { ...row, link },
-      { ...price, link },
-    ],
-    [
-      "if a transform looks only at keys",
-      z.any().transform(Object.keys),
-      row,
-      { price: null, password: null },
-    ],
-  ])("%s", (_name, schema, input, expected) => {
-    const { written, sent, read } = transmit(schema, input);
-    expect(sent).toStrictEqual(expected);
-    expect(read).toEqual(written);
-  });
-});
-
-describe("a generated default is fixed once", () => {
-  const generated = { id: expect.any(String) };
-  const valibot = v.object({
-    id: v.optional(v.string(), () => crypto.randomUUID()),
-    price: v.optional(v.pipe(v.string(), v.transform(Number)), "7"),
-  });
-  it.each<[string, Schema, unknown, unknown]>([
-    ["beside a default of a converted field", z.object({ id, p: cents.default(7) }), {}, generated],
-    ["beside a default that valibot converts to another type", valibot, {}, generated],
-    [
-      "in a map",
-      z.map(z.string(), z.object({ id, price: cents, tip: cents.default(7) })),
-      new Map([["a", price]]),
-      new Map([["a", { ...generated, ...price }]]),
-    ],
-    [
-      "in a set",
-      z.set(z.object({ id, price: cents })),
-      new Set([price]),
-      new Set([{ ...generated, ...price }]),
-    ],
-    [
-      "though it comes from a clock that has not moved",
-      z.object({ at: z.number().default(() => 1), price: cents.default(7) }),
-      {},
-      { at: 1 },
-    ],
-  ])("%s", (_name, schema, input, expected) => {
-    const { written, sent, read } = transmit(schema, input);
-    expect(sent).toEqual(expected);
-    expect(read).toEqual(written);
-  });
+])("with %s, a generated default is fixed once, and a stripped field is not sent", (_, schema) => {
+  const { written, sent, read } = transmit(schema, row);
+  expect(sent).toEqual({ ...price, id: expect.any(String) });
+  expect(read).toEqual(written);
 });
 
 describe("a value that no reader could read is refused", () => {
@@ -342,38 +177,23 @@ describe("a value that no reader could read is refused", () => {
   });
 
   it("a file, with the codec's reason", () => {
-    const schemas: Schema[] = [z.file(), z.file().transform((file) => file.size)];
-    for (const schema of schemas) {
-      const prepare = () => prepareValue(schema, superjsonCodec, new File(["abc"], "a"));
-      expect(prepare).toThrow("cannot encode a value of type File");
-    }
+    const prepare = () => prepareValue(z.file(), superjsonCodec, new File(["abc"], "a"));
+    expect(prepare).toThrow("cannot encode a value of type File");
   });
 
   it("but an instance that the codec restores is no conversion", () => {
     const value = new URL("https://example.com/");
     const prepared = prepareValue(z.instanceof(URL), superjsonCodec, value);
-    expect(prepared).toEqual({ value, encodedInput: undefined });
-  });
-});
-
-describe("a value that readers would see differently is refused", () => {
-  let count = 0;
-  it.each<[string, Schema, unknown]>([
-    ["a transform that depends on state", z.number().transform((n) => n + ++count), 1],
-    ["a generated default that is converted", z.object({ id: id.transform((it) => `#${it}`) }), {}],
-    ["an input that the codec changes", z.instanceof(Row).transform((it) => it.price), new Row()],
-  ])("%s", (_name, schema, input) => {
-    expect(() => transmit(schema, input)).toThrow("would get a different result");
+    expect(prepared).toBe(value);
   });
 });
 
 it("readers without a schema get its output, unless the codec would lose its class", () => {
-  const bytes = encodeOutput(cents, superjsonCodec, 5);
-  expect(superjsonCodec.decode(bytes)).toEqual({ ok: true, value: 500 });
-  const money = z.number().transform((euros) => new Money(euros));
-  expect(() => encodeOutput(money, superjsonCodec, 5)).toThrow("a value of type Money");
-  const rows = z.number().transform(() => new Row());
-  expect(() => encodeOutput(rows, superjsonCodec, 5)).toThrow("instance of a class");
+  const bytes = encodeOutput(z.string().trim(), superjsonCodec, " a ");
+  expect(superjsonCodec.decode(bytes)).toEqual({ ok: true, value: "a" });
+  const rows = z.union([z.instanceof(Row), z.object({}).transform(() => new Row())]);
+  expect(transmit(rows, row).read).toBeInstanceOf(Row);
+  expect(() => encodeOutput(rows, superjsonCodec, row)).toThrow("instance of a class");
 });
 
 it("a copy is the same value, and a value with one more item is not", () => {

@@ -1,6 +1,5 @@
 import { isPlainObject } from "./codec/codec.ts";
 import { fail, ok, type Result, type Schema, validate } from "./error.ts";
-import { outputSatisfies } from "./reduce-input.ts";
 import { containedItems, copyValue, isSameValue, looksTheSame } from "./value-tree.ts";
 
 // A stored value may have fields that only another release knows. A Standard Schema does not list its fields, so they
@@ -192,6 +191,22 @@ function ignores(schema: Schema, stored: unknown, output: unknown, fields: Field
   return [withNonsense, without].every((probe) =>
     outputSatisfies(schema, probe, (other) => isSame(other) || !isRepeatable()),
   );
+}
+
+/** True if the schema accepts the input and its output passes the test. Avoids `validate`, whose errors are costly. */
+function outputSatisfies(
+  schema: Schema,
+  input: unknown,
+  test: (output: unknown) => boolean,
+): boolean {
+  try {
+    const outcome = schema["~standard"].validate(input);
+    if (!("then" in outcome)) return outcome.issues === undefined && test(outcome.value);
+    outcome.then(undefined, () => {}); // zod reports a check that threw as a rejected promise
+    return false;
+  } catch {
+    return false;
+  }
 }
 
 /**

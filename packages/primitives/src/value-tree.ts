@@ -70,13 +70,6 @@ export function containedItems(value: unknown): readonly unknown[] | undefined {
   return type === "Map" || type === "Set" ? [...(value as Iterable<unknown>)] : undefined;
 }
 
-/** The reverse of {@link containedItems}: an array, set or map like `original` that has these items instead. */
-export function withItems(original: unknown, items: unknown[]): unknown {
-  const type = builtInTypeOf(original);
-  if (type === "Map") return new Map(items as [unknown, unknown][]);
-  return type === "Set" ? new Set(items) : items;
-}
-
 function copyItems<Item>(items: Item[], depthLeft: number): Item[] | undefined {
   for (let index = 0; index < items.length; index++) {
     const item = items[index];
@@ -112,35 +105,28 @@ export function isPlainData(value: unknown, depthLeft: number = codecDepthMax): 
  * fields does not matter. An instance of a class equals only itself.
  */
 export function isSameValue(one: unknown, other: unknown): boolean {
-  return isEqual(one, other, codecDepthMax, inAnyOrder);
+  return isEqual(one, other, codecDepthMax, byIdentity);
 }
 
-/** Like {@link isSameValue}, but the fields must also be in the same order. */
-export function isSameInOrder(one: unknown, other: unknown): boolean {
-  return isEqual(one, other, codecDepthMax, inOrder);
-}
-
-/** Answers {@link isSameInOrder} and {@link isPlainData} in a single pass. */
+/** Answers {@link isSameValue} and {@link isPlainData} in a single pass. */
 export function isSamePlainData(one: unknown, other: unknown): boolean {
-  return isEqual(one, other, codecDepthMax, plainInOrder);
+  return isEqual(one, other, codecDepthMax, asPlainData);
 }
 
 /** Like {@link isSameValue}, but two instances of a class are equal if all that they show is. */
 export function looksTheSame(one: unknown, other: unknown): boolean {
-  return isEqual(one, other, codecDepthMax, { ...inAnyOrder, compared: new Map() });
+  return isEqual(one, other, codecDepthMax, { ...byIdentity, compared: new Map() });
 }
 
 interface Rules {
-  readonly orderMatters: boolean;
   /** If true, an instance does not even equal itself. */
   readonly plainOnly: boolean;
   /** The pairs of instances that have been compared, or `undefined` if instances are compared by identity. */
   readonly compared: Map<object, object> | undefined;
 }
 
-const inAnyOrder: Rules = { orderMatters: false, plainOnly: false, compared: undefined };
-const inOrder: Rules = { orderMatters: true, plainOnly: false, compared: undefined };
-const plainInOrder: Rules = { orderMatters: true, plainOnly: true, compared: undefined };
+const byIdentity: Rules = { plainOnly: false, compared: undefined };
+const asPlainData: Rules = { plainOnly: true, compared: undefined };
 
 function isEqual(one: unknown, other: unknown, depthLeft: number, rules: Rules): boolean {
   if (Object.is(one, other)) return !rules.plainOnly || isPlainData(one);
@@ -189,10 +175,7 @@ function haveEqualFields(one: Fields, other: Fields, depthLeft: number, rules: R
       typeof item === "string" || typeof item === "number" || typeof item === "boolean";
     const isIdentical = isScalar && item === counterpart && item !== 0;
     if (!isIdentical && !isEqual(item, counterpart, depthLeft, rules)) return false;
-    if (otherKeys[next] !== key) {
-      next = skipUndefined(other, otherKeys, next);
-      if (rules.orderMatters && otherKeys[next] !== key) return false;
-    }
+    if (otherKeys[next] !== key) next = skipUndefined(other, otherKeys, next);
     next++;
   }
   return skipUndefined(other, otherKeys, next) === otherKeys.length;

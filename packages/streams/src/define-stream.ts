@@ -11,7 +11,6 @@ import {
   type Logger,
   MosaikError,
   type OptionNames,
-  type PreparedValue,
   prepareValue,
   type Schema,
   type SchemaOption,
@@ -68,7 +67,7 @@ export interface StreamIdentity {
  * The functions that convert items from and to an earlier version of a stream. New consumers need
  * `read` to understand old producers, and new producers need `write` to serve old consumers.
  *
- * Both functions work on the values that producers send, before the schema's transforms. If a
+ * Both functions work on items as they travel, which is as the output of a schema. If a
  * function throws, consumers get a gap instead of the item.
  */
 export interface PreviousVersion<Item> {
@@ -105,7 +104,8 @@ export interface StreamDefinition<Item, Input = Item> extends StreamIdentity {
 export interface StreamOptions<Item, Input = Item> {
   /**
    * A schema from any Standard Schema library, such as Zod or Valibot. Both producers and consumers
-   * validate each item, and a transform is applied once. Default: items are not validated.
+   * validate each item, so it must accept its own output unchanged.
+   * Default: items are not validated.
    */
   readonly schema?: SchemaOption<Item, Input>;
   /**
@@ -233,7 +233,7 @@ export function defineStream<Item = unknown, Input = Item>(
 export function validateItem<Item>(
   { schema, codec, name }: StreamDefinition<Item, never>,
   item: unknown,
-): PreparedValue<Item> {
+): Item {
   try {
     return prepareValue(schema, codec, item);
   } catch (cause) {
@@ -255,13 +255,12 @@ function invalidItem(stream: string, item: unknown, cause: unknown): MosaikError
  */
 export function encodeValidItem<Item>(
   { codec, name }: StreamDefinition<Item, never>,
-  { value: item, encodedInput }: PreparedValue<Item>,
+  item: Item,
   bytesAre: "owned" | "borrowed" = "owned",
 ): Uint8Array {
   let bytes: Uint8Array;
   try {
-    bytes =
-      encodedInput ?? (bytesAre === "borrowed" ? encodeBorrowed(codec, item) : codec.encode(item));
+    bytes = bytesAre === "borrowed" ? encodeBorrowed(codec, item) : codec.encode(item);
   } catch (cause) {
     throw invalidItem(name, item, cause);
   }

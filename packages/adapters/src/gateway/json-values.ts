@@ -98,7 +98,7 @@ export class InputShape {
 
   /**
    * Restores the types that JSON lacks, and validates the result. It returns the input of the schema and not its
-   * output, because the function or the collection applies the schema's transforms.
+   * output, because the function or the collection applies the schema itself.
    *
    * @throws a problem that names the fields.
    */

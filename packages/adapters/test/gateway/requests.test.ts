@@ -177,13 +177,6 @@ describe("a map", () => {
       entries: [{ key: ["a", 10], value: "full" }],
     });
   });
-
-  test("applies the transform of its schema once", async () => {
-    const Lengths = defineMap("lengths", { schema: z.string().transform((text) => text.length) });
-    const { send } = connect(node, { maps: [Lengths] });
-    expect((await send("PUT /maps/lengths/entries/a", { json: "four" })).status).toBe(204);
-    expect((await send("GET /maps/lengths/entries/a")).body).toBe(4);
-  });
 });
 
 describe("an invalid request gets 400 and names the field:", () => {

@@ -318,9 +318,12 @@ test("values of the application arrive as they are, and further services work", 
     constructor(cents: number) {
       this.#cents = cents;
     }
+    toJSON(): number {
+      return this.#cents;
+    }
     static centsOf = (money: Money): number => money.#cents;
   }
-  const schema = z.number().transform((cents) => new Money(cents));
+  const schema = z.union([z.instanceof(Money), z.number().transform((cents) => new Money(cents))]);
   await using node = await createTestNode({ tags: ["api"], services: { zones: zones() } });
   const prices = await node.open(defineQueue("prices", { schema }));
   prices.work(Money.centsOf);

@@ -25,12 +25,11 @@ describe("values of another realm, as under jest", () => {
     expect(roundTrip(runInNewContext(source))).toStrictEqual(roundTrip(expected));
   });
 
-  it("fit a schema, which converts and strips them", () => {
-    const row = z.object({ at: z.date().transform(Number) });
+  it("fit a schema, which strips them", () => {
+    const row = z.object({ at: z.date() });
     const input = runInNewContext("new Map([[1, { at: new Date(5), password: 'secret' }]])");
-    const { value, encodedInput } = prepareValue(z.map(z.number(), row), superjsonCodec, input);
-    expect(value).toEqual(new Map([[1, { at: 5 }]]));
-    expect(encodedInput && decode(encodedInput)).toEqual(new Map([[1, { at: new Date(5) }]]));
+    const value = prepareValue(z.map(z.number(), row), superjsonCodec, input);
+    expect(value).toEqual(new Map([[1, { at: new Date(5) }]]));
   });
 });
 

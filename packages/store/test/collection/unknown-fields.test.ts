@@ -175,8 +175,12 @@ describe("a plain set", () => {
         open(): unknown {
           return this.#content;
         }
+        toJSON(): unknown {
+          return { content: this.#content };
+        }
       }
-      const schema = z.object({ content: z.unknown() }).transform((it) => new Sealed(it.content));
+      const sealing = z.object({ content: z.unknown() }).transform((it) => new Sealed(it.content));
+      const schema = z.union([z.instanceof(Sealed), sealing]);
       const letters = await node.open(defineMap("letters", { schema }));
       for (const content of ["hello", "bye"]) {
         await letters.set("ann", { content });
@@ -189,11 +193,17 @@ describe("a plain set", () => {
     ["coerces", renamed(z.coerce.boolean()), { a: true }, { a: false }],
     ["catches", renamed(z.string().optional().catch("none")), { a: "none" }, {}],
     ["only lists", z.record(z.string(), z.unknown()).transform(Object.keys), { a: 1, b: 1 }, {}],
-  ])("is not refused for a field that the schema %s", (_, schema, first, second) =>
+  ])("is not refused for a field that the schema %s", (_, former, first, second) =>
     withClients(async (node) => {
+      const schema = z.union([
+        z.strictObject({ b: z.any().optional() }),
+        z.array(z.string()),
+        former,
+      ]);
+      const earlier = await node.open(defineMap("values", { schema: z.unknown() }));
       const map = await node.open(defineMap("values", { schema }));
       for (const write of [() => map.set("a", second), () => map.update("a", () => second)]) {
-        await map.set("a", first);
+        await earlier.set("a", first);
         await map.get("a");
         await write();
         expect(await map.get("a")).toEqual(schema.parse(second));

@@ -20,14 +20,17 @@ test("compareAndSet compares values, whatever bytes they are stored as", () =>
     const User = z.object({ age: z.number(), rank: z.number().default(0) });
     const later = await b.open(defineMap("users", { schema: User }));
     expect(await later.compareAndSet("ann", await later.get("ann"), { age: 33 })).toBe(true);
+  }));
 
+test("a number that its schema would convert is not incremented", () =>
+  withClients(async (a) => {
     const Cents = z.number().transform((euros) => euros * 100);
     const cents = await a.open(defineMap("cents", { schema: Cents }));
-    await cents.set("nail", 5);
-    expect(await cents.compareAndSet("nail", 5, 6)).toBe(false);
-    expect(await cents.compareAndSet("nail", 500, 6)).toBe(true);
-    expect(await cents.get("nail")).toBe(600);
-    await expect(cents.increment("nail")).rejects.toThrow("its schema converts numbers");
+    await expect(cents.increment("nail")).rejects.toHaveProperty("detail", "converting-schema");
+    const texts = await a.open(
+      defineMap("texts", { schema: z.coerce.string() as z.ZodType as z.ZodNumber }),
+    );
+    await expect(texts.increment("nail")).rejects.toThrow("its schema converts numbers");
   }));
 
 test("concurrent increments from several nodes all count, and stop at the schema's bound", () =>

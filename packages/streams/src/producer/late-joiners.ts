@@ -131,7 +131,7 @@ export class LateJoiners {
       if (cost > initialStateCostMax) {
         throw new MosaikError("TOO_LARGE", `the state has more than ${initialStateCostMax} bytes`);
       }
-      if (choice?.matches?.(valid.value) === false) return;
+      if (choice?.matches?.(valid) === false) return;
       frames.push(frame(frameKinds.data, encoded));
       bytes += itemCost(encoded.byteLength);
       if (bytes >= batchBytes) endBatch();

@@ -3,7 +3,6 @@ import {
   inSpan,
   MosaikError,
   messagingSpan,
-  type PreparedValue,
   type Span,
   type SpanDescription,
   type TraceContext,
@@ -127,7 +126,7 @@ export class Producer<Item, Input = Item> {
         this.#append(valid, trace);
         return sent;
       }
-      return this.#sendLater(item, valid.value, this.#encode(valid, trace), signal);
+      return this.#sendLater(item, valid, this.#encode(valid, trace), signal);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -158,7 +157,7 @@ export class Producer<Item, Input = Item> {
     return "sent";
   }
 
-  #appendInSpan(span: Span, valid: PreparedValue<Item>): void {
+  #appendInSpan(span: Span, valid: Item): void {
     inSpan(span, () => this.#append(valid, span.context));
   }
 
@@ -241,15 +240,14 @@ export class Producer<Item, Input = Item> {
   }
 
   /** Appends a valid item. It is not encoded if no consumer wants it. */
-  #append(valid: PreparedValue<Item>, trace: TraceContext | undefined): void {
-    const item = valid.value; // filters and keys see what consumers will get
+  #append(item: Item, trace: TraceContext | undefined): void {
     if (this.#fanOut.isPlain) {
-      this.#fanOut.append(encodeValidItem(this.definition, valid, "borrowed"), item);
-    } else if (this.#fanOut.isWanted(item)) this.#fanOut.append(this.#encode(valid, trace), item);
+      this.#fanOut.append(encodeValidItem(this.definition, item, "borrowed"), item);
+    } else if (this.#fanOut.isWanted(item)) this.#fanOut.append(this.#encode(item, trace), item);
     else this.#fanOut.skip(item);
   }
 
-  #encode(valid: PreparedValue<Item>, trace: TraceContext | undefined): Uint8Array {
+  #encode(valid: Item, trace: TraceContext | undefined): Uint8Array {
     if (!this.#fanOut.traces) return encodeValidItem(this.definition, valid);
     return withTrace(encodeValidItem(this.definition, valid, "borrowed"), trace);
   }

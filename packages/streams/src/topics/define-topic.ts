@@ -39,7 +39,7 @@ export interface TopicDefinition<Value, Input = Value> extends TopicIdentity, To
 export interface TopicOptions<Value, Input = Value> {
   /**
    * A schema from any Standard Schema library, such as Zod. Both the publisher and the subscribers
-   * validate each value, and a transform is applied once. Default: no validation.
+   * validate each value, so it must accept its own output unchanged. Default: no validation.
    */
   readonly schema?: SchemaOption<Value, Input>;
   /** The encoding of the values. Default: superjson. */
@@ -100,8 +100,8 @@ export function identify(kind: TopicIdentity["kind"], name: string): TopicIdenti
 export function encodeTopicValue<Value>(format: TopicFormat<Value>, input: unknown): Uint8Array {
   let bytes: Uint8Array;
   try {
-    const { value, encodedInput } = prepareValue(format.schema, format.codec, input);
-    bytes = encodedInput ?? encodeBorrowed(format.codec, value);
+    const value = prepareValue(format.schema, format.codec, input);
+    bytes = encodeBorrowed(format.codec, value);
   } catch (cause) {
     const why = isMosaikError(cause) ? `: ${cause.message}` : "";
     const message = `the value does not match the schema or codec of the ${format.kind} "${format.name}"${why}`;

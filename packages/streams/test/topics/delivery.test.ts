@@ -1,6 +1,5 @@
 import { InMemoryMeter, rawCodec } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
-import { z } from "zod";
 import { defineTopic, topicsMetrics } from "../../src/topics/index.ts";
 import { collect, inCluster, Numbers, range } from "./cluster.ts";
 
@@ -154,21 +153,20 @@ describe("between nodes", () => {
       expect(received.map((it) => it?.numbers.get("numbers"))).toEqual([1, 0]);
     }));
 
-  it("keeps a publisher's order across subjects, and applies a transform once", () =>
+  it("keeps a publisher's order across subjects", () =>
     inCluster(async (cluster) => {
-      const Doubled = defineTopic("doubled", { schema: z.number().transform((it) => it * 2) });
       const [publisher, subscriber] = [await cluster.node(), await cluster.node()];
       const subjects = range(600).map((number) => `ráum.${number}`);
       const values: number[] = [];
       const onMessage = ({ value }: { value: number }) => values.push(value);
       await Promise.all(
-        subjects.map((it) => subscriber.topics.subscribe(Doubled, it, { onMessage })),
+        subjects.map((it) => subscriber.topics.subscribe(Numbers, it, { onMessage })),
       );
       for (const [at, subject] of subjects.entries()) {
-        await publisher.topics.publish(Doubled, subject, at);
+        await publisher.topics.publish(Numbers, subject, at);
       }
       await cluster.until(() => values.length === 600);
-      expect(values).toEqual(range(600).map((number) => number * 2));
+      expect(values).toEqual(range(600));
     }));
 
   it("leaves out the node's own messages with own: false", () =>

@@ -146,7 +146,8 @@ export class RemoteValues<Value> {
     let bytes: Uint8Array;
     try {
       bytes = this.#values.encode(value);
-    } catch {
+    } catch (error) {
+      if (isMosaikError(error, "INVALID_VALUE", "converting-schema")) throw error;
       // The amount need not be a valid value: -1 is a fine change of a stock that cannot be negative.
       return false;
     }

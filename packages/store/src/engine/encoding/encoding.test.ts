@@ -68,21 +68,16 @@ test("a key may be normalized but not converted, and errors name the collection"
     "users",
     z.string().transform((name) => `@${name}`),
   );
-  expect(() => marked.encode("ann")).toThrow('the key in "users" is invalid: the schema converts');
+  expect(() => marked.encode("ann")).toThrow(
+    'the key in "users" is invalid: the schema changes its own output',
+  );
   const plain = new Keys<string>("users", undefined);
   expect(() => plain.encode(7 as never)).toThrow("expected a string, got number");
   expect(() => plain.encode("x".repeat(2_000))).toThrow('the key in "users" has 2002 bytes');
   expect(() => plain.decode(encodeKey(7))).toThrow('cannot read the key 7 in "users"');
 });
 
-test("a value is transformed once, and only a plain number can be incremented", () => {
-  const cents = new Values(
-    "prices",
-    z.number().transform((euros) => euros * 100),
-  );
-  expect(cents.decode(cents.encode(5))).toBe(500);
-  expect(decodeNumberValue(cents.encode(5))).toBeUndefined();
-  expect(cents.expect(500).matches(cents.encode(5))).toBe(true);
+test("a number is stored so that it can be incremented, whatever the codec", () => {
   const bytes = new Values("prices", z.number(), jsonCodec).encode(5);
   expect(decodeNumberValue(bytes)).toBe(5);
 });

@@ -1,7 +1,6 @@
 import {
   copyValue,
   MosaikError,
-  type PreparedValue,
   prepareValue,
   type Schema,
   superjsonCodec,
@@ -168,19 +167,13 @@ export class Keys<K extends CollectionKey> {
       const problem = `expected a string, got ${key === null ? "null" : typeof key}; other types need a \`key\` schema in the definition`;
       throw invalid(this.#place(), problem);
     }
-    let prepared: PreparedValue<K>;
+    let prepared: K;
     try {
       prepared = prepareValue(this.#schema, superjsonCodec, key);
     } catch (error) {
       throw invalid(this.#place(), error);
     }
-    if (prepared.encodedInput !== undefined) {
-      // A key that was read is used again to look up and to write, and would then be converted a second time.
-      const problem =
-        "the schema converts it, but may only normalize it, as trim() does; convert it before you use it";
-      throw invalid(this.#place(), problem);
-    }
-    if (isCollectionKey(prepared.value)) return prepared.value;
+    if (isCollectionKey(prepared)) return prepared;
     throw invalid(this.#place(), keyTypes);
   }
 

@@ -33,7 +33,7 @@ export function decodeNumberValue(bytes: Uint8Array): number | undefined {
 }
 
 /** The stored form of bytes that a codec has written. */
-export function wrapCodecBytes(encoded: Uint8Array): Uint8Array {
+function wrapCodecBytes(encoded: Uint8Array): Uint8Array {
   return writeBytes((writer) => writer.u8(tags.codec).raw(encoded));
 }
 

@@ -12,7 +12,7 @@ import { anyValue, OpaqueValue } from "./any-value.ts";
 import { invalid, unreadable, type ValuePlace } from "./errors.ts";
 import type { CollectionKey } from "./key-format.ts";
 import type { UnknownFields } from "./unknown-fields.ts";
-import { decodeValue, encodeValue, unwrapCodecBytes, wrapCodecBytes } from "./value-format.ts";
+import { decodeValue, encodeValue, unwrapCodecBytes } from "./value-format.ts";
 
 /** The value that a comparison expects. Created by {@link Values.expect}. */
 export interface Expected {
@@ -20,7 +20,7 @@ export interface Expected {
   readonly bytes: Uint8Array | undefined;
   /**
    * Whether this node reads stored bytes as the expected value. They may differ from `bytes` in the order of fields,
-   * because the schema converts values, or because another release wrote them without a newer field.
+   * or because another release wrote them without a newer field.
    */
   matches(stored: Uint8Array): boolean;
 }
@@ -61,7 +61,7 @@ export class Values<Value> {
   }
 
   /**
-   * Validates and encodes an input of the schema, so that readers get its output, transformed exactly once.
+   * Validates an input of the schema, and encodes its output.
    *
    * @throws `INVALID_VALUE`, also for `undefined`, which stands for a missing entry everywhere.
    */
@@ -74,11 +74,8 @@ export class Values<Value> {
   /** Like `encode`, but returns `undefined` if the schema's output is `undefined`. */
   encodeOptional(input: unknown, key?: CollectionKey): Uint8Array | undefined {
     try {
-      const { value, encodedInput } = prepareValue(this.#schema, this.#codec, input);
-      if (value === undefined) return undefined;
-      return encodedInput === undefined
-        ? encodeValue(this.#codec, value)
-        : wrapCodecBytes(encodedInput);
+      const value = prepareValue(this.#schema, this.#codec, input);
+      return value === undefined ? undefined : encodeValue(this.#codec, value);
     } catch (error) {
       throw invalid(this.#place(key), error);
     }
@@ -100,8 +97,8 @@ export class Values<Value> {
   }
 
   /**
-   * Takes the value that a comparison expects. The caller has read it, so it is an output of the schema and must not be
-   * converted again.
+   * Takes the value that a comparison expects. The caller has read it, so it is an output of the schema, and is
+   * compared as it is.
    *
    * @throws `INVALID_VALUE` if it cannot be compared.
    */
