@@ -17,7 +17,7 @@ import { WriteThrottle } from "./throttle.ts";
  * 3. It steps down when a majority has been silent for the shortest election timeout.
  * 4. It steps down when its own disk takes far longer than an election, if the others can do
  *    without it.
- * 5. It steps down when it has committed the loss of its own vote (R12).
+ * 5. Once it has committed the loss of its own vote, it appends nothing more and hands over (R12).
  */
 
 /** Becomes leader of the present term, and first appends an entry of its own (R5). */
@@ -34,6 +34,7 @@ export function becomeLeader(core: Core): void {
     roundIndex: undefined,
     roundDeadlineMs: Number.POSITIVE_INFINITY,
     transfer: undefined,
+    isLeaving: false,
     joins: new Map(),
     throttle: new WriteThrottle(core),
     wanted: {},
@@ -85,7 +86,7 @@ export function onPropose(core: Core, id: number, commands: readonly Uint8Array[
   if (core.halted !== undefined) return core.refuse(id, "halted");
   if (role.state !== "leader" || commands.length === 0) return core.refuse(id, "not-leader");
   // With new entries arriving, the successor might never catch up and take over.
-  if (role.transfer) return core.refuse(id, "transferring");
+  if (role.transfer || role.isLeaving) return core.refuse(id, "transferring");
   if (core.isBacklogFull) return core.refuse(id, "overloaded");
   let bytes = 0;
   for (const command of commands) {
@@ -126,6 +127,7 @@ export function onAppendReply(core: Core, from: MemberId, message: AppendReply):
     // `advanceCommit` may have made us step down, which is why the role is checked again.
     if (hasCaughtUp && core.role === role && core.leaving.size > 0) reviewMembers(core, role);
     if (role.transfer?.to === from) transferLeadership(core, role);
+    if (core.role === role && role.isLeaving) handOver(core, role);
     return;
   }
   const { index, hintIndex, hintTerm } = message;
@@ -193,7 +195,17 @@ export function advanceCommit(core: Core): void {
     return advanceCommit(core);
   }
   // We have committed the loss of our own vote, and must hand over (R12).
-  stepDown(core, role);
+  role.isLeaving = true;
+  handOver(core, role);
+}
+
+/**
+ * Steps down, unless a voter that could take over is still catching up. Only a voter with the whole
+ * log is asked to campaign at once, so the group would otherwise wait for an election timeout (R12).
+ */
+function handOver(core: Core, leader: Leader): void {
+  const hasCandidate = mostAdvanced(core, leader) !== undefined;
+  if (!hasCandidate || successor(core, leader) !== undefined) stepDown(core, leader);
 }
 
 /** A voter that has the whole log and stays. */
@@ -279,6 +291,7 @@ export function onLeaderTick(core: Core, leader: Leader): void {
   // set (R2).
   advanceCommit(core);
   if (core.role === leader && isHeldUp(core, leader)) stepDown(core, leader);
+  if (core.role === leader && leader.isLeaving) handOver(core, leader);
   if (core.role === leader) reviewMembers(core, leader);
 }
 
@@ -287,7 +300,7 @@ export function onLeaderTick(core: Core, leader: Leader): void {
  * because the successor would lack the new entry and could lose the election.
  */
 function reviewMembers(core: Core, leader: Leader): void {
-  if (leader.transfer) return;
+  if (leader.isLeaving || leader.transfer) return;
   const change = planChange(core, leader);
   if (change) appendConfiguration(core, leader, change);
   else if (core.leaving.has(core.id)) onTransfer(core, undefined);

@@ -542,6 +542,8 @@ export interface Leader {
   /** Time at which the present round asks the voters that it has not asked yet. */
   roundDeadlineMs: number;
   transfer: { readonly to: MemberId; readonly deadlineMs: number; sent: boolean } | undefined;
+  /** True if a committed change has removed its vote. */
+  isLeaving: boolean;
   readonly joins: Map<MemberId, Member>;
   readonly throttle: Throttling;
   /** Settings that were asked for in its term. */
