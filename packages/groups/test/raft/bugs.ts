@@ -28,6 +28,10 @@ export const coreBugs = {
     bug: "commits entries of earlier terms by counting",
     patches: [{ from: "log.termAt(held) !== core.term", to: "false" }],
   },
+  "5": {
+    bug: "confirms its own last index",
+    patches: [{ from: "confirm(core, from, last);", to: "confirm(core, from, log.lastIndex);" }],
+  },
   "7": {
     bug: "truncates the log at entries that it already has",
     patches: [

@@ -1,6 +1,6 @@
 import type { Patch } from "../plant.ts";
 import { type Bug, coreBugs } from "../raft/bugs.ts";
-import { bootstrap, reading, reverting, small } from "./plans.ts";
+import { bootstrap, reading, reelected, reverting, small } from "./plans.ts";
 import type { WorldPlan } from "./world.ts";
 
 /** A planted bug, and a small world that shows it. */
@@ -20,6 +20,7 @@ const worlds: Readonly<Partial<Record<keyof typeof coreBugs, Partial<WorldPlan>>
   "1": symmetric,
   "3": { termMax: 3 },
   "4": { ...divergent, ...oneByOne },
+  "5": reelected,
   "7": { writes: 2, ...oneByOne },
   "8": divergent,
   "9b": { ...divergent, writes: 1, ...oneByOne },

@@ -53,6 +53,20 @@ export const reading = {
   candidates: [0, 1], // the two others are equal
   symmetric: false,
 } as const;
+/**
+ * A follower accepts an append that ends before its conflicting entries. That is rare, because a probe
+ * usually begins at the first conflict. Here the leader is elected twice, and the refusal of a probe
+ * from its first term sends it back to an entry that both have.
+ */
+export const reelected = {
+  logs: [[1], [1], [1, 2, 2]],
+  term: 2,
+  termMax: 4,
+  candidates: [0],
+  stepsDown: true,
+  symmetric: false,
+  limits: { appendEntriesMax: 1 },
+} as const;
 const divergent = { logs: [[1, 2], [1], [1, 3]], term: 3, termMax: 5, symmetric: false } as const;
 
 /**
@@ -148,6 +162,7 @@ export const plans: readonly WorldPlan[] = [
   { ...learner, name: "two voters and a learner: promotion, a write", writes: 1 },
   { ...small, name: "three voters: a snapshot, a crash", crashes: 1, ...snapshots },
   { ...small, name: "three voters: divergent logs, 2 more terms", ...divergent },
+  { ...small, name: "three voters: divergent logs, a leader elected twice", ...reelected },
   { ...small, name: "three voters: 3 terms, a transfer", termMax: 3, transfers: 1 },
   { ...small, name: "three voters: a write, pre-votes", preVotes: true, writes: 1 },
   { ...small, name: "three voters: a write, a strong read", reads: 1, writes: 1 },

@@ -51,6 +51,7 @@ describe("exploring small worlds", () => {
   // All are hunted by `pnpm verify --mutants`.
   test.each([
     ["1", "election safety: two leaders"],
+    ["5", "is committed, and durable on 1 of 3"],
     ["11c", "strong reads"],
     ["17", "durability"],
     ["R18c", "a genesis record before that is durable"],
