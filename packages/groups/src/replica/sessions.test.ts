@@ -73,6 +73,37 @@ describe("sessions", () => {
     expect(() => answer(1)).toThrow("at most once");
   });
 
+  it("no numbers in a frame break an invariant, or keep a capture from being restored", () => {
+    const number = fc.oneof(
+      fc.nat(6),
+      fc.nat(6).map((below) => 2 ** 52 - below),
+    );
+    const step = fc.record({
+      name: fc.constantFrom("a", "b"),
+      sequence: number,
+      settled: number,
+      // A frame that is sent only once gets no result, and one that is held up uses no number.
+      count: fc.constantFrom(undefined, 0, 1, 3),
+      bytes: fc.constantFrom(0, answerBytesMax / 2, answerBytesMax),
+      isRestored: fc.boolean(),
+    });
+    fc.assert(
+      fc.property(fc.array(step, { minLength: 30 }), (steps) => {
+        let sessions = new Sessions();
+        steps.forEach(({ name, sequence, settled, count, bytes, isRestored }, position) => {
+          const sent = { ...frame(name, sequence), settled };
+          if (sessions.admit(sent, position) === "fresh" && count !== undefined) {
+            const outcomes = [new Uint8Array(bytes)];
+            sessions.answer(sent.session, { sequence, position, outcomes }, count);
+          }
+          const restored = copy(sessions);
+          expect(restored.size).toBe(sessions.size);
+          if (isRestored) sessions = restored;
+        });
+      }),
+    );
+  });
+
   it("a record is refused if it repeats a session, or has results out of order", () => {
     const record = (last: number, ...answered: number[]): Uint8Array => {
       const writer = new ByteWriter();
