@@ -29,7 +29,6 @@ const ofBrowsers = [
 const unchanged = [
   ...globSync("packages/{transport,discovery,streams,functions,groups,store}/src/**/*.test.ts", {
     cwd: join(import.meta.dirname, "..", "..", ".."),
-    exclude: ["**/{test,simulation}/**"],
   }),
   "packages/transport/test/{conformance-memory,diagnostics,memory-simulation,move}.test.ts",
   "packages/discovery/test/simulation/{hostile,scenarios}.integration.test.ts",
@@ -40,6 +39,8 @@ const unchanged = [
   "packages/groups/test/{diagnostics,faults,hostile,scenarios-*,snapshots}.test.ts",
   "packages/groups/test/raft/{checkpoint,election,log-fetch}.test.ts",
   "packages/store/test/collection/watch.test.ts",
+  "packages/store/test/engine/machine.test.ts",
+  "packages/store/test/spaces/moves.test.ts",
 ];
 
 /** The test files that run in a browser, relative to the root. */
@@ -52,7 +53,6 @@ export const pageTests: string[] = ["apps/*/test/browser/**/*.test.ts"];
 export const nodeTests: string[] = [
   "**/node_modules/**",
   "**/{node,libp2p}/**", // what only a process has
-  "packages/primitives/test/storage/**", // locks between processes
   "packages/primitives/src/system/*.test.ts", // both platforms side by side
   "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
   "packages/primitives/src/deadline.test.ts", // counts the listeners of a signal
