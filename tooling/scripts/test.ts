@@ -92,7 +92,10 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
     case "--check":
       return [[lint, typecheck, unused]];
     case "--slow":
-      return [[vitest("slow unit tests", "--project=unit", "--tags-filter=slow")]];
+      return [
+        [bundle],
+        [vitest("slow unit tests", "--project=unit", "--project=smoke", "--tags-filter=slow")],
+      ];
     case "--integration":
       return [
         [bundle],
