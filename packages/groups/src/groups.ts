@@ -34,6 +34,11 @@ export interface Groups extends Service {
   join<Command, Result, Query, Answer, Input = Command>(
     options: JoinOptions<Command, Result, Query, Answer, Input>,
   ): Promise<Group<Input, Result, Query, Answer>>;
+  /** @internal The form that the key space calls. */
+  join<Command, Result, Query, Answer>(
+    options: JoinOptions<Command, Result, Query, Answer>,
+    wiring: MemberWiring,
+  ): Promise<Group<Command, Result, Query, Answer>>;
   /** The storage that `join` uses by default. */
   readonly storage: LogStorage;
   /** The ids of the groups that this node has joined. */
@@ -90,17 +95,6 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
    */
   readonly founders?: number | readonly string[];
   /**
-   * Keeps instances of an in-memory group from merging, for a machine whose commands mean nothing in another instance.
-   * A member that meets another instance with a leader calls it. If it returns true, the member **discards its state**
-   * and joins that instance, and otherwise `status.conflicts` reports the split. It must not return true on both sides.
-   * A spare that has lost its leader joins without asking.
-   *
-   * Default: the younger instance joins the older one, and proposes its commands again there.
-   */
-  readonly givesWay?: (other: { readonly isOlder: boolean }) => boolean;
-  /** Facts that this member adds to its log lines and problems, such as `{ shard: 3 }`. Default: none. */
-  readonly logFacts?: LogFacts | undefined;
-  /**
    * The timings of a new group, in milliseconds. Use {@link lanTimings} within one data centre.
    * Default: {@link groupTimings}.
    */
@@ -133,6 +127,21 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
   readonly grant?: Grant;
   /** Limits for experts, such as how often snapshots are taken. The defaults suit most groups. */
   readonly tuning?: GroupTuning;
+}
+
+/** What the key space adds to the options of its groups. */
+export interface MemberWiring {
+  /**
+   * Keeps instances of an in-memory group from merging, for a machine whose commands mean nothing in another instance.
+   * A member that meets another instance with a leader calls it. If it returns true, the member **discards its state**
+   * and joins that instance, and otherwise `status.conflicts` reports the split. It must not return true on both sides.
+   * A spare that has lost its leader joins without asking.
+   *
+   * Default: the younger instance joins the older one, and proposes its commands again there.
+   */
+  readonly givesWay?: (other: { readonly isOlder: boolean }) => boolean;
+  /** Facts that this member adds to its log lines and problems, such as `{ shard: 3 }`. Default: none. */
+  readonly logFacts?: LogFacts | undefined;
 }
 
 /** A member, as listed in {@link GroupStatus.members}. */

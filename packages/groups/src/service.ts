@@ -16,7 +16,7 @@ import { withFacts } from "@mosaik/transport/advanced";
 import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
 import { type GroupIdentity, groupIdentity } from "./group-key.ts";
-import type { Group, Groups, JoinOptions, Preference } from "./groups.ts";
+import type { Group, Groups, JoinOptions, MemberWiring, Preference } from "./groups.ts";
 import type { MachineDefinition } from "./machine-definition.ts";
 import type { JoinedGroup } from "./member/joined-group.ts";
 import { HelloAcceptor } from "./peers/hello-acceptor.ts";
@@ -120,13 +120,15 @@ class GroupsService implements Groups {
 
   join<Command, Result, Query, Answer, Input = Command>(
     options: JoinOptions<Command, Result, Query, Answer, Input>,
+    wiring: MemberWiring = {},
   ): Promise<Group<Input, Result, Query, Answer>> {
     // A handle passes every command through the schema, which turns an `Input` into a `Command`.
-    return this.#joinChecked<unknown, Result, Query, Answer>(options);
+    return this.#joinChecked<unknown, Result, Query, Answer>(options, wiring);
   }
 
   async #joinChecked<Command, Result, Query, Answer>(
     given: JoinOptions<Command, Result, Query, Answer>,
+    wiring: MemberWiring,
   ): Promise<Group<Command, Result, Query, Answer>> {
     checkType(
       "the argument of join",
@@ -163,7 +165,7 @@ class GroupsService implements Groups {
       if (!present.isEnding) return this.#handle(code, present, options, identity, limits);
       await present.ended;
     }
-    const membership = this.#begin(code, options, identity, limits, preference);
+    const membership = this.#begin(code, options, identity, limits, preference, wiring);
     return this.#handle(code, membership, options, identity, limits);
   }
 
@@ -200,11 +202,12 @@ class GroupsService implements Groups {
     identity: GroupIdentity,
     limits: RaftLimits,
     preference: Preference,
+    { givesWay, logFacts }: MemberWiring,
   ): JoinedGroup {
     const { storage, machine: definition, allow, prefer } = options;
     const preferred = prefer === undefined ? undefined : new PreferredPeers(prefer);
     const read = allRules(definition.allow?.read, allow);
-    const context = withFacts(this.#context, options.logFacts);
+    const context = withFacts(this.#context, logFacts);
     const membership: JoinedGroup = new code.JoinedGroup({
       context,
       storage,
@@ -213,7 +216,7 @@ class GroupsService implements Groups {
       machineName: definition.name,
       level: this.#protocol.version,
       openMachine: definition.open,
-      givesWay: options.givesWay,
+      givesWay,
       hash: systemSha256,
       create: ({ log, stored, crashNote }, predecessor, joinsOnly) =>
         new code.GroupNode({
@@ -290,8 +293,6 @@ const joinNames: OptionNames<JoinOptions<never, never, never, never>> = {
   key: true,
   machine: true,
   founders: true,
-  givesWay: true,
-  logFacts: true,
   timings: true,
   storage: true,
   preference: true,

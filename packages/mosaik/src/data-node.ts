@@ -13,9 +13,9 @@ import {
   checkServedSpaces,
   type DataEngine,
   type DataNode,
-  type DataNodeOptions,
-  dataNode,
+  type DataNodeWiring,
   defaultSpace,
+  wiredDataNode,
 } from "@mosaik/store";
 import type { ComposeNodeOptions, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { checkSecrets } from "@mosaik/transport/advanced";
@@ -112,7 +112,7 @@ export interface LocalRegistration {
   close(): Promise<void>;
 }
 
-type Founding = Pick<DataNodeOptions, "founders" | "remedy">;
+type Founding = Pick<DataNodeWiring, "founders" | "remedy">;
 type Dependencies = { discovery: Discovery; groups: Groups };
 
 const tuningNames: OptionNames<DataTuning> = { timings: true, group: true };
@@ -192,8 +192,8 @@ export function dataNodeOf(
   const hasSeeds = seeds.length > 0;
   const isOnLaptop =
     founders === undefined && !hasSeeds && checkSecrets(options.secret).length === 0;
-  const withFounders = (start: Pick<DataNodeOptions, keyof Founding | "foundingBySpace">) => {
-    const common: DataNodeOptions = {
+  const withFounders = (start: Pick<DataNodeWiring, keyof Founding | "foundingBySpace">) => {
+    const common: DataNodeWiring = {
       ...start,
       space,
       standsIn: isOnLaptop && space === undefined,
@@ -205,7 +205,7 @@ export function dataNodeOf(
       timings: tuning?.data?.timings,
       tuning: tuning?.data?.group,
     };
-    return dir === undefined ? dataNode(common) : dataNodeIn(dir, common);
+    return dir === undefined ? wiredDataNode(common) : dataNodeIn(dir, common);
   };
   const hasMdns = options.transport === undefined && usesMdns(others, hasSeeds);
   if (!isOnLaptop) {
@@ -247,15 +247,15 @@ export function dataNodeOf(
 }
 
 /** A data node on disk, whose folder remembers its spaces. */
-function dataNodeIn(dir: string, options: DataNodeOptions): ServiceFactory<DataNode, Dependencies> {
+function dataNodeIn(dir: string, options: DataNodeWiring): ServiceFactory<DataNode, Dependencies> {
   return {
-    ...dataNode(options),
+    ...wiredDataNode(options),
     create: async (context, dependencies) => {
       const { openSpaceRecord } = await import("#platform");
       const failed = (error: unknown): void =>
         context.log.warn("cannot update the file data.json in this node's folder", { error });
       const record = await openSpaceRecord(dir, checkServedSpaces(options), failed);
-      const node = await dataNode({
+      const node = await wiredDataNode({
         ...options,
         standsIn: options.standsIn && !record.hasMetOtherSpace,
         onStandInEnded: record.metOtherSpace,

@@ -10,7 +10,7 @@ import {
   type CloseOptions,
   type ComposeNodeOptions,
   type ComposeNodeTuning,
-  composeNode,
+  composeWiredNode,
   type NodeHandle,
   type TransportFactory,
 } from "@mosaik/transport";
@@ -38,14 +38,7 @@ import {
 export interface NodeOptions
   extends Omit<
       ComposeNodeOptions,
-      | "seeds"
-      | "services"
-      | "transport"
-      | "identity"
-      | "onClosed"
-      | "hasHotReloads"
-      | "log"
-      | "tuning"
+      "seeds" | "services" | "transport" | "identity" | "log" | "tuning"
     >,
     Omit<Libp2pTransportOptions, "tuning">,
     DataOptions,
@@ -229,13 +222,16 @@ export async function startNode(
   try {
     const dataNode = dataNodeOf(options, data?.diskBytes);
     const factories = addServices(standardServices(data, options, dataNode, tuning), services);
-    node = await composeNode({
+    const composed: ComposeNodeOptions<ServiceFactories> = {
       ...common,
       ...(seeds !== undefined && seeds !== "dht" && { seeds }),
       ...(data && { identity: data }),
       log,
       transport,
       services: simulate?.(factories) ?? factories,
+      tuning: { connections: tuning?.connections, system: tuning?.system },
+    };
+    node = await composeWiredNode(composed, {
       hasHotReloads,
       onClosed: (outcome) => {
         hasFailedHook = outcome.hasFailedHook;
@@ -243,7 +239,6 @@ export async function startNode(
         exitWarning?.[Symbol.dispose]();
         return rendezvous?.close();
       },
-      tuning: { connections: tuning?.connections, system: tuning?.system },
     });
     // A test node that has crashed never closes, so the warning would keep its whole cluster in memory.
     if (simulate === undefined) {

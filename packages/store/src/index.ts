@@ -126,9 +126,19 @@ export {
 export type { Entry, Key, Range } from "./engine/table.ts";
 export { checkReads } from "./engine/transaction/operations.ts";
 export type { Change } from "./engine/wire.ts";
-export type { DataNode, DataNodeOptions, ServedSpace } from "./server/data-node/data-node-api.ts";
+export type {
+  DataNode,
+  DataNodeOptions,
+  DataNodeWiring,
+  ServedSpace,
+} from "./server/data-node/data-node-api.ts";
 export { type Outlook, outlooksOf } from "./server/data-node/outlook.ts";
-export { checkServedSpaces, dataNode, keyspaceGroupKey } from "./server/data-node/service.ts";
+export {
+  checkServedSpaces,
+  dataNode,
+  keyspaceGroupKey,
+  wiredDataNode,
+} from "./server/data-node/service.ts";
 export { keyspaceMetrics, logMetrics } from "./server/diagnostics/metrics.ts";
 export { type DataNodeReport, DataNodeSection } from "./server/diagnostics/sections.ts";
 export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";

@@ -8,13 +8,13 @@ import {
   type SimulationInit,
 } from "../../discovery/test/simulated-network.ts";
 import { modelEngine } from "../src/engine/disk/memory/index.ts";
-import { type DataNodeOptions, dataNode, keyspaceClient } from "../src/index.ts";
+import { type DataNodeWiring, keyspaceClient, wiredDataNode } from "../src/index.ts";
 
 const clientServices = () => ({ discovery: discovery(), ...keyspaceClient() });
-const dataNodeServices = (options: DataNodeOptions) => ({
+const dataNodeServices = (options: DataNodeWiring) => ({
   discovery: discovery(),
   groups: groups(),
-  dataNode: dataNode(options),
+  dataNode: wiredDataNode(options),
   ...keyspaceClient(),
 });
 
@@ -28,7 +28,7 @@ export class Cluster extends SimulatedNetwork {
   /** What is needed to start each data node again. */
   readonly #disks = new Map<
     string,
-    { secretKey: Uint8Array; options: DataNodeOptions & { storage: LogStorage } }
+    { secretKey: Uint8Array; options: DataNodeWiring & { storage: LogStorage } }
   >();
   /** The simulated disks below the default storages. */
   readonly #diskOf = new Map<LogStorage, MemoryDisk>();
@@ -39,7 +39,7 @@ export class Cluster extends SimulatedNetwork {
   }
 
   /** Starts a data node, by default one of three founders, with a storage that outlives it. */
-  async dataNode(options: Partial<DataNodeOptions> = {}, init: NodeInit = {}): Promise<Server> {
+  async dataNode(options: Partial<DataNodeWiring> = {}, init: NodeInit = {}): Promise<Server> {
     const { secretKey = this.world.random("keys").bytes(32) } = init;
     const full = {
       founders: 3,
@@ -69,7 +69,7 @@ export class Cluster extends SimulatedNetwork {
   restart(
     { peer }: Server,
     init: NodeInit = {},
-    changes: Partial<DataNodeOptions> = {},
+    changes: Partial<DataNodeWiring> = {},
   ): Promise<Server> {
     const disk = this.#disks.get(peer);
     if (disk === undefined) throw new Error("no such data node");

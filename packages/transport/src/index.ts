@@ -21,6 +21,7 @@ export {
   type ComposeNodeOptions,
   type ComposeNodeTuning,
   composeNode,
+  composeWiredNode,
   type InviteOptions,
   type NodeHandle,
   type NodeWith,

@@ -140,21 +140,11 @@ export interface ComposeNodeOptions<M = object> {
   /** Closes the node when it aborts. Default: none. */
   readonly signal?: AbortSignal;
   /**
-   * Called after the node has closed, so that you can release what it used. `hasFailedHook` is true
-   * if a `beforeClose()` hook has failed. Default: none.
-   */
-  readonly onClosed?: (outcome: { readonly hasFailedHook: boolean }) => void | Promise<void>;
-  /**
    * Where the node sends traces and metrics, such as `openTelemetry()` from `mosaik/opentelemetry`.
    * Default: none, so the node records no spans, and its metrics are available only through its
    * diagnostics.
    */
   readonly telemetry?: TelemetryFactory | undefined;
-  /**
-   * If true, a handler or worker that is started a second time replaces the first. `sharedNode()`
-   * sets it. Default: false.
-   */
-  readonly hasHotReloads?: boolean;
   /**
    * Where the node logs: `console`, a pino or winston logger, or the result of `createLogger()`.
    * Default: no logging.
@@ -162,6 +152,20 @@ export interface ComposeNodeOptions<M = object> {
   readonly log?: LogDestination;
   /** Settings for experts and tests. The defaults suit most networks. */
   readonly tuning?: ComposeNodeTuning;
+}
+
+/** What `createNode` and `sharedNode` add to the options of a node. */
+interface NodeWiring {
+  /**
+   * Called after the node has closed, to release what it used. `hasFailedHook` is true
+   * if a `beforeClose()` hook has failed. Default: none.
+   */
+  readonly onClosed?: (outcome: { readonly hasFailedHook: boolean }) => void | Promise<void>;
+  /**
+   * If true, a handler or worker that is started a second time replaces the first. `sharedNode()`
+   * sets it. Default: false.
+   */
+  readonly hasHotReloads?: boolean;
 }
 
 /** The `tuning` option of {@link composeNode}. */
@@ -197,8 +201,6 @@ const optionNames: OptionNames<ComposeNodeOptions> = {
   identity: true,
   joinWithinMs: true,
   signal: true,
-  onClosed: true,
-  hasHotReloads: "boolean",
   log: true,
   telemetry: true,
   tuning: true,
@@ -452,12 +454,21 @@ const reservedNames: readonly string[] = [
 export function composeNode<const M extends ServiceFactories>(
   init: ComposeNodeOptions<M>,
 ): Promise<NodeWith<M>> {
+  return composeWiredNode(init, {});
+}
+
+/** As {@link composeNode}, for the nodes that `mosaik` starts. */
+export function composeWiredNode<const M extends ServiceFactories>(
+  init: ComposeNodeOptions<M>,
+  wiring: NodeWiring,
+): Promise<NodeWith<M>> {
   // A node that is created lazily, inside the first request, must not keep the context of that request.
-  return detached(() => startNode(init));
+  return detached(() => startNode(init, wiring));
 }
 
 async function startNode<const M extends ServiceFactories>(
   init: ComposeNodeOptions<M>,
+  { onClosed, hasHotReloads }: NodeWiring,
 ): Promise<NodeWith<M>> {
   const fault = runtimeFault();
   if (fault !== undefined) throw new MosaikError("INCOMPATIBLE", fault, { detail: "runtime" });
@@ -469,7 +480,7 @@ async function startNode<const M extends ServiceFactories>(
   const order = buildOrder(services, reservedNames);
   const { seeds, secrets, readKey: invitedKey } = resolveSeeds(init);
   const cleanup = new Cleanup();
-  cleanup.add(() => init.onClosed?.({ hasFailedHook: lifecycle.hasFailedHook }));
+  cleanup.add(() => onClosed?.({ hasFailedHook: lifecycle.hasFailedHook }));
   cleanup.add(() => init.identity?.close());
   const stop = new AbortController();
   const clock = system?.clock ?? systemClock;
@@ -478,7 +489,6 @@ async function startNode<const M extends ServiceFactories>(
   const givenLog = init.log === undefined ? undefined : adaptLogger(init.log);
   const names = new PeerNames();
   const log = givenLog === undefined ? silentLogger : detachedLogger(givenLog, names);
-  const { hasHotReloads } = init;
   const lifecycle = new NodeLifecycle({ clock, log: log.child("node"), hasHotReloads });
   const identity: Identity = crypto.identity(
     init.identity?.secretKey ?? init.secretKey ?? random.bytes(32),

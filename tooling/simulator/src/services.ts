@@ -2,7 +2,7 @@
 import { groups } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
 import { type Ed25519, peerId, WatchSource } from "@mosaik/primitives";
-import { dataNode } from "@mosaik/store";
+import { wiredDataNode } from "@mosaik/store";
 import { modelEngine } from "@mosaik/store/memory";
 import { diagnostics, type ServiceFactories, type TransportFactory } from "@mosaik/transport";
 import type { Conditions } from "./conditions.ts";
@@ -28,7 +28,7 @@ export function simulatedServices(machine: Machine, conditions: Conditions): Ser
   const isOnlySeed = seedsPointOneWay && machine.number === 0;
   return {
     ...services,
-    dataNode: dataNode({
+    dataNode: wiredDataNode({
       space: machine.space,
       founders: isOnlySeed ? "this-node" : Math.min(dataNodes, 3),
       mayBeSeed: isOnlySeed,

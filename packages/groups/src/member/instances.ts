@@ -28,7 +28,7 @@ export interface Mover {
   readonly hasState: boolean;
   /** True if the member has the whole log, and so can propose its commands again. */
   readonly bringsLog: boolean;
-  /** As `JoinOptions.givesWay`. */
+  /** As `MemberWiring.givesWay`. */
   readonly givesWay?: ((other: { readonly isOlder: boolean }) => boolean) | undefined;
 }
 

@@ -1,7 +1,7 @@
 import { groups } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import { type Clock, type Logger, type Random, sleep } from "@mosaik/primitives";
-import { dataNode, keyspaceClient } from "@mosaik/store";
+import { keyspaceClient, wiredDataNode } from "@mosaik/store";
 import { diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { MemoryNetwork } from "@mosaik/transport/memory";
 import type { Node } from "../node.ts";
@@ -152,7 +152,7 @@ export class Machine {
         groups: groups({ storage: memoryStorage({ disk: this.#disk }) }),
       }),
       ...(this.isDataNode && {
-        dataNode: dataNode({
+        dataNode: wiredDataNode({
           space,
           standsIn: standsIn && space === undefined,
           founders: this.#isFounder ? founders : 1,

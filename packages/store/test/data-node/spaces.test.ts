@@ -2,7 +2,7 @@ import { memoryStorage } from "@mosaik/groups/memory";
 import { describe, expect, test } from "vitest";
 import { everySpaceOffer, nodesOffering } from "../../src/client/offers.ts";
 import type { KeyspaceMember } from "../../src/server/data-node/member.ts";
-import { dataNode } from "../../src/server/data-node/service.ts";
+import { wiredDataNode } from "../../src/server/data-node/service.ts";
 import { inCluster, type Server } from "../cluster.ts";
 
 const statusOf = ({ dataNode }: Server, space: string) =>
@@ -108,6 +108,6 @@ describe("options", () => {
     [{ space: ["a", "b"], quotaBytes: 65_536 }, "quotaBytes must be an integer of at least 131"],
     [{ space: "a", standsIn: true }, "takes no `space`"],
   ])("%j is refused", (options, message) => {
-    expect(() => dataNode({ founders: 1, ...options } as never)).toThrow(message);
+    expect(() => wiredDataNode({ founders: 1, ...options } as never)).toThrow(message);
   });
 });

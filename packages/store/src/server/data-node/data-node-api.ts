@@ -21,23 +21,9 @@ interface Founding {
 }
 
 /** Options of `dataNode`. */
-export interface DataNodeOptions extends Founding {
+export interface DataNodeOptions extends Pick<Founding, "founders"> {
   /** The space that this data node serves, or a list of up to 16. Each has its own group. Default: `"default"`. */
   readonly space?: string | readonly string[] | undefined;
-  /** Replaces `founders` and `remedy` for some of the spaces. Default: all spaces are started alike. */
-  readonly foundingBySpace?: ReadonlyMap<string, Founding> | undefined;
-  /**
-   * Whether the default space also keeps the data of every other space, so that definitions run unchanged on a laptop.
-   * That ends when the node sees a data node of another space, and cannot be combined with `space`. Default: false.
-   */
-  readonly standsIn?: boolean | undefined;
-  /** Called when the node stops standing in. It should be started without `standsIn` from then on. */
-  readonly onStandInEnded?: (() => void) | undefined;
-  /**
-   * Whether running data nodes may have this node's address as their seed. A data node in memory cannot know that it
-   * has run before, so it then waits three seconds for them before it serves a key space alone. Default: false.
-   */
-  readonly mayBeSeed?: boolean | undefined;
   /** Where this data node keeps its log. Default: the storage of the node's groups. */
   readonly storage?: LogStorage | undefined;
   /**
@@ -54,6 +40,24 @@ export interface DataNodeOptions extends Founding {
   readonly timings?: Partial<GroupTimings> | undefined;
   /** Limits for experts, such as how often snapshots are taken. */
   readonly tuning?: GroupTuning | undefined;
+}
+
+/** The options of a data node, with what `createNode` derives from its other options and from the machine. */
+export interface DataNodeWiring extends DataNodeOptions, Founding {
+  /** Replaces `founders` and `remedy` for some of the spaces. Default: all spaces are started alike. */
+  readonly foundingBySpace?: ReadonlyMap<string, Founding> | undefined;
+  /**
+   * Whether the default space also keeps the data of every other space, so that definitions run unchanged on a laptop.
+   * That ends when the node sees a data node of another space, and cannot be combined with `space`. Default: false.
+   */
+  readonly standsIn?: boolean | undefined;
+  /** Called when the node stops standing in. It should be started without `standsIn` from then on. */
+  readonly onStandInEnded?: (() => void) | undefined;
+  /**
+   * Whether running data nodes may have this node's address as their seed. A data node in memory cannot know that it
+   * has run before, so it then waits three seconds for them before it serves a key space alone. Default: false.
+   */
+  readonly mayBeSeed?: boolean | undefined;
 }
 
 /** The part of a node that keeps the key space and serves it to clients: `node.dataNode`. */

@@ -41,7 +41,7 @@ import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
 import { ClientRights } from "./client-rights.ts";
 import { CrashedHolders } from "./crashed-holders.ts";
-import type { DataNodeOptions, ServedSpace } from "./data-node-api.ts";
+import type { DataNodeWiring, ServedSpace } from "./data-node-api.ts";
 import { FailoverLog } from "./failover-log.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseAudits } from "./lease-audits.ts";
@@ -75,7 +75,7 @@ export interface DataNodeInit {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
   readonly groups: Groups;
-  readonly options: DataNodeOptions;
+  readonly options: DataNodeWiring;
   readonly storage: LogStorage;
   // Under tsx in a CommonJS project, this file has second copies of the modules that it imports. The
   // key must be of the class that `groups` knows, and the readers must be those that the client asks.
@@ -120,8 +120,6 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
     machine,
     storage,
     founders: named,
-    givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
-    logFacts: init.logFacts,
     preference: "normal",
     grant: keepData.grant,
     timings: { ...keyspaceTimings, ...options.timings },
@@ -129,7 +127,10 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
   };
   // The group reads the tags when it is joined, and nobody else needs this tag.
   if (founders === "this-node") discovery.addTags(loneFounder);
-  const group = await groups.join(joining);
+  const group = await groups.join(joining, {
+    givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
+    logFacts: init.logFacts,
+  });
   if (founders === "this-node") discovery.removeTags(loneFounder);
   const current = await group.query(null).then(
     ({ value }) => value,

@@ -28,7 +28,7 @@ export interface OtherKeyspacesInit {
   readonly space: string;
   readonly group: KeyspaceGroup;
   readonly isDurable: boolean;
-  /** As `DataNodeOptions.mayBeSeed`. */
+  /** As `DataNodeWiring.mayBeSeed`. */
   readonly mayBeSeed: boolean;
   /** Called when `problem` may have changed. */
   readonly changed: () => void;

@@ -16,16 +16,11 @@ import { quotaBytesMin, servedSpacesMax } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { checkSpace, defaultSpace } from "../../engine/spaces/names.ts";
 import { version } from "../../version.ts";
-import type { DataNode, DataNodeOptions } from "./data-node-api.ts";
+import type { DataNode, DataNodeOptions, DataNodeWiring } from "./data-node-api.ts";
 
 const optionNames: OptionNames<DataNodeOptions> = {
   founders: true,
-  remedy: true,
   space: true,
-  foundingBySpace: true,
-  standsIn: "boolean",
-  onStandInEnded: true,
-  mayBeSeed: "boolean",
   storage: true,
   quotaBytes: true,
   engine: true,
@@ -51,6 +46,13 @@ export function dataNode(
   options: DataNodeOptions,
 ): ServiceFactory<DataNode, { discovery: Discovery; groups: Groups }> {
   checkOptions("dataNode()", options, optionNames);
+  return wiredDataNode(options);
+}
+
+/** As {@link dataNode}, for the nodes that `mosaik` starts. */
+export function wiredDataNode(
+  options: DataNodeWiring,
+): ServiceFactory<DataNode, { discovery: Discovery; groups: Groups }> {
   const spaces = checkServedSpaces(options);
   if (options.standsIn && options.space !== undefined)
     throw new TypeError("a data node that stands in for every space takes no `space`");
