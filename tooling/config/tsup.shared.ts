@@ -123,6 +123,7 @@ function declare(outDir: string, sources: readonly string[]): void {
     noEmit: false,
     noCheck: true, // the check of all types is one of its own, and takes three times as long
     emitDeclarationOnly: true,
+    stripInternal: true,
     sourceMap: false,
     rootDir: resolve("."),
     outDir,

@@ -25,6 +25,7 @@ export interface DiscoveryTuning {
   /**
    * How often the catalog is compared with the catalog of a random peer, in milliseconds. This
    * repairs whatever gossip has missed. Default: 30,000.
+   * @internal
    */
   readonly syncIntervalMs?: number;
   /**

@@ -9,6 +9,7 @@ import {
   type Ed25519,
   EventStream,
   every,
+  hideOptions,
   type Infer,
   invariant,
   isTool,
@@ -104,7 +105,8 @@ const optionNames: OptionNames<DiscoveryOptions> = {
 export function discovery(options: DiscoveryOptions = {}): ServiceFactory<Discovery> {
   checkOptions("discovery()", options, optionNames);
   const { addressBook, catalog = "full" } = options;
-  const complete = readTuning("the tuning of discovery", options.tuning, discoveryDefaults);
+  const known = hideOptions(discoveryDefaults, ["syncIntervalMs"]);
+  const complete = readTuning("the tuning of discovery", options.tuning, known);
   if (catalog !== "full" && catalog !== "partial") {
     throw new RangeError(`unknown catalog "${catalog}": expected "full" or "partial"`);
   }

@@ -18,6 +18,7 @@ export interface FunctionsTuning {
   /**
    * The number of consecutive failures after which a caller's circuit breaker avoids a handler for
    * a while. Default: 5.
+   * @internal
    */
   readonly circuitFailures?: number;
 }

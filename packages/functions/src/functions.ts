@@ -13,6 +13,7 @@ import {
   checkOptions,
   checkType,
   condition,
+  hideOptions,
   MosaikError,
   type OptionNames,
   waitAtMost,
@@ -56,15 +57,14 @@ const tuningOptions: OptionNames<FunctionsTuning> = {
  * Creates the functions service, for the `services` of `composeNode`. It depends on the `discovery`
  * service. A node from `createNode` already has it as `node.functions`.
  *
- * @throws `RangeError` if `closeDeadlineMs` is negative, or if `circuitFailures` is not an integer
- * of at least 1.
+ * @throws `RangeError` if `closeDeadlineMs` is negative.
  * @example
  * ```ts
  * import { discovery } from "@mosaik/discovery";
  *
  * const services = {
  *   discovery: discovery(),
- *   functions: functions({ tuning: { circuitFailures: 3 } }),
+ *   functions: functions({ tuning: { closeDeadlineMs: 10_000 } }),
  * };
  * ```
  */
@@ -72,7 +72,8 @@ export function functions(
   options: FunctionsOptions = {},
 ): ServiceFactory<Functions, { discovery: Discovery }> {
   checkOptions("functions()", options, { tuning: true });
-  checkOptions("the tuning of functions", options.tuning, tuningOptions);
+  const known = hideOptions(tuningOptions, ["circuitFailures"]);
+  checkOptions("the tuning of functions", options.tuning, known);
   const {
     closeDeadlineMs = functionsDefaults.closeDeadlineMs,
     circuitFailures = functionsDefaults.circuit.failures,

@@ -1,8 +1,8 @@
-import { type RaftLimits, raftLimits } from "./raft/limits.ts";
+import { type GroupLimits, type RaftLimits, raftLimits } from "./raft/limits.ts";
 
 /** The timings that all members of a group share, in whole milliseconds. */
 export type GroupTimings = Pick<
-  RaftLimits,
+  GroupLimits,
   | "heartbeatMs"
   | "electionMinMs"
   | "electionMaxMs"
@@ -15,24 +15,34 @@ export type GroupTimings = Pick<
  * Limits of a group, for experts and tests. `minVoters` applies only to a new group. Each member
  * may choose the other values for itself.
  */
-export type GroupTuning = Partial<
-  Pick<
-    RaftLimits,
-    | "minVoters"
-    | "membersMax"
-    | "appendEntriesMax"
-    | "inflightMessagesMax"
-    | "snapshotEntries"
-    | "snapshotTrailing"
-    | "snapshotLogBytes"
-    | "logMemoryBytes"
-    | "heldLogBytes"
-    | "throttledBytesPerSecondMin"
-    | "applyBacklogBytes"
-    | "snapshotTimeoutMs"
-    | "peerFetchEntries"
-  >
->;
+export interface GroupTuning
+  extends Partial<
+    Pick<
+      GroupLimits,
+      | "minVoters"
+      | "appendEntriesMax"
+      | "snapshotEntries"
+      | "snapshotLogBytes"
+      | "snapshotTimeoutMs"
+    >
+  > {
+  /** @internal */
+  readonly membersMax?: RaftLimits["membersMax"];
+  /** @internal */
+  readonly inflightMessagesMax?: RaftLimits["inflightMessagesMax"];
+  /** @internal */
+  readonly snapshotTrailing?: RaftLimits["snapshotTrailing"];
+  /** @internal */
+  readonly logMemoryBytes?: RaftLimits["logMemoryBytes"];
+  /** @internal */
+  readonly heldLogBytes?: RaftLimits["heldLogBytes"];
+  /** @internal */
+  readonly throttledBytesPerSecondMin?: RaftLimits["throttledBytesPerSecondMin"];
+  /** @internal */
+  readonly applyBacklogBytes?: RaftLimits["applyBacklogBytes"];
+  /** @internal */
+  readonly peerFetchEntries?: RaftLimits["peerFetchEntries"];
+}
 
 /**
  * The default timings, which suit members in different regions: a heartbeat every 500 ms, and an

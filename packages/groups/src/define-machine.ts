@@ -4,6 +4,7 @@ import {
   checkDefineArguments,
   checkInteger,
   digest,
+  hideOptions,
   type OptionNames,
   type SchemaOption,
   superjsonCodec,
@@ -52,6 +53,7 @@ export interface MachineOptions<Command, Result, Query, Answer, Input = Command>
   /**
    * Returns the id of the peer on whose behalf a member has sent a command. A member that halts because
    * the command ends its process names that peer. Default: it names the member that sent the command.
+   * @internal
    */
   readonly authorOf?: (command: Command) => string | undefined;
   /** Creates an in-memory machine in its initial state. */
@@ -111,7 +113,8 @@ export function defineMachine<Command, Result, Query, Answer, Input = Command>(
   name: string,
   options: MachineOptions<Command, Result, Query, Answer, Input>,
 ): MachineDefinition<Command, Result, Query, Answer, Input> {
-  checkDefineArguments("defineMachine", name, options, machineOptions);
+  const known = hideOptions(machineOptions, ["authorOf"]);
+  checkDefineArguments("defineMachine", name, options, known);
   checkPolicy("allow", options.allow, { read: true, write: true });
   const { version = 1 } = options;
   if (name.length === 0 || name.length > 128) {

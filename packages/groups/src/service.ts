@@ -7,6 +7,7 @@ import {
   digest,
   encodeHex,
   type GroupId,
+  hideOptions,
   MosaikError,
   type OptionNames,
 } from "@mosaik/primitives";
@@ -322,7 +323,17 @@ const preferences: readonly Preference[] = ["normal", "reluctant", "observer"];
 function checkJoinOptions(options: AnyJoinOptions): void {
   checkOptions("join()", options, joinNames);
   checkOptions("timings", options.timings, groupTimings);
-  checkOptions("the tuning of a group", options.tuning, tuningMinima);
+  const known = hideOptions(tuningMinima, [
+    "membersMax",
+    "inflightMessagesMax",
+    "snapshotTrailing",
+    "logMemoryBytes",
+    "heldLogBytes",
+    "throttledBytesPerSecondMin",
+    "applyBacklogBytes",
+    "peerFetchEntries",
+  ]);
+  checkOptions("the tuning of a group", options.tuning, known);
   for (const [name, min] of Object.entries(tuningMinima)) {
     const value = options.tuning?.[name as keyof GroupTuning]; // a key of the table
     if (value !== undefined && value !== Number.POSITIVE_INFINITY) checkInteger(name, value, min);

@@ -63,7 +63,7 @@ export interface StandardServicesTuning {
   readonly streams?: StreamsTuning | undefined;
   /** How long topics wait for peers, and how much they buffer. */
   readonly topics?: TopicsTuning | undefined;
-  /** How functions close, and when they avoid a failing handler. */
+  /** How long served functions wait for their calls when they close. */
   readonly functions?: FunctionsTuning | undefined;
 }
 

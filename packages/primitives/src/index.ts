@@ -124,6 +124,7 @@ export {
   checkDefineArguments,
   checkOptions,
   checkVariables,
+  hideOptions,
   type OptionNames,
   readTuning,
   waitOptions,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkOptions } from "./options.ts";
+import { checkOptions, hideOptions, readTuning } from "./options.ts";
 
 const known = { allow: true, peers: true, secret: true, timeoutMs: true, maxConcurrent: true };
 const check = (options: unknown) => () => checkOptions("serve()", options, known);
@@ -58,4 +58,13 @@ test("a string is refused for a time", () => {
       'the option "timeoutMs" of serve() must be a number of milliseconds, got a string',
     ),
   );
+});
+
+test("a hidden option has its default and its check, but no message offers it", () => {
+  const defaults = hideOptions({ dialMs: 5, backlog: 7 }, ["backlog"]);
+  const read = (tuning: object) => readTuning("tuning", tuning, defaults);
+  expect(read({})).toEqual({ dialMs: 5, backlog: 7 });
+  expect(read({ backlog: 1 })).toEqual({ dialMs: 5, backlog: 1 });
+  expect(() => read({ backlog: 0 })).toThrow(RangeError);
+  expect(() => read({ backlogs: 1 })).toThrow(/its options are dialMs$/);
 });

@@ -18,6 +18,19 @@ type MarkOf<Value> = [Value] extends [never] ? true : [Value] extends [boolean] 
 export const waitOptions: OptionNames<{ readonly signal?: AbortSignal }> = { signal: true };
 
 /**
+ * Copies a table of option names or defaults, so that the checks accept the `hidden` options but never suggest or list
+ * them. It is for the options that the published declarations leave out, which only our packages and tests set.
+ */
+export function hideOptions<Known extends object>(
+  known: Known,
+  hidden: readonly (keyof Known)[],
+): Known {
+  const copy = { ...known };
+  for (const name of hidden) Object.defineProperty(copy, name, { enumerable: false });
+  return copy;
+}
+
+/**
  * Words that people try for an option, because another function or another library uses them. The
  * first meaning that the function has is suggested.
  */
@@ -146,7 +159,8 @@ export function readTuning<Name extends string>(
 ): Record<Name, number> {
   checkOptions(owner, tuning, defaults);
   const values: Record<Name, number> = { ...defaults };
-  for (const name in defaults) {
+  const names = Object.getOwnPropertyNames(defaults) as Name[]; // its keys, with the hidden ones
+  for (const name of names) {
     const value = tuning?.[name] ?? defaults[name];
     if (!(Number.isFinite(value) && value > 0)) {
       throw new RangeError(`${name} in ${owner} must be a number above 0, got ${value}`);

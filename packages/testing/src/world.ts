@@ -3,6 +3,7 @@ import {
   checkOptions,
   checkType,
   hashText,
+  hideOptions,
   type OptionNames,
   type Random,
   seededRandom,
@@ -16,7 +17,7 @@ import { Trace, type TraceOptions } from "./trace.ts";
 export interface WorldOptions extends Pick<TraceOptions, "onRecord"> {
   /** The integer from which all randomness is derived. */
   readonly seed: number;
-  /** Called whenever an event is scheduled, so that a driver which has stopped can continue. Default: nothing. */
+  /** @internal Called whenever an event is scheduled, so that a driver which has stopped can continue. Default: nothing. */
   readonly onScheduled?: () => void;
 }
 
@@ -66,7 +67,8 @@ export class World {
   #loading: Promise<void> | undefined;
 
   constructor(options: WorldOptions) {
-    checkOptions("new World()", options, worldOptionNames);
+    const known = hideOptions(worldOptionNames, ["onScheduled"]);
+    checkOptions("new World()", options, known);
     checkType("seed", "a number", options?.seed, typeof options?.seed === "number");
     this.seed = options.seed;
     this.#onScheduled = options.onScheduled;

@@ -8,6 +8,7 @@ export interface ConnectionTuning {
   /**
    * How long the handshake may take. A longer timeout lets unknown peers occupy connections for
    * longer. Default: 5,000.
+   * @internal
    */
   readonly handshakeTimeoutMs?: number;
   /**
@@ -23,6 +24,7 @@ export interface ConnectionTuning {
   /**
    * How long a connection without links stays open before the side that dialled closes it. Default:
    * 10,000.
+   * @internal
    */
   readonly idleMs?: number;
   /**
@@ -30,12 +32,6 @@ export interface ConnectionTuning {
    * the connection that has been idle longest, or is refused if none is idle. Default: 1,024.
    */
   readonly connectionsMax?: number;
-  /**
-   * The maximum number of inbound connections that have not been admitted yet. At the limit, a new
-   * connection, or a known peer that finds no room, displaces the oldest connection of the host
-   * that has the most. If it is too low, nodes that start together have to retry. Default: 128.
-   */
-  readonly halfOpenMax?: number;
 }
 
 /** The defaults of {@link ConnectionTuning}. */
@@ -46,8 +42,14 @@ export const connectionDefaults: Required<ConnectionTuning> = {
   silenceMaxMs: 5_000,
   idleMs: 10_000,
   connectionsMax: 1_024,
-  halfOpenMax: 128,
 };
+
+/**
+ * The maximum number of inbound connections that have not been admitted yet. At the limit, a new
+ * connection, or a known peer that finds no room, displaces the oldest connection of the host
+ * that has the most. With a lower limit, nodes that start together would have to retry.
+ */
+export const halfOpenMax = 128;
 
 /**
  * Of two peers, the peer with the greater id waits this long for the other to dial, in

@@ -7,6 +7,7 @@ import {
   checkType,
   detached,
   type Ed25519,
+  hideOptions,
   type Identity,
   isId,
   isNameTag,
@@ -474,7 +475,8 @@ async function startNode<const M extends ServiceFactories>(
   if (fault !== undefined) throw new MosaikError("INCOMPATIBLE", fault, { detail: "runtime" });
   checkNodeOptions(init);
   const { system, connections: tuning } = init.tuning ?? {};
-  const connectionTuning = readTuning("tuning.connections", tuning, connectionDefaults);
+  const known = hideOptions(connectionDefaults, ["handshakeTimeoutMs", "idleMs"]);
+  const connectionTuning = readTuning("tuning.connections", tuning, known);
   init.signal?.throwIfAborted();
   const services: ServiceFactories = init.services;
   const order = buildOrder(services, reservedNames);

@@ -1,8 +1,5 @@
-/**
- * The timings and limits of a group. Each member chooses the values that are marked as local. All
- * members share the other values, which are either {@link GroupSettings} from the log or constants.
- */
-export interface RaftLimits {
+/** The timings and limits that users can set. Each member chooses those that are marked as local. */
+export interface GroupLimits {
   /**
    * The interval between heartbeats, in milliseconds. A shorter interval causes more traffic, and a
    * longer interval slows failover. Default: 500.
@@ -17,19 +14,10 @@ export interface RaftLimits {
   /** The longest election timeout, in milliseconds. Default: 2,500. */
   readonly electionMaxMs: number;
   /**
-   * Upper limit for the factor that extends election timeouts while heartbeats arrive irregularly.
-   */
-  readonly timeoutFactorMax: number;
-  /**
    * How long a new node looks for other members before it bootstraps a group, in milliseconds.
    * Default: 3,000.
    */
   readonly bootstrapDelayMs: number;
-  /**
-   * Number of nodes that must agree on the genesis record; with named founders the number of names.
-   * Local.
-   */
-  readonly founders: number;
   /** Automatic demotions and removals leave at least this many voters. Default: 2. */
   readonly minVoters: number;
   /**
@@ -38,13 +26,52 @@ export interface RaftLimits {
    * founders if that is higher.
    */
   readonly votersMax: number;
-  /** The maximum number of members. Default: 256. */
-  readonly membersMax: number;
   /**
    * How long a voter may be silent before it loses its vote, in milliseconds. A silent in-memory
    * member is then removed. Default: 10,000.
    */
   readonly demoteAfterMs: number;
+  /**
+   * How long a learner must have been answering before it gets a vote, in milliseconds. This damps
+   * flapping. Default: 1,000.
+   */
+  readonly promoteAfterMs: number;
+  /** The maximum number of entries in one append message. Default: 1,024. Local. */
+  readonly appendEntriesMax: number;
+  /**
+   * The number of entries between two snapshots. Snapshots are taken at multiples of it, so that
+   * all members have the same snapshots. If the state is large compared with the log, only every
+   * second, fourth, … multiple is used. Default: 10,000. Local.
+   */
+  readonly snapshotEntries: number;
+  /**
+   * A snapshot is due after this many bytes of log, however few entries they are. For a large state
+   * the limit grows to half of the state's size, up to 256 MiB. The trailing entries may take a
+   * quarter of `snapshotLogBytes`. Default: 32 MiB. Local.
+   */
+  readonly snapshotLogBytes: number;
+  /**
+   * How long a snapshot transfer may go without progress, in milliseconds. Default: 10,000. Local.
+   */
+  readonly snapshotTimeoutMs: number;
+}
+
+/**
+ * The timings and limits of a group. Each member chooses the values that are marked as local. All
+ * members share the other values, which are either {@link GroupSettings} from the log or constants.
+ */
+export interface RaftLimits extends GroupLimits {
+  /**
+   * Upper limit for the factor that extends election timeouts while heartbeats arrive irregularly.
+   */
+  readonly timeoutFactorMax: number;
+  /**
+   * Number of nodes that must agree on the genesis record; with named founders the number of names.
+   * Local.
+   */
+  readonly founders: number;
+  /** The maximum number of members. Default: 256. */
+  readonly membersMax: number;
   /**
    * How long one of three durable voters may be silent before it is demoted although no spare
    * replaces it, in milliseconds.
@@ -53,16 +80,9 @@ export interface RaftLimits {
   /** How long a durable learner may be silent before it is removed, in milliseconds. */
   readonly removeAfterMs: number;
   /**
-   * How long a learner must have been answering before it gets a vote, in milliseconds. This damps
-   * flapping. Default: 1,000.
-   */
-  readonly promoteAfterMs: number;
-  /**
    * Factor on this node's election timeouts; above 1 for a node with low election priority. Local.
    */
   readonly electionTimeoutFactor: number;
-  /** The maximum number of entries in one append message. Default: 1,024. Local. */
-  readonly appendEntriesMax: number;
   /** The maximum size of the entries in one append message, in bytes. Local. */
   readonly appendBytesMax: number;
   /** The maximum number of append messages in flight to one member. Default: 64. Local. */
@@ -86,20 +106,8 @@ export interface RaftLimits {
    * needs, even if terms start with a clock in ms.
    */
   readonly termJumpMax: number;
-  /**
-   * The number of entries between two snapshots. Snapshots are taken at multiples of it, so that
-   * all members have the same snapshots. If the state is large compared with the log, only every
-   * second, fourth, … multiple is used. Default: 10,000. Local.
-   */
-  readonly snapshotEntries: number;
   /** How many entries before a snapshot are kept for members that lag. Default: 1,000. Local. */
   readonly snapshotTrailing: number;
-  /**
-   * A snapshot is due after this many bytes of log, however few entries they are. For a large state
-   * the limit grows to half of the state's size, up to 256 MiB. The trailing entries may take a
-   * quarter of `snapshotLogBytes`. Default: 32 MiB. Local.
-   */
-  readonly snapshotLogBytes: number;
   readonly snapshotLogBytesMax: number;
   /**
    * How many bytes of log stay in memory if the storage can read entries back. Members that lag by
@@ -112,10 +120,6 @@ export interface RaftLimits {
    * Local.
    */
   readonly applyBacklogBytes: number;
-  /**
-   * How long a snapshot transfer may go without progress, in milliseconds. Default: 10,000. Local.
-   */
-  readonly snapshotTimeoutMs: number;
   /**
    * How many bytes of log are kept for a member that is catching up, in addition to three times the
    * size of the state. Default: 64 MiB. Local.
@@ -158,7 +162,7 @@ export const settingNames = [
  * The settings that a group keeps in its log. All members use them, regardless of their own
  * options. `Group.configure` changes them.
  */
-export type GroupSettings = Pick<RaftLimits, (typeof settingNames)[number]>;
+export type GroupSettings = Pick<GroupLimits, (typeof settingNames)[number]>;
 
 type GivenSettings = { readonly [Name in keyof GroupSettings]?: number | undefined };
 

@@ -4,6 +4,7 @@ import {
   checkInteger,
   checkOptions,
   Deadline,
+  hideOptions,
   isMosaikError,
   MosaikError,
   type OptionNames,
@@ -39,7 +40,7 @@ export interface WatchNetworkOptions {
   readonly key?: string | undefined;
   /** The time between two reports of a node, in milliseconds. Default: 1,000. */
   readonly everyMs?: number | undefined;
-  /** The clock of the node, for tests in virtual time. Default: the system clock. */
+  /** @internal The clock of the node, for tests in virtual time. Default: the system clock. */
   readonly clock?: Clock | undefined;
 }
 
@@ -67,7 +68,8 @@ const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true
  */
 export function watchNetwork(node: WatchingNode, options?: WatchNetworkOptions): NetworkWatch {
   checkNode("watchNetwork()", node, ["discovery", "diagnostics"]);
-  checkOptions("watchNetwork()", options, optionNames);
+  const known = hideOptions(optionNames, ["clock"]);
+  checkOptions("watchNetwork()", options, known);
   if (options?.everyMs !== undefined) checkInteger("everyMs", options.everyMs, 1);
   return new NetworkWatch(node, options ?? {});
 }

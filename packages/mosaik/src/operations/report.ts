@@ -1,6 +1,12 @@
 import { CatalogSection, DisappearedSection } from "@mosaik/discovery";
 import { GroupsSection } from "@mosaik/groups";
-import { type Clock, checkOptions, type Infer, type OptionNames } from "@mosaik/primitives";
+import {
+  type Clock,
+  checkOptions,
+  hideOptions,
+  type Infer,
+  type OptionNames,
+} from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { ClientSection, DataNodeSection } from "@mosaik/store";
 import { StreamsSection } from "@mosaik/streams";
@@ -87,7 +93,7 @@ export const reportSections: readonly (SectionRequest & { readonly field: Report
 export interface ReadReportOptions {
   /** Cancels the reading. */
   readonly signal?: AbortSignal | undefined;
-  /** The reader's clock, for tests in virtual time. Default: the system clock. */
+  /** @internal The reader's clock, for tests in virtual time. Default: the system clock. */
   readonly clock?: Clock | undefined;
 }
 
@@ -103,7 +109,8 @@ export async function readReport(
   client: DiagnosticsClient,
   options?: ReadReportOptions,
 ): Promise<NodeReport> {
-  checkOptions("readReport()", options, optionNames);
+  const known = hideOptions(optionNames, ["clock"]);
+  checkOptions("readReport()", options, known);
   const { signal = new AbortController().signal, clock = systemClock } = options ?? {};
   const report = await readBriefReport(client, signal, clock);
   if (report.catalog === undefined) return report;

@@ -14,6 +14,7 @@ import { type GateInit, NodeGate } from "../access/gate.ts";
 import { decodeRevocation, type RevocationOutcome, Revocations } from "../access/revocations.ts";
 import {
   discoveredEarlyMax,
+  halfOpenMax,
   pingBatches,
   reachabilityLimits,
   revocationConfirmMs,
@@ -557,7 +558,7 @@ export class ConnectionManager {
 
   #connected(connection: Connection): void {
     if (this.isTrial(connection.peer)) return this.#leaveTrial(connection);
-    const { connectionsMax, halfOpenMax } = this.#environment.options;
+    const { connectionsMax } = this.#environment.options;
     const isStranger = !this.#addresses.has(connection.peer);
     const isFull = (): boolean => this.#connections.size >= connectionsMax + halfOpenMax;
     // Strangers that do not complete the handshake must not keep members out.

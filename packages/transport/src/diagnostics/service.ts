@@ -1,6 +1,7 @@
 import {
   abortable,
   checkOptions,
+  hideOptions,
   MosaikError,
   type OptionNames,
   type PeerId,
@@ -39,6 +40,7 @@ export interface DiagnosticsOptions {
    * Returns a key that the programs of one user share on this machine. With that key, they can read
    * each other's application data, unless the node checks grants. Default: none. `createNode` uses
    * the file `~/.config/mosaik/local-key`.
+   * @internal
    */
   readonly localKey?: () => Promise<string | undefined>;
 }
@@ -79,7 +81,8 @@ const inspectNames: OptionNames<InspectPeerOptions> = { key: true, signal: true 
  * ```
  */
 export function diagnostics(options: DiagnosticsOptions = {}): ServiceFactory<DiagnosticsService> {
-  checkOptions("diagnostics", options, optionNames);
+  const known = hideOptions(optionNames, ["localKey"]);
+  checkOptions("diagnostics", options, known);
   const { readKey, loopback = true } = options;
   const { localKey = async () => undefined } = options;
   const rules = { readKey: proofKey(readKey), loopback };

@@ -1,4 +1,10 @@
-import { checkOptions, checkStrings, checkType, type OptionNames } from "@mosaik/primitives";
+import {
+  checkOptions,
+  checkStrings,
+  checkType,
+  hideOptions,
+  type OptionNames,
+} from "@mosaik/primitives";
 import { parseAddress, parseListenAddress } from "./addresses.ts";
 
 /** Options of `libp2pTransport()`. */
@@ -77,11 +83,13 @@ export interface Libp2pTuning {
    * limit, a new connection displaces the oldest connection of the host that has the most, so that
    * a flood does not block other hosts. The same number again may wait without having sent
    * anything. Default: 256.
+   * @internal
    */
   readonly handshakesMax?: number;
   /**
    * The maximum number of channels per connection and direction. Further channels are refused.
    * Default: 1,024.
+   * @internal
    */
   readonly channelsMax?: number;
 }
@@ -185,7 +193,8 @@ export function readOptions(
   listenDefault = everywhere,
 ): Libp2pSettings {
   checkOptions("libp2pTransport()", options, optionNames);
-  checkOptions("the tuning of the transport", options.tuning, tuningNames);
+  const known = hideOptions(tuningNames, ["handshakesMax", "channelsMax"]);
+  checkOptions("the tuning of the transport", options.tuning, known);
   checkStrings("announce", options.announce);
   checkStrings("origins", options.origins);
   const { listen, origins, tuning = {} } = options;

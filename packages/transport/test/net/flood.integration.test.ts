@@ -1,6 +1,6 @@
 import { createProcessReaper } from "@mosaik/testing/processes";
 import { expect, it, onTestFinished } from "vitest";
-import { connectionDefaults } from "../../src/config.ts";
+import { halfOpenMax } from "../../src/config.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { createStrangers, type Strangers } from "../flood/strangers.ts";
 import { createEchoNode } from "./echo.ts";
@@ -13,7 +13,7 @@ const transport = libp2pTransport({ listen: [] });
 async function flood(addresses: readonly string[]): Promise<Strangers> {
   const strangers = await createStrangers(addresses);
   strangers.connectSilently(1_000);
-  for (let count = 0; count < connectionDefaults.halfOpenMax + 50; count += 10) {
+  for (let count = 0; count < halfOpenMax + 50; count += 10) {
     const sizes = Array.from({ length: 10 }, (_, at) => (at === 0 ? 16_000_000 : 70_000));
     await Promise.allSettled(sizes.map((bytes) => strangers.knock(bytes)));
   }

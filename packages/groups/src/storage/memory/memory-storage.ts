@@ -1,4 +1,10 @@
-import { checkOptions, MosaikError, type OptionNames, readTuning } from "@mosaik/primitives";
+import {
+  checkOptions,
+  hideOptions,
+  MosaikError,
+  type OptionNames,
+  readTuning,
+} from "@mosaik/primitives";
 import type { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { SnapshotMeta } from "../../raft/log.ts";
@@ -14,6 +20,7 @@ export interface MemoryStorageOptions {
    * none.
    */
   readonly disk?: MemoryDisk;
+  /** @internal Lets tests fill a segment quickly. */
   readonly tuning?: {
     /** With a `disk`, the size in bytes after which a new segment of the log starts. Default: 64 KiB. */
     readonly segmentBytesMax?: number;
@@ -38,7 +45,8 @@ const optionNames: OptionNames<MemoryStorageOptions> = { disk: true, tuning: tru
  * ```
  */
 export function memoryStorage(options: MemoryStorageOptions = {}): LogStorage {
-  checkOptions("memoryStorage()", options, optionNames);
+  const known = hideOptions(optionNames, ["tuning"]);
+  checkOptions("memoryStorage()", options, known);
   const { disk, tuning } = options;
   const defaults = { segmentBytesMax: 64 * 1_024 };
   const { segmentBytesMax } = readTuning("the tuning of memoryStorage()", tuning, defaults);

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { checkOptions, type GroupId, type OptionNames } from "@mosaik/primitives";
+import { checkOptions, type GroupId, hideOptions, type OptionNames } from "@mosaik/primitives";
 import { archiveDirectory, deleteDirectory, openDirectory } from "@mosaik/primitives/storage/node";
 import { systemSha256 } from "@mosaik/primitives/system";
 import { FileLogBackend, storageFailure } from "../backend.ts";
@@ -11,7 +11,7 @@ import { openWriteAheadLog } from "../write-ahead-log.ts";
 
 /** Options of {@link fileStorage}. */
 export interface FileStorageOptions {
-  /** Settings for experts. The defaults suit most disks. */
+  /** @internal Lets tests fill a segment quickly. */
   readonly tuning?: FileStorageTuning;
 }
 
@@ -45,7 +45,8 @@ const tuningNames: OptionNames<FileStorageTuning> = { segmentBytesMax: true };
  * ```
  */
 export function fileStorage(directory: string, options: FileStorageOptions = {}): LogStorage {
-  checkOptions("fileStorage()", options, optionNames);
+  const known = hideOptions(optionNames, ["tuning"]);
+  checkOptions("fileStorage()", options, known);
   checkOptions("the tuning of fileStorage()", options.tuning, tuningNames);
   const root = resolve(directory);
   const { segmentBytesMax = 8 * 1_024 * 1_024 } = options.tuning ?? {};

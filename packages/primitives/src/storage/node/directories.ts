@@ -1,7 +1,7 @@
 import { mkdir, open, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { isMosaikError, MosaikError } from "../../error.ts";
-import { checkOptions, type OptionNames } from "../../options.ts";
+import { checkOptions, hideOptions, type OptionNames } from "../../options.ts";
 import type { Directory } from "../directory.ts";
 import { BlockingWrites } from "./blocking-writes.ts";
 import { takeLock } from "./directory-lock.ts";
@@ -13,6 +13,7 @@ export interface OpenDirectoryOptions {
    * Whether small writes may block the event loop while the disk is fast. Such a write takes a few
    * tenths of a millisecond, which is less than handing it to another thread. If the disk becomes
    * slow, one write still blocks before that is noticed. Default: `false`.
+   * @internal
    */
   readonly allowBlockingWrites?: boolean;
 }
@@ -43,7 +44,7 @@ export async function openDirectory(
   path: string,
   options: OpenDirectoryOptions = {},
 ): Promise<Directory> {
-  checkOptions("openDirectory()", options, optionNames);
+  checkOptions("openDirectory()", options, hideOptions(optionNames, ["allowBlockingWrites"]));
   const { allowBlockingWrites = false } = options;
   const at = resolve(path);
   try {
