@@ -1,6 +1,7 @@
 import * as gateway from "../../../packages/adapters/src/gateway/config.ts";
 import * as discovery from "../../../packages/discovery/src/config.ts";
 import * as functions from "../../../packages/functions/src/config.ts";
+import { raftLimits } from "../../../packages/groups/src/raft/limits.ts";
 import { watchBufferBytesMax } from "../../../packages/store/src/collections/collection/config.ts";
 import * as store from "../../../packages/store/src/config.ts";
 import { logLimits } from "../../../packages/store/src/work/event-log/operations/limits.ts";
@@ -12,6 +13,7 @@ import {
 import * as streams from "../../../packages/streams/src/config.ts";
 import * as topics from "../../../packages/streams/src/topics/config.ts";
 import * as transport from "../../../packages/transport/src/config.ts";
+import { connectionsPerSecondMaxDefault } from "../../../packages/transport/src/libp2p/options.ts";
 import { table } from "./tables.ts";
 
 type Row = readonly [what: string, value: string, option?: string];
@@ -88,6 +90,11 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
       "maxConcurrentPerPeer",
     ],
     ["Pending calls of a node, before `OVERLOADED`", count(functions.pendingCallsMax)],
+    [
+      "Wait of a closing function for its running calls",
+      time(functions.functionsDefaults.closeDeadlineMs),
+      "tuning.functions.closeDeadlineMs",
+    ],
   ],
   Streams: [
     ["An item", size(streams.itemBytesMax)],
@@ -95,9 +102,36 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Size of that queue", size(streams.lagDefaults.bytesMax), "lag.bytesMax"],
     ["All queues of a node", size(streams.queuedBytesMaxDefault), "tuning.streams.queuedBytesMax"],
     ["Pending calls of `send`, before `OVERLOADED`", count(streams.pendingSendsMax)],
+    [
+      "Wait of a closing producer for its consumers",
+      time(streams.closeDeadlineMsDefault),
+      "tuning.streams.closeDeadlineMs",
+    ],
     ["Consumers of a producer", count(streams.consumersMaxDefault), "maxConsumers"],
     ["Consumers from one node", count(streams.consumersPerPeerMaxDefault), "maxConsumersPerPeer"],
     ["Consumer groups of a producer", count(streams.groupsMax)],
+  ],
+  Groups: [
+    [
+      "Log entries between two snapshots",
+      count(raftLimits.snapshotEntries),
+      "tuning.snapshotEntries",
+    ],
+    [
+      "Size of the log at which a snapshot is due",
+      size(raftLimits.snapshotLogBytes),
+      "tuning.snapshotLogBytes",
+    ],
+    [
+      "Time for which the transfer of a snapshot may stall",
+      time(raftLimits.snapshotTimeoutMs),
+      "tuning.snapshotTimeoutMs",
+    ],
+    [
+      "Log entries in one message to a member",
+      count(raftLimits.appendEntriesMax),
+      "tuning.appendEntriesMax",
+    ],
   ],
   Nodes: [
     ["Graceful shutdown", time(transport.nodeCloseMsDefault), "closeOnSignals.timeoutMs"],
@@ -105,6 +139,11 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
       "Silence after which a peer is lost",
       time(transport.connectionDefaults.silenceMaxMs),
       "tuning.connections.silenceMaxMs",
+    ],
+    [
+      "Interval between pings, which measure round trips",
+      time(transport.connectionDefaults.pingIntervalMs),
+      "tuning.connections.pingIntervalMs",
     ],
     [
       "Time for a dial",
@@ -117,6 +156,11 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
       "tuning.connections.connectionsMax",
     ],
     [
+      "New connections from one host in a second",
+      count(connectionsPerSecondMaxDefault),
+      "tuning.transport.connectionsPerSecondMax",
+    ],
+    [
       "Difference between two clocks",
       time(discovery.discoveryDefaults.driftMs),
       "tuning.discovery.driftMs",
@@ -125,6 +169,21 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
       "Peers in the catalog",
       count(discovery.discoveryDefaults.catalogPeersMax),
       "tuning.discovery.catalogPeersMax",
+    ],
+    [
+      "Interval at which a node repeats its catalog entry",
+      time(discovery.discoveryDefaults.announceIntervalMs),
+      "tuning.discovery.announceIntervalMs",
+    ],
+    [
+      "Age at which a catalog entry is removed",
+      time(discovery.discoveryDefaults.purgeMs),
+      "tuning.discovery.purgeMs",
+    ],
+    [
+      "Unread discovery events, before the oldest are dropped",
+      count(discovery.discoveryDefaults.eventBacklogMax),
+      "tuning.discovery.eventBacklogMax",
     ],
     ["Tags of a node", count(discovery.entryLimits.tagsMax)],
     ["Tickets of a node", count(transport.ticketLimits.countMax)],

@@ -220,7 +220,7 @@ export function readOptions(
     connectionsMax: limit("connectionsMax", tuning.connectionsMax ?? 1280),
     connectionsPerSecondMax: limit(
       "connectionsPerSecondMax",
-      tuning.connectionsPerSecondMax ?? 256,
+      tuning.connectionsPerSecondMax ?? connectionsPerSecondMaxDefault,
     ),
     handshakesMax: limit("handshakesMax", tuning.handshakesMax ?? 256),
     channelsMax: limit("channelsMax", tuning.channelsMax ?? channelsMaxDefault),
@@ -266,6 +266,9 @@ function limit(name: string, value: number): number {
   if (Number.isInteger(value) && value > 0) return value;
   throw new RangeError(`${name} must be a positive integer, got ${value}`);
 }
+
+/** The default of {@link Libp2pTuning.connectionsPerSecondMax}. */
+export const connectionsPerSecondMaxDefault = 256;
 
 /** The default limit of concurrent channels on one connection, in each direction. */
 export const channelsMaxDefault = 1024;
