@@ -8,7 +8,6 @@
 import type { TransportFactory } from "../transport.ts";
 import { type Libp2pTransportOptions, readOptions } from "./options.ts";
 
-export { isServiceName, parseAddress } from "./addresses.ts";
 export { libp2pLog } from "./log.ts";
 export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
 
@@ -55,9 +54,4 @@ export function libp2pTransport(options: Libp2pTransportOptions = {}): Transport
     ]);
     return createLibp2pTransport(settings, context, browserPlatform);
   };
-}
-
-/** Whether a transport with these options looks for other nodes by mDNS. In a browser it never does. */
-export function usesMdns(_options: Libp2pTransportOptions, _hasSeeds: boolean): boolean {
-  return false;
 }

@@ -8,9 +8,9 @@
 import type { Logger } from "@mosaik/primitives";
 import type { TransportFactory } from "../transport.ts";
 import { isLocalAddress } from "./addresses.ts";
+import { usesMdns } from "./internal.ts";
 import { type Libp2pSettings, type Libp2pTransportOptions, readOptions } from "./options.ts";
 
-export { isServiceName, parseAddress } from "./addresses.ts";
 export { libp2pLog } from "./log.ts";
 export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
 
@@ -49,26 +49,6 @@ export function libp2pTransport(options: Libp2pTransportOptions = {}): Transport
     const { nodePlatform } = await import("./node-platform.ts");
     return createLibp2pTransport({ ...settings, isThisMachineOnly }, context, nodePlatform);
   };
-}
-
-/**
- * True if a transport with these options looks for other nodes by mDNS. In a browser it never does.
- * @example
- * ```ts
- * import { usesMdns } from "@mosaik/transport/libp2p";
- *
- * console.log(usesMdns({ listen: ["127.0.0.1:4180"] }, false)); // false
- * ```
- */
-export function usesMdns(options: Libp2pTransportOptions, hasSeeds: boolean): boolean {
-  return options.mdns ?? (!hasSeeds && isLeftToUs(options));
-}
-
-/** True if the options say neither how this node finds others nor how they find it. */
-function isLeftToUs({ listen, announce, relay }: Libp2pTransportOptions): boolean {
-  const isSwitchedOff = process.env["MOSAIK_MDNS"] === "off";
-  const isDefault = listen === undefined || listen.length === 0;
-  return !isSwitchedOff && isDefault && announce === undefined && relay === undefined;
 }
 
 /**
