@@ -1,7 +1,10 @@
 import { library } from "../../tooling/config/tsup.shared.ts";
 
-export default library({
+const entries = {
   index: "src/index.ts",
+  internal: "src/internal.ts",
   tickets: "src/tickets/index.ts",
   tdx: "src/tickets/tdx.ts",
-});
+};
+
+export default library(entries, [[entries.index, entries.internal]]);

@@ -1,3 +1,5 @@
 import { library } from "../../tooling/config/tsup.shared.ts";
 
-export default library({ index: "src/index.ts" });
+const entries = { index: "src/index.ts", internal: "src/internal.ts" };
+
+export default library(entries, [[entries.index, entries.internal]]);

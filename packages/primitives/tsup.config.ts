@@ -3,7 +3,8 @@ import { lazyBuiltins, library } from "../../tooling/config/tsup.shared.ts";
 
 const entries = {
   index: "src/index.ts",
-  binary: "src/binary/index.ts",
+  internal: "src/internal.ts",
+  "internal-node": "src/storage/node/internal.ts",
   cron: "src/cron.ts",
   "sorted-tree": "src/sorted-tree.ts",
   system: "src/system/node.ts",
@@ -21,7 +22,10 @@ const builtIn = [
 ];
 
 export default defineConfig({
-  ...library(entries, [[entries.index, entries.binary]]),
+  ...library(entries, [
+    [entries.index, entries.internal],
+    [entries["storage-node"], entries["internal-node"]],
+  ]),
   plugins: [lazyBuiltins],
   noExternal: builtIn,
 });

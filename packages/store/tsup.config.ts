@@ -3,21 +3,20 @@ import { library } from "../../tooling/config/tsup.shared.ts";
 
 const entries = {
   index: "src/index.ts",
+  internal: "src/internal.ts",
   node: "src/engine/disk/node/index.ts",
   memory: "src/engine/disk/memory/index.ts",
   machine: "src/machine.ts",
   jobs: "src/work/jobs/index.ts",
   "event-log": "src/work/event-log/index.ts",
-  outbox: "src/work/outbox/index.ts",
   views: "src/work/view/index.ts",
-  tools: "src/server/tools/index.ts",
   "threads-node": "src/work/jobs/thread/node/index.ts",
   "threads-browser": "src/work/jobs/thread/browser.ts",
 };
 
 export default defineConfig({
   ...library(entries, [
-    [entries.index, entries.views, entries.jobs, entries["event-log"], entries.tools],
+    [entries.index, entries.views, entries.jobs, entries["event-log"], entries.internal],
   ]),
   external: ["#threads"], // another module in browsers
 });

@@ -1,6 +1,9 @@
 import { library } from "../../tooling/config/tsup.shared.ts";
 
-export default library({
+const entries = {
   index: "src/index.ts",
+  internal: "src/internal.ts",
   topics: "src/topics/index.ts",
-});
+};
+
+export default library(entries, [[entries.index, entries.internal]]);

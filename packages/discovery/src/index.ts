@@ -11,14 +11,6 @@
 export type { PeerDecision, TicketHolder, TicketRule } from "@mosaik/transport";
 export type { AddressBook } from "./address-book.ts";
 export type { DiscoveryTuning } from "./config.ts";
-export {
-  type CatalogEntry,
-  CatalogEntrySection,
-  CatalogSection,
-  DisappearedSection,
-  DismissAction,
-  discoveryMetrics,
-} from "./diagnostics.ts";
 export type {
   Catalog,
   ClockStatus,
@@ -27,20 +19,9 @@ export type {
   DiscoveryEvent,
   DuplicateNode,
   EntryRefusal,
-  EntryVersion,
-  MoreOffers,
   PeerEntry,
   PeerInfo,
 } from "./discovery.ts";
-export { LinkSupervisor, type LinkSupervisorInit } from "./link-supervisor.ts";
-export {
-  allRules,
-  checkPolicy,
-  checkRule,
-  type PeerPredicate,
-  type PeerRule,
-  safePredicate,
-} from "./peer-decisions.ts";
-export { type PeerPreference, PreferredPeers } from "./preferred-peers.ts";
+export type { PeerPredicate, PeerRule } from "./peer-decisions.ts";
+export type { PeerPreference } from "./preferred-peers.ts";
 export { type DiscoveryOptions, discovery } from "./service.ts";
-export { isLabel } from "./wire.ts";

@@ -9,25 +9,13 @@
  * @module
  */
 
-export { GroupSnapshotSection } from "./backup/snapshot-export.ts";
+export { type GroupTimings, type GroupTuning, groupTimings, lanTimings } from "./config.ts";
 export {
-  type GroupTimings,
-  type GroupTuning,
-  groupTimings,
-  lanTimings,
-  stateChunkBytesMax,
-} from "./config.ts";
-export { defineMachine, noMachine, type PreviousMachine } from "./define-machine.ts";
-export {
-  ConfigureAction,
-  type GroupLogEntry,
-  GroupLogSection,
-  type GroupMembership,
-  GroupsSection,
-  JoinInstanceAction,
-  RecoverAction,
-  StepDownAction,
-} from "./diagnostics.ts";
+  defineMachine,
+  type MachineOptions,
+  noMachine,
+  type PreviousMachine,
+} from "./define-machine.ts";
 export {
   createGroupKey,
   formatGroupKey,
@@ -49,25 +37,15 @@ export type {
   Preference,
   QueryOptions,
 } from "./groups.ts";
-export type { GroupPolicy, MachineDefinition, MachineVersion } from "./machine-definition.ts";
-export { groupsMetrics } from "./member/metrics.ts";
-export { writerOf } from "./peers/frames.ts";
+export type { GroupPolicy, MachineDefinition } from "./machine-definition.ts";
 export type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 export type { GroupSettings } from "./raft/limits.ts";
 export type { EntryKind, HardState, RaftEntry, SnapshotMeta } from "./raft/log.ts";
-export {
-  type Configuration,
-  type Member,
-  type MemberId,
-  type MemberKind,
-  peerOf,
-} from "./raft/membership.ts";
+export type { Configuration, Member, MemberId, MemberKind } from "./raft/membership.ts";
 export type { RoleName, StoredState } from "./raft/node.ts";
-export { Sessions, type SessionsCapture } from "./replica/sessions.ts";
 export { type GroupsOptions, groups } from "./service.ts";
 export {
   downloadSnapshot,
-  peekSnapshot,
   type ReadSnapshot,
   readSnapshot,
   uploadSnapshot,
@@ -75,15 +53,13 @@ export {
 } from "./snapshot.ts";
 export type { SnapshotHead } from "./snapshots/snapshot-file.ts";
 export { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
-export {
-  type GroupLog,
-  type LogBatch,
-  type LogFolder,
-  type LogOpening,
-  type LogStorage,
-  type SavedCheckpoint,
-  type SnapshotSource,
-  type SnapshotStage,
-  snapshotChunkBytesMax,
-  snapshotStagesMax,
+export type {
+  GroupLog,
+  LogBatch,
+  LogFolder,
+  LogOpening,
+  LogStorage,
+  SavedCheckpoint,
+  SnapshotSource,
+  SnapshotStage,
 } from "./storage/port.ts";

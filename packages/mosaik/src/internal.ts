@@ -6,7 +6,6 @@
  */
 
 export { type JobSignal, signalsOf } from "@mosaik/store/jobs";
-export type { ConnectivityCauseKind, ExplainDisconnectOptions } from "./operations/connectivity.ts";
 export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
 export {
   catchUpShare,
@@ -16,26 +15,14 @@ export {
 } from "./operations/health/format.ts";
 export { earliestStart, formatRemedy } from "./operations/health/problem.ts";
 export { isFallingBehind } from "./operations/health/problems/streams.ts";
-export { assessNetwork, type RoleHealth } from "./operations/health/verdict.ts";
-export type { WatchingNode, WatchNetworkOptions } from "./operations/network-watch.ts";
+export { assessNetwork } from "./operations/health/verdict.ts";
+export type { WatchingNode } from "./operations/network-watch.ts";
 export { formatMetrics, metricsByArea, type NodeMetrics } from "./operations/prometheus.ts";
-export {
-  type ReadReportOptions,
-  type ReportField,
-  reportSections,
-  type SectionRequest,
-} from "./operations/report.ts";
-export type { DrainOptions } from "./operations/serve/drain.ts";
-export type { HandlerOptions } from "./operations/serve/handlers.ts";
-export type { ProbedNode, ServeHealthOptions } from "./operations/serve/health.ts";
+export { type ReportField, reportSections, type SectionRequest } from "./operations/report.ts";
+export type { ProbedNode } from "./operations/serve/health.ts";
 export { listenOn } from "./operations/serve/http.ts";
-export type {
-  MeasuredNode,
-  ServeMetricsOptions,
-  ServeVerdictOptions,
-} from "./operations/serve/metrics.ts";
+export type { MeasuredNode } from "./operations/serve/metrics.ts";
 export { dataNodesOf } from "./operations/snapshot/data-nodes.ts";
-export type { DisappearedNode } from "./operations/snapshot/disappeared.ts";
 export {
   bestReport,
   groupsOf,
@@ -64,8 +51,4 @@ export {
   type ObservedSubscription,
   streamsOf,
 } from "./operations/snapshot/streams.ts";
-export {
-  isInspectable,
-  nameFrom,
-  roleFrom,
-} from "./operations/snapshot/tags.ts";
+export { isInspectable, nameFrom, roleFrom } from "./operations/snapshot/tags.ts";

@@ -18,21 +18,14 @@
  * @module
  */
 
-export type { Executor, KeyspaceClient, WaitOptions } from "./client/client.ts";
-export {
-  type ClientFlow,
-  type ClientReport,
-  ClientSection,
-} from "./client/client-section.ts";
-export type { CollectionDefinition, TransactionExecutor } from "./client/definition.ts";
+export type { WaitOptions } from "./client/client.ts";
+export type { CollectionDefinition } from "./client/definition.ts";
 export type { Keyspace } from "./client/keyspace.ts";
 export type { Lease } from "./client/leases.ts";
 export type { ElectionOptions } from "./client/lock/campaigns.ts";
 export type { Elections } from "./client/lock/elect.ts";
 export type { Leadership, Lock, LockOptions, Locks } from "./client/lock/lock.ts";
-export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./client/offers.ts";
 export type { Open } from "./client/open.ts";
-export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
 export type {
   Transact,
   Transaction,
@@ -65,7 +58,6 @@ export {
 } from "./collections/map/cell.ts";
 export type { CellChange, CellReplica, CellView } from "./collections/map/cell-replica.ts";
 export {
-  defineAttachedMap,
   defineMap,
   type MapHandle,
   type MapOptions,
@@ -74,7 +66,6 @@ export {
 } from "./collections/map/map.ts";
 export type { MapChange, MapReplica, MapView } from "./collections/map/map-replica.ts";
 export { defineOnce, type OnceHandle, type SharedOnce } from "./collections/map/once.ts";
-export { deleteEntries, getTtl, incrementEntry, setEntries } from "./collections/map/operations.ts";
 export { defineSet, type SetHandle, type SharedSet } from "./collections/map/set.ts";
 export type { SetChange, SetReplica, SetView } from "./collections/map/set-replica.ts";
 export type { UpdateOptions } from "./collections/map/update.ts";
@@ -92,58 +83,14 @@ export type {
   PriorityQueueView,
   PriorityRangeOptions,
 } from "./collections/priority-queue/replica.ts";
-export {
-  encodedKeyBytesMax,
-  pageEntriesMax,
-  quotaBytesDefault,
-  quotaBytesMin,
-  ttlMsMax,
-} from "./config.ts";
-export { countEntries, getEntry, readPage } from "./engine/common-operations.ts";
 export type { DataEngine } from "./engine/disk/disk-machine.ts";
-export { type CollectionKey, encodeKey, isCollectionKey } from "./engine/encoding/key-format.ts";
+export type { CollectionKey } from "./engine/encoding/key-format.ts";
 export type { KeyPrefix, KeySelection, WatchedKeys } from "./engine/encoding/keys.ts";
-export { parseValue } from "./engine/encoding/text.ts";
-export { encodeValue } from "./engine/encoding/value-format.ts";
-export { clearEntries } from "./engine/entry-operations.ts";
-export {
-  type Call,
-  type CollectionInfo,
-  type CollectionLimit,
-  type CollectionRef,
-  call,
-  type Operation,
-  type ReadOperation,
-} from "./engine/operation.ts";
-export type { ReadPoint, Written } from "./engine/requests.ts";
-export { keyspaceMachineName, spaceOfMachine } from "./engine/spaces/machine-names.ts";
-export {
-  attachedName,
-  checkSpace,
-  defaultSpace,
-  type SpaceOptions,
-} from "./engine/spaces/names.ts";
-export type { Entry, Key, Range } from "./engine/table.ts";
-export { checkReads } from "./engine/transaction/operations.ts";
-export type { Change } from "./engine/wire.ts";
-export type {
-  DataNode,
-  DataNodeOptions,
-  DataNodeWiring,
-  ServedSpace,
-} from "./server/data-node/data-node-api.ts";
-export { type Outlook, outlooksOf } from "./server/data-node/outlook.ts";
-export {
-  checkServedSpaces,
-  dataNode,
-  keyspaceGroupKey,
-  wiredDataNode,
-} from "./server/data-node/service.ts";
-export { keyspaceMetrics, logMetrics } from "./server/diagnostics/metrics.ts";
-export { type DataNodeReport, DataNodeSection } from "./server/diagnostics/sections.ts";
+export type { CollectionInfo } from "./engine/operation.ts";
+export type { SpaceOptions } from "./engine/spaces/names.ts";
+export type { DataNode, DataNodeOptions, ServedSpace } from "./server/data-node/data-node-api.ts";
+export { dataNode } from "./server/data-node/service.ts";
 export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
-export { parseGroupName } from "./work/event-log/group-names.ts";
-export { queueMetrics } from "./work/jobs/metrics.ts";
 export type { ScheduledRunOptions, Schedules } from "./work/jobs/schedule/schedule.ts";
 export type {
   CronOptions,

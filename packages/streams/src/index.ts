@@ -8,40 +8,27 @@
  *
  * @module
  */
+
 export type { StreamsOptions, StreamsTuning } from "./config.ts";
-export type {
-  StreamConditions,
-  SubscriptionCount,
-  SubscriptionInfo,
-} from "./connected-peers.ts";
+export type { StreamConditions, SubscriptionCount, SubscriptionInfo } from "./connected-peers.ts";
 export type { Consumer, ConsumerConditions, ConsumerFrom } from "./consumer/consumer.ts";
 export type { Delivery, InitialState } from "./consumer/inbox.ts";
 export type { ConsumeOptions, ConsumerTotals } from "./consumer/raw-consumer.ts";
 export type { ItemHandler, ItemRun, StreamWorkOptions } from "./consumer/work-options.ts";
 export type { StreamWorker, WorkerTotals } from "./consumer/worker.ts";
-export type { StreamPolicy } from "./define-stream.ts";
 export {
   defineStream,
   type PreviousVersion,
   type StreamDefinition,
-  type StreamIdentity,
   type StreamOptions,
+  type StreamPolicy,
 } from "./define-stream.ts";
-export {
-  type ConsumedStream,
-  type ProducedStream,
-  PublishAction,
-  type SampledItem,
-  StreamSampleSection,
-  StreamsSection,
-  streamsMetrics,
-} from "./diagnostics.ts";
 export type { FieldFilter, FilterValue, StreamFilter } from "./filter.ts";
 export type { LagChoice } from "./lag-choice.ts";
 export type { SendOutcome } from "./producer/fan-out.ts";
 export type { EgressOptions, LagOptions, ProduceOptions } from "./producer/produce-options.ts";
 export type { Producer, SendOptions } from "./producer/producer.ts";
-export type { Recorder, Recording, RecordingGap, RecordingLog, RecordOptions } from "./record.ts";
+export type { Recorder, RecordingGap, RecordOptions } from "./record.ts";
 export type { ProducerPosition, StreamPosition, StreamStart } from "./start.ts";
 export { type Streams, streams } from "./streams.ts";
 export type { RefusalReason, StreamReason } from "./wire.ts";

@@ -13,15 +13,31 @@ export { type Grant, missingGrant } from "./access/grants.ts";
 export type { TicketLimits } from "./access/limits.ts";
 export type { PeerDecision, TicketGrants, TicketHolder, TicketRule } from "./access/rules.ts";
 export type { ConnectionTuning } from "./config.ts";
-export type { NodeProblem, NodeStatus } from "./diagnostics/diagnostics.ts";
-export { type DiagnosticsOptions, diagnostics } from "./diagnostics/service.ts";
-export { formatInvite, type Invite, isInvite, parseInvite } from "./invite.ts";
+export type { DiagnosticsClient, ReadSectionOptions } from "./diagnostics/client.ts";
+export {
+  type Action,
+  type DiagnosticEvent,
+  type Diagnostics,
+  defineAction,
+  defineSection,
+  type MissedEvents,
+  type NodeProblem,
+  type NodeStatus,
+  type Section,
+} from "./diagnostics/diagnostics.ts";
+export { ConnectionsSection, NodeSection } from "./diagnostics/sections.ts";
+export {
+  type DiagnosticsOptions,
+  type DiagnosticsService,
+  diagnostics,
+  type InspectPeerOptions,
+} from "./diagnostics/service.ts";
+export { formatInvite, type Invite, parseInvite } from "./invite.ts";
 export type { CloseHook, CloseOptions, Lifecycle } from "./lifecycle.ts";
 export {
   type ComposeNodeOptions,
   type ComposeNodeTuning,
   composeNode,
-  composeWiredNode,
   type InviteOptions,
   type NodeHandle,
   type NodeWith,
@@ -39,7 +55,6 @@ export {
 export type {
   CheckedServices,
   ConnectionInfo,
-  Coordinates,
   Service,
   ServiceContext,
   ServiceFactories,
@@ -47,4 +62,14 @@ export type {
   ServicesOf,
 } from "./service.ts";
 export type { Telemetry, TelemetryFactory } from "./telemetry.ts";
-export type { TransportFactory } from "./transport.ts";
+export type {
+  Channel,
+  ChannelListener,
+  Connection,
+  DialTarget,
+  ProtocolTraits,
+  Transport,
+  TransportContext,
+  TransportFactory,
+  TransportListener,
+} from "./transport.ts";

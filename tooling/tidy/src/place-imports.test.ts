@@ -11,7 +11,7 @@ const world = {
   "packages/groups/src/wire.ts": 'import * as v from "valibot"; export type A = Promise<1>;',
   "packages/groups/src/member.ts": "export async function a() {}",
   "packages/groups/src/handle.ts": 'export { a } from "./member.ts";',
-  "packages/transport/src/advanced.ts":
+  "packages/transport/src/internal.ts":
     'export { frame } from "./framing.ts";\nexport { createNode } from "./node.ts";',
   "packages/transport/src/framing.ts": "",
   "packages/transport/src/network.ts": "const a = crypto;",

@@ -5,10 +5,11 @@
 /**
  * Pure code: synchronous and deterministic, with the packages and files that it may import at run
  * time. It may also import pure files, files that do nothing a pure one must not, and all types.
+ * The name of a package includes its `/internal`.
  */
 export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/discovery/src/catalog/catalog.ts": ["@mosaik/primitives"],
-  "packages/discovery/src/catalog/entry.ts": ["@mosaik/primitives", "@mosaik/transport/advanced"],
+  "packages/discovery/src/catalog/entry.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/discovery/src/catalog/snapshot.ts": ["@mosaik/primitives"],
   "packages/discovery/src/catalog/sync-session.ts": ["@mosaik/primitives"],
   "packages/discovery/src/gossip/broadcast.ts": ["@mosaik/primitives"],
@@ -18,13 +19,9 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/functions/src/caller/circuit-breaker.ts": ["@mosaik/primitives"],
   "packages/functions/src/caller/handler-clock.ts": [],
   "packages/functions/src/frame-writer.ts": ["@mosaik/primitives"],
-  "packages/functions/src/frames.ts": ["@mosaik/primitives", "@mosaik/transport/advanced"],
+  "packages/functions/src/frames.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/write-buffers.ts": ["@mosaik/primitives"],
-  "packages/groups/src/peers/frames.ts": [
-    "@mosaik/primitives",
-    "@mosaik/transport",
-    "@mosaik/transport/advanced",
-  ],
+  "packages/groups/src/peers/frames.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/replica/replica.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/replica/sessions.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/peers/dialing.ts": ["@mosaik/primitives", "@mosaik/transport"],
@@ -54,14 +51,14 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/transport/src/credit.ts": [],
   "packages/transport/src/diagnostics/access.ts": ["@mosaik/primitives"],
   "packages/transport/src/diagnostics/delta.ts": ["@mosaik/primitives"],
-  "packages/transport/src/framing.ts": [],
+  "packages/transport/src/framing.ts": ["@mosaik/primitives"],
   "packages/streams/src/consumer/subscribe-retry.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/work-queue.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/lag-policies.ts": [],
   "packages/streams/src/producer/member-pace.ts": [],
-  "packages/streams/src/producer/batch-writer.ts": ["@mosaik/transport/advanced"],
+  "packages/streams/src/producer/batch-writer.ts": ["@mosaik/transport"],
   "packages/streams/src/producer/send-budget.ts": [],
-  "packages/streams/src/producer/send-queue.ts": ["@mosaik/transport/advanced"],
+  "packages/streams/src/producer/send-queue.ts": ["@mosaik/transport"],
   "packages/streams/src/producer/outgoing-queue.ts": [],
 };
 

@@ -7,14 +7,26 @@
  * @module
  */
 
-export { type ConnectivityCause, explainDisconnect } from "./connectivity.ts";
+export {
+  type ConnectivityCause,
+  type ConnectivityCauseKind,
+  type ExplainDisconnectOptions,
+  explainDisconnect,
+} from "./connectivity.ts";
 export type { Problem } from "./health/problem.ts";
-export type { NetworkHealth } from "./health/verdict.ts";
-export { type NetworkWatch, watchNetwork } from "./network-watch.ts";
-export { type NodeReport, readReport } from "./report.ts";
-export { drainOnClose } from "./serve/drain.ts";
-export type { HttpHandler } from "./serve/handlers.ts";
-export { healthHandler, serveHealth } from "./serve/health.ts";
+export type { NetworkHealth, RoleHealth } from "./health/verdict.ts";
+export { type NetworkWatch, type WatchNetworkOptions, watchNetwork } from "./network-watch.ts";
+export { type NodeReport, type ReadReportOptions, readReport } from "./report.ts";
+export { type DrainOptions, drainOnClose } from "./serve/drain.ts";
+export type { HandlerOptions, HttpHandler } from "./serve/handlers.ts";
+export { healthHandler, type ServeHealthOptions, serveHealth } from "./serve/health.ts";
 export type { HttpServer } from "./serve/http.ts";
-export { metricsHandler, serveMetrics, serveVerdict } from "./serve/metrics.ts";
+export {
+  metricsHandler,
+  type ServeMetricsOptions,
+  type ServeVerdictOptions,
+  serveMetrics,
+  serveVerdict,
+} from "./serve/metrics.ts";
+export type { DisappearedNode } from "./snapshot/disappeared.ts";
 export type { GroupHealth } from "./snapshot/groups.ts";

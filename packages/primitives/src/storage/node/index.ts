@@ -5,13 +5,11 @@
  *
  * @module
  */
+
 export {
   archiveDirectory,
   deleteDirectory,
   type OpenDirectoryOptions,
   openDirectory,
-  unusable,
 } from "./directories.ts";
 export { openIdentity } from "./identity.ts";
-export { localKey } from "./local-key.ts";
-export { executeSql, loadSqlite } from "./sqlite.ts";

@@ -39,8 +39,7 @@ export type { JobAttempt } from "./queue/operations/attempts.ts";
 export type { FailureGroup } from "./queue/operations/failure-groups.ts";
 export type { QueueMinute } from "./queue/operations/history.ts";
 export type { JobLog, JobLogLine } from "./queue/operations/job-log.ts";
-export { type JobState, jobStates } from "./queue/operations/job-record.ts";
-export { queueLimits } from "./queue/operations/limits.ts";
+export type { JobState } from "./queue/operations/job-record.ts";
 export type {
   JobCounts,
   QueueMode,
@@ -65,7 +64,6 @@ export {
   type SignalDefinition,
   type SignalOptions,
 } from "./workflow/define-signal.ts";
-export { type JobSignal, signalsOf } from "./workflow/job-signals.ts";
 export type { StepKind, StepState } from "./workflow/operations/step-layout.ts";
 export type {
   ChildJob,

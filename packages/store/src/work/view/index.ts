@@ -13,7 +13,6 @@ export {
   type ViewDefinition,
   type ViewOptions,
 } from "./define-view.ts";
-export { type ReportedView, ViewsSection } from "./diagnostics.ts";
 export type { LogView, LogViewConditions } from "./log-view.ts";
 export type { FoldOptions } from "./stream-view.ts";
 export type { View, ViewChange, ViewConditions } from "./view.ts";

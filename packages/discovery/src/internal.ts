@@ -1,0 +1,20 @@
+/**
+ * What the other mosaik packages need from `@mosaik/discovery`. These names can change in any release, so
+ * applications must not import them.
+ *
+ * @module
+ */
+
+export {
+  type CatalogEntry,
+  CatalogEntrySection,
+  CatalogSection,
+  DisappearedSection,
+  DismissAction,
+  discoveryMetrics,
+} from "./diagnostics.ts";
+export type { EntryVersion, MoreOffers } from "./discovery.ts";
+export { LinkSupervisor, type LinkSupervisorInit } from "./link-supervisor.ts";
+export { allRules, checkPolicy, checkRule, safePredicate } from "./peer-decisions.ts";
+export { PreferredPeers } from "./preferred-peers.ts";
+export { isLabel } from "./wire.ts";

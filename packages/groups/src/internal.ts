@@ -1,0 +1,26 @@
+/**
+ * What the other mosaik packages need from `@mosaik/groups`. These names can change in any release, so
+ * applications must not import them.
+ *
+ * @module
+ */
+
+export { GroupSnapshotSection } from "./backup/snapshot-export.ts";
+export { stateChunkBytesMax } from "./config.ts";
+export {
+  ConfigureAction,
+  type GroupLogEntry,
+  GroupLogSection,
+  type GroupMembership,
+  GroupsSection,
+  JoinInstanceAction,
+  RecoverAction,
+  StepDownAction,
+} from "./diagnostics.ts";
+export type { MachineVersion } from "./machine-definition.ts";
+export { groupsMetrics } from "./member/metrics.ts";
+export { writerOf } from "./peers/frames.ts";
+export { peerOf } from "./raft/membership.ts";
+export { Sessions, type SessionsCapture } from "./replica/sessions.ts";
+export { peekSnapshot } from "./snapshot.ts";
+export { snapshotChunkBytesMax, snapshotStagesMax } from "./storage/port.ts";

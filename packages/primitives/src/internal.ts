@@ -1,0 +1,89 @@
+/**
+ * What the other mosaik packages need from `@mosaik/primitives`. These names can change in any release, so
+ * applications must not import them.
+ *
+ * @module
+ */
+
+/// <reference path="./planted-bug.d.ts" />
+
+export { type AsyncVariable, createAsyncVariable } from "./async-variable.ts";
+export { type BackoffPolicy, backoffMs } from "./backoff.ts";
+export { type BatchLimits, inBatches } from "./batches.ts";
+export type { Layout } from "./binary/layout.ts";
+export * as layout from "./binary/layout.ts";
+export { ByteReader, decodeTotal, LayoutError } from "./binary/reader.ts";
+export { allocateBytes, ByteWriter, writeBytes } from "./binary/writer.ts";
+export { BufferPool, type BufferSize, SharedBuffer } from "./buffer-pool.ts";
+export {
+  compareBytes,
+  concatBytes,
+  decodeHex,
+  decodeUtf8,
+  encodeHex,
+  encodeUtf8,
+  equalBytes,
+  formatBytes,
+} from "./bytes.ts";
+export { abortable, Cleanup, isPromise, onAbort } from "./cleanup.ts";
+export { ClockSteps, every } from "./clock.ts";
+export { type Binary, isBinary, viewBytes } from "./codec/binary.ts";
+export { encodeBorrowed, keepBorrowed } from "./codec/borrowed.ts";
+export { codecDepthMax } from "./codec/codec.ts";
+export { superjsonText, writeSuperjson } from "./codec/superjson.ts";
+export { Deadline, type DeadlineOptions, sleep, waitAtMost } from "./deadline.ts";
+export { detached } from "./detached.ts";
+export {
+  checkDefinition,
+  checkInteger,
+  checkSchemas,
+  checkStrings,
+  checkType,
+  inspectable,
+  invariant,
+  type MosaikErrorInit,
+  validate,
+} from "./error.ts";
+export { isId, sha256 } from "./ids.ts";
+export { formatIsoTime } from "./iso-time.ts";
+export { type Challenge, deriveKey, hmacSha256, proveKey, stretchKey } from "./keys.ts";
+export { adaptLogger } from "./log-adapter.ts";
+export { openSigned, type Signed, signMessage } from "./message.ts";
+export {
+  type Distribution,
+  InMemoryMeter,
+  type LabelOf,
+  type MetricSnapshot,
+  silentMeter,
+  teeMeter,
+} from "./meter.ts";
+export {
+  givenName,
+  isNameTag,
+  isTool,
+  nodeName,
+  processTag,
+  toolTag,
+  withoutHost,
+} from "./node-name.ts";
+export { microtasks, OncePerTurn } from "./once-per-turn.ts";
+export {
+  checkDefineArguments,
+  checkOptions,
+  checkVariables,
+  hideOptions,
+  type OptionNames,
+  readTuning,
+  waitOptions,
+} from "./options.ts";
+export { encodeOutput, prepareValue } from "./prepare-value.ts";
+export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
+export { jitter, randomInteger, sample } from "./random.ts";
+export { ignoreRejectionsWith } from "./rejections.ts";
+export { hashText, rendezvousScore } from "./rendezvous.ts";
+export { sanitizeJson, sanitizeText } from "./sanitize.ts";
+export { summarizeValue } from "./summarize-value.ts";
+export { TokenBucket, type TokenBucketInit } from "./token-bucket.ts";
+export { inSpan, messagingSpan, traceBytesMax } from "./tracer.ts";
+export { findUnknownFields, restoreUnknownFields } from "./unknown-fields.ts";
+export { copyValue, isPlainData, isSameValue, looksTheSame } from "./value-tree.ts";

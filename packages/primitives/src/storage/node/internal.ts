@@ -1,0 +1,9 @@
+/**
+ * The part of `@mosaik/primitives/internal` that needs Node.js.
+ *
+ * @module
+ */
+
+export { unusable } from "./directories.ts";
+export { localKey } from "./local-key.ts";
+export { executeSql, loadSqlite } from "./sqlite.ts";

@@ -1,0 +1,105 @@
+/**
+ * What the other mosaik packages need from `@mosaik/store`. These names can change in any release, so
+ * applications must not import them.
+ *
+ * @module
+ */
+
+export type { Executor, KeyspaceClient } from "./client/client.ts";
+export { type ClientFlow, type ClientReport, ClientSection } from "./client/client-section.ts";
+export type { TransactionExecutor } from "./client/definition.ts";
+export { inventoryPages } from "./client/keyspace.ts";
+export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./client/offers.ts";
+export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
+export { defineAttachedMap } from "./collections/map/map.ts";
+export { deleteEntries, getTtl, incrementEntry, setEntries } from "./collections/map/operations.ts";
+export {
+  encodedKeyBytesMax,
+  pageEntriesMax,
+  quotaBytesDefault,
+  quotaBytesMin,
+  requestTimeoutMs,
+  ttlMsMax,
+} from "./config.ts";
+export { countEntries, getEntry, readPage } from "./engine/common-operations.ts";
+export { OpaqueValue } from "./engine/encoding/any-value.ts";
+export { encodeKey, isCollectionKey } from "./engine/encoding/key-format.ts";
+export { parseValue } from "./engine/encoding/text.ts";
+export { encodeValue } from "./engine/encoding/value-format.ts";
+export { clearEntries } from "./engine/entry-operations.ts";
+export {
+  type Call,
+  type CollectionLimit,
+  type CollectionRef,
+  call,
+  type Operation,
+  type ReadOperation,
+} from "./engine/operation.ts";
+export type { ReadPoint, Written } from "./engine/requests.ts";
+export type { LockSort } from "./engine/rights.ts";
+export { keyspaceMachineName, spaceOfMachine } from "./engine/spaces/machine-names.ts";
+export type { Move, MoveSet } from "./engine/spaces/move.ts";
+export { attachedName, checkSpace, defaultSpace } from "./engine/spaces/names.ts";
+export type { Entry, Key, Range } from "./engine/table.ts";
+export { checkReads } from "./engine/transaction/operations.ts";
+export type { Change } from "./engine/wire.ts";
+export type { DataNodeWiring } from "./server/data-node/data-node-api.ts";
+export { type Outlook, outlooksOf } from "./server/data-node/outlook.ts";
+export { checkServedSpaces, keyspaceGroupKey, wiredDataNode } from "./server/data-node/service.ts";
+export { keyspaceMetrics, logMetrics } from "./server/diagnostics/metrics.ts";
+export { type DataNodeReport, DataNodeSection } from "./server/diagnostics/sections.ts";
+export { type MovePlan, type MoveRequest, planMove, readMove } from "./server/mover/move-plan.ts";
+export {
+  cancelMove,
+  type MoveOptions,
+  type MoveProgress,
+  type MoveResult,
+  moveData,
+} from "./server/mover/mover.ts";
+export {
+  describeCollection,
+  describeListed,
+  dropByName,
+  listCollections,
+  probeSpace,
+} from "./server/tools/collections.ts";
+export { type DuplicateName, findDuplicates } from "./server/tools/duplicates.ts";
+export {
+  type EntryEdit,
+  type EntryQuery,
+  type EntryReport,
+  parseTypedValue,
+  readEntries,
+  removeEntry,
+  writeEntries,
+} from "./server/tools/entries.ts";
+export { findByName } from "./server/tools/find.ts";
+export type { LockListing, LockReport } from "./server/tools/lock-operations.ts";
+export { countLeases, endLeases, type LeaseChoice, listLocks } from "./server/tools/locks.ts";
+export {
+  type NamedLog,
+  type NamedQueue,
+  type Opened,
+  openByName,
+  openLogByName,
+  openQueueByName,
+} from "./server/tools/open.ts";
+export type { CollectionReport } from "./server/tools/operations.ts";
+export { type ValueText, valueText } from "./server/tools/text.ts";
+export { parseGroupName } from "./work/event-log/group-names.ts";
+export type { ConsumerGroupReport } from "./work/event-log/operations/group-report.ts";
+export { type ErrorChain, errorTitles, parseErrorChain } from "./work/jobs/error-chain.ts";
+export { queueMetrics } from "./work/jobs/metrics.ts";
+export { jobStates } from "./work/jobs/queue/operations/job-record.ts";
+export { queueLimits } from "./work/jobs/queue/operations/limits.ts";
+export { listSchedulesIn } from "./work/jobs/schedule/schedule-records.ts";
+export { type JobSignal, signalsOf } from "./work/jobs/workflow/job-signals.ts";
+export {
+  callsOfEntries,
+  decodeOutboxEntry,
+  type OutboxEntry,
+  type PreparedEntry,
+  prepareEvent,
+  prepareJob,
+} from "./work/outbox/entries.ts";
+export { type ReportedView, ViewsSection } from "./work/view/diagnostics.ts";

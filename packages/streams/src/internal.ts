@@ -1,0 +1,24 @@
+/**
+ * What the other mosaik packages need from `@mosaik/streams`. These names can change in any release, so
+ * applications must not import them.
+ *
+ * @module
+ */
+
+export type { StreamIdentity } from "./define-stream.ts";
+export {
+  type ConsumedStream,
+  type ProducedStream,
+  PublishAction,
+  type SampledItem,
+  StreamSampleSection,
+  StreamsSection,
+  streamsMetrics,
+} from "./diagnostics.ts";
+export type { Recording, RecordingLog } from "./record.ts";
+export {
+  type PublishedTopic,
+  type SubscribedTopic,
+  TopicsSection,
+  topicsMetrics,
+} from "./topics/diagnostics.ts";

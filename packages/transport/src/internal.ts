@@ -1,0 +1,52 @@
+/**
+ * What the other mosaik packages need from `@mosaik/transport`. These names can change in any release, so
+ * applications must not import them.
+ *
+ * @module
+ */
+
+export { NodeGate } from "./access/gate.ts";
+export { checkGrants } from "./access/grants.ts";
+export { checkTicketLimits } from "./access/limits.ts";
+export { type Revocation, signRevocation, ticketId } from "./access/revocations.ts";
+export { endOf } from "./access/rules.ts";
+export { fromBase64Url } from "./base64url.ts";
+export {
+  decodeCoordinate,
+  encodeCoordinate,
+  estimateRoundTripMs,
+  type NetworkCoordinate,
+} from "./connections/coordinates.ts";
+export { dialFailure } from "./connections/joining.ts";
+export { replyOf } from "./connections/reply.ts";
+export { withFacts } from "./context-facts.ts";
+export { framesCost, itemCost, payloadBytes, ReceiveCredit, SendCredit } from "./credit.ts";
+export { applyDelta, type Delta, difference, type Plain } from "./diagnostics/delta.ts";
+export type { EventFact } from "./diagnostics/diagnostics.ts";
+export {
+  type DialAttempt,
+  DialsSection,
+  LogNamespacesAction,
+  LogsSection,
+  MetricsSection,
+  ReachabilitySection,
+  RefusalsSection,
+  RelaySection,
+} from "./diagnostics/sections.ts";
+export { failedDials, formatAddress, wasRefused } from "./failed-dials.ts";
+export {
+  type FrameKind,
+  frame,
+  frameHeaderBytes,
+  frameKinds,
+  frameLength,
+  writeFrameHeader,
+} from "./framing.ts";
+export { isInvite } from "./invite.ts";
+export { closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
+export { transportMetrics } from "./metrics.ts";
+export { checkNetworkName, composeWiredNode } from "./node.ts";
+export { PeerNames } from "./peer-names.ts";
+export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
+export { checkSecrets, looksLikeSecret } from "./secrets.ts";
+export type { Coordinates } from "./service.ts";
