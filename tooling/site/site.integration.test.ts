@@ -77,6 +77,11 @@ test("the API reference shows a method with its signature, errors and example", 
   expect(textOf("/api/nodes.html")).toContain("dir?: string");
 });
 
+test("the API reference names no internal entry point", () => {
+  const api = [...pages.keys()].filter((path) => path.startsWith("/api/"));
+  expect(api.filter((path) => /mosaik(\/\w+)?\/internal/.test(textOf(path)))).toEqual([]);
+});
+
 test("every link in a docstring is resolved", () => {
   expect(buildOutput.split("\n").filter((line) => line.includes("{@link"))).toEqual([]);
   const api = [...pages.keys()].filter((path) => path.startsWith("/api/"));

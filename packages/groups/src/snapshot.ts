@@ -187,6 +187,7 @@ export async function verifySnapshot(file: SnapshotFile): Promise<SnapshotHead> 
  * @example
  * ```ts
  * import { createReadStream } from "node:fs";
+ * import { peekSnapshot } from "@mosaik/groups/internal";
  *
  * async function summaryOf(path: string) {
  *   const { firstChunk } = await peekSnapshot(createReadStream(path));

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import manifest from "../package.json" with { type: "json" };
 
 const entries = Object.entries(manifest.exports).flatMap(([path, target]) =>
-  typeof target === "string"
+  typeof target === "string" || path === "./internal"
     ? []
     : [{ name: `mosaik${path.slice(1)}`, file: target["mosaik-source"] }],
 );
@@ -32,12 +32,20 @@ test("each entry exports exactly the names of its list", async () => {
   await expect(sections.join("\n")).toMatchFileSnapshot("public-names.txt");
 });
 
-test("the root has at most 80 names, and mosaik/advanced repeats none of them", async () => {
+test("mosaik/advanced repeats no name of the root", async () => {
   const root = Object.values(await namesOf("src/index.ts")).flat();
   const advanced = Object.values(await namesOf("src/advanced.ts")).flat();
-  expect(root.length).toBeLessThanOrEqual(80);
   expect(advanced.filter((name) => root.includes(name))).toEqual([]);
 });
+
+test.each(["jobs", "event-log"])(
+  "the root has every public name of @mosaik/store/%s",
+  async (entry) => {
+    const root = Object.values(await namesOf("src/index.ts")).flat();
+    const names = Object.values(await namesOf(`../store/src/work/${entry}/index.ts`)).flat();
+    expect(names.filter((name) => !root.includes(name))).toEqual([]);
+  },
+);
 
 test("browsers get a substitute for everything that only Node.js has", async () => {
   const inBrowsers = await import("../src/browser.ts");

@@ -14,6 +14,8 @@ export type BatchLimits<Item> =
  *
  * @example
  * ```ts
+ * import { inBatches } from "@mosaik/primitives/internal";
+ *
  * const batches = [...inBatches(["a", "b", "c"], { itemsMax: 2 })]; // [["a", "b"], ["c"]]
  * console.log(batches.length); // 2
  * ```

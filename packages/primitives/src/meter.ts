@@ -75,15 +75,15 @@ const metricOptions: OptionNames<Omit<Metric, "name">> = {
  * has no buckets.
  * @example
  * ```ts
- * import { defineMetric, InMemoryMeter } from "@mosaik/primitives";
+ * import { defineMetric, type Meter } from "@mosaik/primitives";
  *
  * const hits = defineMetric("cache_hits_total", {
  *   kind: "counter",
  *   help: "Look-ups that the cache answered.",
  *   unit: "lookups",
  * });
- * const meter = new InMemoryMeter(); // a service gets its meter as `context.meter`
- * meter.counter(hits).add();
+ * // A service gets its meter as `context.meter`.
+ * const countHit = (meter: Meter) => meter.counter(hits).add();
  * ```
  */
 export function defineMetric<const M extends Omit<Metric, "name">>(

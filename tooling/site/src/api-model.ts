@@ -36,8 +36,13 @@ export interface Api {
  * Distributes the declarations of a project over the pages of the reference.
  *
  * @param entryPoints - the name of each entry point, by its source file.
+ * @param internalNames - the names behind `/internal`.
  */
-export function arrange(project: ProjectReflection, entryPoints: ReadonlyMap<string, string>): Api {
+export function arrange(
+  project: ProjectReflection,
+  entryPoints: ReadonlyMap<string, string>,
+  internalNames: ReadonlySet<string>,
+): Api {
   const pages: Page[] = [];
   const exportedBy = new Map<DeclarationReflection, string>();
   for (const [file, entryPoint] of entryPoints) {
@@ -62,6 +67,10 @@ export function arrange(project: ProjectReflection, entryPoints: ReadonlyMap<str
   for (const owner of shown) {
     if (!exportedBy.has(owner) && hasMethods(owner)) continue;
     for (const each of [owner, ...membersOf(owner)]) addTypesOf(each, shown);
+  }
+  // Of the internal types, only plain data that a public signature mentions is shown.
+  for (const each of shown) {
+    if (internalNames.has(each.name) && hasMethods(each)) shown.delete(each);
   }
 
   const order = [...entryPoints.values()];

@@ -42,7 +42,10 @@ export async function writeApi(root: string, folder: string): Promise<void> {
   const modules = app.getEntryPoints();
   if (modules?.[0] === undefined) throw new Error("TypeDoc could not read the packages");
   const project = app.converter.convert(modules);
-  defineLayout(app, arrange(project, files), exportsOfPackages(modules[0].program));
+  const { program } = modules[0];
+  const internalNames = exportsOf(program, /\/packages\/\w+\/src\/internal\.ts$/);
+  const knownNames = exportsOf(program, /\/packages\/\w+\/src\/.*\b(index|internal)\.ts$/);
+  defineLayout(app, arrange(project, files, internalNames), knownNames);
   await app.generateOutputs(project);
   if (app.logger.hasErrors()) throw new Error("TypeDoc could not write the API reference");
 }
@@ -67,12 +70,12 @@ function defineLayout(app: Application, api: Api, knownNames: ReadonlySet<string
   app.renderer.defineTheme("tasks", Theme);
 }
 
-/** The names that the packages export, including those that only other packages of mosaik use. */
-function exportsOfPackages(program: ts.Program): Set<string> {
+/** The names that the files with matching paths export. */
+function exportsOf(program: ts.Program, paths: RegExp): Set<string> {
   const checker = program.getTypeChecker();
   const modules = program
     .getSourceFiles()
-    .filter(({ fileName }) => /\/packages\/\w+\/src\/(\w+\/)?(index|internal)\.ts$/.test(fileName))
+    .filter(({ fileName }) => paths.test(fileName))
     .flatMap((file) => checker.getSymbolAtLocation(file) ?? []);
   return new Set(
     modules.flatMap((each) => checker.getExportsOfModule(each)).map(({ name }) => name),

@@ -98,8 +98,7 @@ function whyNotInPure(
     return harm === undefined ? undefined : { problem: `${problem}: ${harm}`, fix };
   }
   const name = packageOf(specifier);
-  if (specifier === "@mosaik/primitives/binary") return undefined; // all of it is pure
-  if (name === undefined || !allowed.includes(specifier)) {
+  if (name === undefined || !allowed.includes(specifier.replace(/\/internal$/, ""))) {
     return { problem, fix: `${fix}; allowed here are ${allowed.join(", ")}` };
   }
   const used = repository.packages.get(name);

@@ -5,8 +5,7 @@ import type { Registry } from "../registry.ts";
 import type { DiskEngine } from "./disk-engine.ts";
 
 /**
- * Opens the files in which a data node keeps its data: `sqliteEngine` of `@mosaik/store/node`, or for simulations
- * `modelEngine` of `@mosaik/store/memory`.
+ * Opens the files in which a data node keeps its data: `sqliteEngine` of `@mosaik/store/node`.
  */
 export type DataEngine = (files: MachineFiles) => Promise<DiskEngine>;
 

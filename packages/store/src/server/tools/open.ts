@@ -65,6 +65,8 @@ export type Opened = {
  * @throws `NOT_FOUND` if nothing has this name, and `NOT_ALLOWED` if this node may neither read it nor list the data.
  * @example
  * ```ts
+ * import { openByName } from "@mosaik/store/internal";
+ *
  * await node.open(defineMap("prices", { schema: z.number() }));
  * const opened = await openByName(node.data, "prices");
  * if (opened.kind === "map") await opened.handle.set("nail", 3);
