@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { freePort } from "@mosaik/testing/processes";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { expect, test } from "vitest";
 import { bundleArguments } from "../tooling/scripts/processes/runtimes.ts";
 import { checkRoutes, checkShutdown, startProgram } from "./users-api.ts";

@@ -7,7 +7,7 @@ import { copyFile, cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises
 import { tmpdir } from "node:os";
 import { join, posix } from "node:path";
 import { fileURLToPath } from "node:url";
-import { freePort } from "@mosaik/testing/processes";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { createNode } from "mosaik";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { checkQuickstart } from "../../examples/check-quickstart.ts";

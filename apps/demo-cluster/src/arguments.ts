@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { parseArgs } from "node:util";
-import { logLevels } from "@mosaik/cli/terminal";
+import { logLevels } from "@mosaik/cli/internal";
 import type { Cast } from "./cluster.ts";
 
 /** Arguments of the demo. */

@@ -1,4 +1,4 @@
-import { stderrLog } from "@mosaik/cli/terminal";
+import { stderrLog } from "@mosaik/cli/internal";
 import { createGroupKey } from "mosaik";
 import { bundleNodeProcess } from "./node-bundle.ts";
 import { createObserver, type Observer } from "./observer.ts";

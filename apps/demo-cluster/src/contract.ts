@@ -1,5 +1,5 @@
+import type { PeerPredicate } from "mosaik";
 import { definePresence, defineStream, defineTopic, type PeerEntry } from "mosaik";
-import type { PeerPredicate } from "mosaik/advanced";
 import { z } from "zod";
 import { Ranges } from "./ranges.ts";
 

@@ -1,6 +1,6 @@
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
+import type { Preference } from "mosaik";
 import { defineMachine, type Group, type GroupKey, lanTimings, type Node } from "mosaik";
-import type { Preference } from "mosaik/advanced";
 import { z } from "zod";
 import { add, count, Ranges } from "./ranges.ts";
 

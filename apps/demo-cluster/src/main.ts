@@ -1,6 +1,6 @@
 import { once } from "node:events";
-import { showDashboard } from "@mosaik/cli/terminal";
-import { sanitizeText } from "@mosaik/primitives";
+import { showDashboard } from "@mosaik/cli/internal";
+import { sanitizeText } from "@mosaik/primitives/internal";
 import { type Arguments, readArguments, usage } from "./arguments.ts";
 import { type Cluster, createCluster } from "./cluster.ts";
 import { offerInspector } from "./inspector-page.ts";

@@ -1,7 +1,7 @@
 // One node of the cluster, alone in its process. It knows a network, a seed and its own tags.
 import { flushCompileCache } from "node:module";
 import { parseArgs } from "node:util";
-import { stderrLog } from "@mosaik/cli/terminal";
+import { stderrLog } from "@mosaik/cli/internal";
 import { createNode, type Node, type NodeOptions, parseGroupKey } from "mosaik";
 import { libp2pTransport } from "mosaik/advanced";
 import { serveMetrics } from "mosaik/operations";

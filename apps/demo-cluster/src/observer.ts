@@ -1,5 +1,5 @@
+import type { LogView } from "mosaik";
 import { createNode, type GroupKey, type Logger, type Node, type PeerEntry } from "mosaik";
-import type { LogView } from "mosaik/advanced";
 import { ClusterView } from "./cluster-view.ts";
 import { anyOf, flowOf, Statuses, Summaries, tagsOf } from "./contract.ts";
 import { followLatest } from "./latest.ts";

@@ -5,7 +5,7 @@ import type {
   ProtocolTraits,
   Transport,
   TransportListener,
-} from "@mosaik/transport/advanced";
+} from "@mosaik/transport";
 import type { TransportFactory } from "mosaik/advanced";
 import type { Partition } from "./partition.ts";
 

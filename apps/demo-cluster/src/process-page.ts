@@ -1,4 +1,4 @@
-import { cell, clockOf, type DashboardPage, type Line, verdictLine } from "@mosaik/cli/terminal";
+import { cell, clockOf, type DashboardPage, type Line, verdictLine } from "@mosaik/cli/internal";
 import type { NetworkHealth } from "mosaik/operations";
 import type { InspectorPage } from "./inspector-page.ts";
 import type { Member, Supervisor } from "./supervisor.ts";

@@ -1,11 +1,13 @@
-import type { Consumer, Node, StreamDefinition } from "mosaik";
 import type {
   Catalog,
+  Consumer,
   LogView,
+  Node,
   PeerPredicate,
+  StreamDefinition,
   StreamWorker,
   SubscriptionInfo,
-} from "mosaik/advanced";
+} from "mosaik";
 import { Audit, sumOf } from "./audit.ts";
 import type { Status } from "./contract.ts";
 import type { LatestState } from "./latest.ts";

@@ -3,7 +3,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
-import { createProcessReaper, type ProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper, type ProcessReaper } from "@mosaik/testing/internal/processes";
 import { formatGroupKey, type GroupKey } from "mosaik";
 import { type Role, tagsOf } from "./contract.ts";
 import { type Command, keyVariable, Notice } from "./messages.ts";

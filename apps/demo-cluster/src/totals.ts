@@ -1,6 +1,6 @@
 import { digest } from "@mosaik/primitives";
+import type { LogView } from "mosaik";
 import { defineView } from "mosaik";
-import type { LogView } from "mosaik/advanced";
 import { SummaryLog } from "./archive.ts";
 
 /** Totals of one aggregator's summaries. */

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdir, mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
-import { createProcessReaper, type ProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper, type ProcessReaper } from "@mosaik/testing/internal/processes";
 import { startEtcd } from "../etcd/members.ts";
 import type { Child } from "../processes/child.ts";
 import type { Seats } from "../run-cases.ts";

@@ -2,10 +2,10 @@ import {
   type PeerId,
   type Random,
   silentLogger,
-  silentMeter,
   type Watch,
   WatchSource,
 } from "@mosaik/primitives";
+import { silentMeter } from "@mosaik/primitives/internal";
 import { type VirtualClock, World } from "@mosaik/testing";
 import type {
   CloseReason,
@@ -16,7 +16,7 @@ import type {
   ReasonTable,
   ServiceContext,
 } from "@mosaik/transport";
-import { PeerNames } from "@mosaik/transport/advanced";
+import { PeerNames } from "@mosaik/transport/internal";
 import {
   connectionDefaults,
   simultaneousDialMs,

@@ -1,5 +1,6 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
-import { type Digest, digest, networkId, sample, WatchSource } from "@mosaik/primitives";
+import { type Digest, digest, networkId, WatchSource } from "@mosaik/primitives";
+import { sample } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import type { Figures } from "../run-cases.ts";
 import { median } from "../statistics.ts";

@@ -3,7 +3,11 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { createProcessReaper, freePort, type ProcessReaper } from "@mosaik/testing/processes";
+import {
+  createProcessReaper,
+  freePort,
+  type ProcessReaper,
+} from "@mosaik/testing/internal/processes";
 import { nowUs } from "../processes/clock.ts";
 import type { Members } from "./members.ts";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ProcessReaper } from "@mosaik/testing/processes";
+import type { ProcessReaper } from "@mosaik/testing/internal/processes";
 import type { BenchOptions } from "../options.ts";
 import { BareEtcdClient } from "./bare-client.ts";
 

@@ -2,7 +2,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ProcessReaper } from "@mosaik/testing/processes";
+import type { ProcessReaper } from "@mosaik/testing/internal/processes";
 import type { BenchOptions } from "../options.ts";
 
 const startTimeoutMs = 10_000;

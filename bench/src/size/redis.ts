@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdir } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import type { ProcessReaper } from "@mosaik/testing/processes";
+import type { ProcessReaper } from "@mosaik/testing/internal/processes";
 import { Redis } from "ioredis";
 import { waitUntil } from "./measure.ts";
 import type { Side } from "./side.ts";

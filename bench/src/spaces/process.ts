@@ -4,7 +4,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
 import type { GroupId, PeerId } from "@mosaik/primitives";
-import { moveData, planMove } from "@mosaik/store/tools";
+import { moveData, planMove } from "@mosaik/store/internal";
 import { createNode, defineMap, defineQueue, type Node } from "mosaik";
 import { z } from "zod";
 import type { Answers } from "../processes/calls.ts";

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { Redis } from "ioredis";
 import type { BenchOptions } from "../options.ts";
 import { hasRedis, startRedis } from "../redis/server.ts";

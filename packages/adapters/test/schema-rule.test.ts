@@ -1,6 +1,7 @@
 // The rule for transforms holds wherever a definition takes a schema. This package can reach all of those places.
 import { inspect } from "node:util";
-import { type Logger, type Schema, silentLogger, validate } from "@mosaik/primitives";
+import { type Logger, type Schema, silentLogger } from "@mosaik/primitives";
+import { validate } from "@mosaik/primitives/internal";
 import { type } from "arktype";
 import {
   createGroupKey,

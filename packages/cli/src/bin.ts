@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // An old Node fails on a named import that it lacks, before it could be told which version it needs.
 import nodeModule from "node:module";
-import { runtimeFault } from "@mosaik/primitives/runtime";
+import { runtimeFault } from "@mosaik/primitives/internal/runtime";
 import { processEnvironment } from "./environment.ts";
 import { Interrupted } from "./exit.ts";
 

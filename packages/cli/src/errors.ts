@@ -1,4 +1,5 @@
-import { type ErrorCode, MosaikError, type MosaikErrorInit } from "@mosaik/primitives";
+import { type ErrorCode, MosaikError } from "@mosaik/primitives";
+import type { MosaikErrorInit } from "@mosaik/primitives/internal";
 
 export { Exit, exitCodes, Interrupted } from "./exit.ts";
 

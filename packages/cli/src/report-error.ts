@@ -1,11 +1,6 @@
 import { CommanderError } from "@commander-js/extra-typings";
-import {
-  type ErrorCode,
-  type ErrorDetail,
-  isMosaikError,
-  sanitizeJson,
-  sanitizeText,
-} from "@mosaik/primitives";
+import { type ErrorCode, type ErrorDetail, isMosaikError } from "@mosaik/primitives";
+import { sanitizeJson, sanitizeText } from "@mosaik/primitives/internal";
 import type { PrintFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { hintFor } from "./error-pages.ts";

@@ -2,7 +2,7 @@ import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { issueRevocation, issueTicket, jwtTickets } from "@mosaik/discovery/tickets";
-import { encodeHex } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import { createNode } from "mosaik";
 import { expect, onTestFinished, test } from "vitest";

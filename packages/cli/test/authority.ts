@@ -1,4 +1,4 @@
-import { decodeHex } from "@mosaik/primitives";
+import { decodeHex } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 
 /** The secret key with which the commands of tests operate nodes. */

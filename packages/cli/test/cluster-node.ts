@@ -1,7 +1,7 @@
 // A node of the test cluster: joins a group, keeps the shared data, produces or consumes readings.
 
 import { flushCompileCache } from "node:module";
-import { decodeHex } from "@mosaik/primitives";
+import { decodeHex } from "@mosaik/primitives/internal";
 import { createNode, defineFunction, defineMap, defineStream, parseGroupKey } from "mosaik";
 import { groupTimings, memoryStorage } from "mosaik/advanced";
 import { z } from "zod";

@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { createGroupKey, formatGroupKey } from "mosaik";
 
 /** The names of the nodes, as long as a short id, so that tables keep their layout. */

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { defineMachine } from "mosaik";
 
 /** The state machine of the test cluster: a sum. */

@@ -1,4 +1,5 @@
-import { encodeUtf8, superjsonCodec, superjsonText } from "@mosaik/primitives";
+import { superjsonCodec } from "@mosaik/primitives";
+import { encodeUtf8, superjsonText } from "@mosaik/primitives/internal";
 import type { CallAnswer, FeedMessage, FeedRequest } from "../src/inspector/wire.ts";
 
 /** A client that talks to the inspector's server as its page does. */

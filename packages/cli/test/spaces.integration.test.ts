@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { dropByName } from "@mosaik/store/tools";
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { dropByName } from "@mosaik/store/internal";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import {
   createLogger,
   createNode,

@@ -1,4 +1,4 @@
-import { CatalogSection } from "@mosaik/discovery";
+import { CatalogSection } from "@mosaik/discovery/internal";
 import { createGroupKey, createNode, lanTimings } from "mosaik";
 import { memoryStorage, noMachine } from "mosaik/advanced";
 import { expect, onTestFinished, test, vi } from "vitest";

@@ -1,4 +1,5 @@
-import { type Clock, every, type Logger, type PeerId } from "@mosaik/primitives";
+import type { Clock, Logger, PeerId } from "@mosaik/primitives";
+import { every } from "@mosaik/primitives/internal";
 import { bootstrapLimits } from "./config.ts";
 import type { Catalog } from "./discovery.ts";
 

@@ -1,7 +1,7 @@
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
+import type { Transport, TransportListener } from "@mosaik/transport";
 import { composeNode } from "@mosaik/transport";
-import type { Transport, TransportListener } from "@mosaik/transport/advanced";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, it } from "vitest";
 import { bootstrapLimits } from "./config.ts";

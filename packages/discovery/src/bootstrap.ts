@@ -1,17 +1,15 @@
 import {
-  backoffMs,
-  Deadline,
   type ErrorDetail,
   isMosaikError,
   type MosaikError,
   type PeerId,
-  sample,
   type Timer,
   type Watch,
   WatchSource,
 } from "@mosaik/primitives";
+import { backoffMs, Deadline, sample } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { failedDials, formatAddress } from "@mosaik/transport/advanced";
+import { failedDials, formatAddress } from "@mosaik/transport/internal";
 import { bootstrapLimits } from "./config.ts";
 
 /**

@@ -1,4 +1,5 @@
-import { ClockSteps, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { ClockSteps } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { clockChecks } from "./config.ts";
 import { discoveryMetrics } from "./diagnostics.ts";

@@ -1,11 +1,5 @@
-import {
-  type Clock,
-  jitter,
-  type PeerId,
-  type Random,
-  sample,
-  type Timer,
-} from "@mosaik/primitives";
+import type { Clock, PeerId, Random, Timer } from "@mosaik/primitives";
+import { jitter, sample } from "@mosaik/primitives/internal";
 import { compareVersions } from "./catalog/entry.ts";
 import { failureDetectorLimits } from "./config.ts";
 import type { EntryVersion } from "./discovery.ts";

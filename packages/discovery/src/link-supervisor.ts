@@ -1,4 +1,5 @@
-import { type BackoffPolicy, backoffMs, type PeerId, type Timer } from "@mosaik/primitives";
+import type { PeerId, Timer } from "@mosaik/primitives";
+import { type BackoffPolicy, backoffMs } from "@mosaik/primitives/internal";
 import type { CommonReason, Link, Protocol, ReasonTable, ServiceContext } from "@mosaik/transport";
 
 /** The parts of a node that a {@link LinkSupervisor} uses. */

@@ -1,6 +1,4 @@
 import {
-  concatBytes,
-  Deadline,
   type Digest,
   defineMessage,
   encodeId,
@@ -8,8 +6,9 @@ import {
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
+import { concatBytes, Deadline } from "@mosaik/primitives/internal";
 import { defineProtocol, type ServiceContext } from "@mosaik/transport";
-import { replyOf } from "@mosaik/transport/advanced";
+import { replyOf } from "@mosaik/transport/internal";
 import * as v from "valibot";
 import { splitIds } from "./catalog/entry.ts";
 import { offerQueryLimits } from "./config.ts";

@@ -1,6 +1,7 @@
-import { checkOptions, checkType, detached, isPromise, type Logger } from "@mosaik/primitives";
+import type { Logger } from "@mosaik/primitives";
+import { checkOptions, checkType, detached, isPromise } from "@mosaik/primitives/internal";
 import type { PeerDecision, TicketRule } from "@mosaik/transport";
-import { endOf } from "@mosaik/transport/advanced";
+import { endOf } from "@mosaik/transport/internal";
 import type { PeerInfo } from "./discovery.ts";
 
 /**

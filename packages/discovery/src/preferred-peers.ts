@@ -1,4 +1,5 @@
-import { detached, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { detached } from "@mosaik/primitives/internal";
 import type { PeerInfo } from "./discovery.ts";
 
 /**

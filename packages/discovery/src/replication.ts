@@ -1,4 +1,5 @@
-import { Cleanup, every, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { Cleanup, every } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { compareVersions, type EntryId } from "./catalog/entry.ts";
 import type { ReceivedEntry, ReplicatedCatalog } from "./catalog/store.ts";

@@ -1,28 +1,30 @@
 import {
-  abortable,
-  Cleanup,
   type Condition,
-  checkOptions,
   condition,
   type Digest,
-  decodeUtf8,
   type Ed25519,
+  type Infer,
+  MosaikError,
+  type PeerId,
+  type Result,
+  WatchSource,
+} from "@mosaik/primitives";
+import {
+  abortable,
+  Cleanup,
+  checkOptions,
+  decodeUtf8,
   EventStream,
   every,
   hideOptions,
-  type Infer,
   invariant,
   isTool,
-  MosaikError,
   type OptionNames,
-  type PeerId,
-  type Result,
   readTuning,
-  WatchSource,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
-import { fromBase64Url } from "@mosaik/transport/advanced";
+import { fromBase64Url } from "@mosaik/transport/internal";
 import { type AddressBook, PeerMemory } from "./address-book.ts";
 import { Bootstrap } from "./bootstrap.ts";
 import { openEntry } from "./catalog/entry.ts";

@@ -1,4 +1,5 @@
-import { compareBytes, defineMessage, encodeUtf8, type Infer } from "@mosaik/primitives";
+import { defineMessage, type Infer } from "@mosaik/primitives";
+import { compareBytes, encodeUtf8 } from "@mosaik/primitives/internal";
 import { defineProtocol, type Link } from "@mosaik/transport";
 import * as v from "valibot";
 import {

@@ -1,4 +1,5 @@
-import { type Ed25519, encodeHex, equalBytes } from "@mosaik/primitives";
+import type { Ed25519 } from "@mosaik/primitives";
+import { encodeHex, equalBytes } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 
 /** Verified signatures with the bytes that they sign. */

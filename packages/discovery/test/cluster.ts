@@ -6,6 +6,7 @@ import {
   WatchSource,
 } from "@mosaik/primitives";
 import { type VirtualClock, World, type WorldOptions } from "@mosaik/testing";
+import type { TransportListener } from "@mosaik/transport";
 import {
   type ComposeNodeOptions,
   composeNode,
@@ -13,7 +14,6 @@ import {
   type ServiceFactory,
   type TransportFactory,
 } from "@mosaik/transport";
-import type { TransportListener } from "@mosaik/transport/advanced";
 import {
   createMemoryNetwork,
   type MemoryConditions,

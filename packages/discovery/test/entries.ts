@@ -1,4 +1,5 @@
-import { type Digest, digest, encodeUtf8, networkId, type PeerId } from "@mosaik/primitives";
+import { type Digest, digest, networkId, type PeerId } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import type { SignedEntry } from "../src/catalog/entry.ts";
 import type { PeerEntry } from "../src/discovery.ts";
 

@@ -1,11 +1,5 @@
-import {
-  decodeUtf8,
-  encodeUtf8,
-  type Span,
-  type SpanDescription,
-  type TraceContext,
-  type Tracer,
-} from "@mosaik/primitives";
+import type { Span, SpanDescription, TraceContext, Tracer } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 
 /**
  * A tracer whose contexts are the names of a span and its ancestors, such as `request > send orders`. A span is active

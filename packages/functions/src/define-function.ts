@@ -1,20 +1,23 @@
-import { checkPolicy, type PeerRule } from "@mosaik/discovery";
+import type { PeerRule } from "@mosaik/discovery";
+import { checkPolicy } from "@mosaik/discovery/internal";
 import {
   type Codec,
-  checkDefineArguments,
-  checkInteger,
-  checkSchemas,
   type Digest,
   digest,
   isMosaikError,
   MosaikError,
-  type OptionNames,
-  prepareValue,
   type Schema,
   type SchemaOption,
   superjsonCodec,
-  validate,
 } from "@mosaik/primitives";
+import {
+  checkDefineArguments,
+  checkInteger,
+  checkSchemas,
+  type OptionNames,
+  prepareValue,
+  validate,
+} from "@mosaik/primitives/internal";
 import { freedValueBytesMin, valueBytesMax } from "./config.ts";
 import { DeclaredError, type ErrorData, isDeclaredError } from "./errors.ts";
 import { itemSchemaOf } from "./items.ts";

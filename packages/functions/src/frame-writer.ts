@@ -1,4 +1,5 @@
-import { BufferPool, type Clock, concatBytes, OncePerTurn } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
+import { BufferPool, concatBytes, OncePerTurn } from "@mosaik/primitives/internal";
 import { busyCalls, frameMemoryBytes, frameWriteBytesMax, largeFrameSizes } from "./config.ts";
 import { type CallFrame, encodeCallFrame } from "./frames.ts";
 

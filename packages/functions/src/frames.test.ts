@@ -1,5 +1,5 @@
-import { concatBytes } from "@mosaik/primitives";
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
+import { concatBytes } from "@mosaik/primitives/internal";
+import { frameHeaderBytes } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
 import { type CallFrame, decodeCallFrame, encodeCallFrame } from "./frames.ts";

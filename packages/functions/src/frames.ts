@@ -1,6 +1,6 @@
-import { encodeUtf8, type TraceContext, traceBytesMax } from "@mosaik/primitives";
-import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
-import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/advanced";
+import type { TraceContext } from "@mosaik/primitives";
+import { ByteReader, ByteWriter, encodeUtf8, traceBytesMax } from "@mosaik/primitives/internal";
+import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/internal";
 
 /**
  * The reasons why a handler refuses a call without running it, in the order of their numbers on the

@@ -1,23 +1,15 @@
+import type { Catalog, Discovery, PeerEntry, PeerPredicate } from "@mosaik/discovery";
+import { checkRule, safePredicate } from "@mosaik/discovery/internal";
+import { type Condition, condition, MosaikError } from "@mosaik/primitives";
 import {
-  type Catalog,
-  checkRule,
-  type Discovery,
-  type PeerEntry,
-  type PeerPredicate,
-  safePredicate,
-} from "@mosaik/discovery";
-import {
-  type Condition,
   checkDefinition,
   checkInteger,
   checkOptions,
   checkType,
-  condition,
   hideOptions,
-  MosaikError,
   type OptionNames,
   waitAtMost,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { Caller, type CallFunction, type CallOptions, type PeerResult } from "./caller/caller.ts";
 import { handlerEntries } from "./caller/known-handlers.ts";

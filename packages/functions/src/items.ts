@@ -1,5 +1,6 @@
-import { BoundedQueue, type Schema, type SchemaOption } from "@mosaik/primitives";
-import { itemCost, ReceiveCredit, SendCredit } from "@mosaik/transport/advanced";
+import type { Schema, SchemaOption } from "@mosaik/primitives";
+import { BoundedQueue } from "@mosaik/primitives/internal";
+import { itemCost, ReceiveCredit, SendCredit } from "@mosaik/transport/internal";
 import { itemsWindowBytes, valueBytesMax } from "./config.ts";
 
 const brand = Symbol.for("mosaik.items");

@@ -1,6 +1,6 @@
 import { defineMessage } from "@mosaik/primitives";
 import { defineProtocol, type Link } from "@mosaik/transport";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import * as v from "valibot";
 import { functionsPerLinkMax, valueBytesMax } from "./config.ts";
 import { type CallFrame, decodeCallFrame, frameOverheadBytes } from "./frames.ts";

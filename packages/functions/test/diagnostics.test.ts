@@ -1,7 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { World } from "@mosaik/testing";
 import { composeNode, diagnostics } from "@mosaik/transport";
-import { MetricsSection } from "@mosaik/transport/advanced";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, test } from "vitest";
 import { FunctionsSection } from "../src/diagnostics.ts";

@@ -3,7 +3,8 @@ import { describe, expect, it } from "vitest";
 import { handlerOffer } from "../src/caller/known-handlers.ts";
 import { callerLinksPerPeerMax } from "../src/config.ts";
 import { type CallFrame, encodeCallFrame } from "../src/frames.ts";
-import { defineFunction, type FunctionIdentity, itemsOf } from "../src/index.ts";
+import { defineFunction, itemsOf } from "../src/index.ts";
+import type { FunctionIdentity } from "../src/internal.ts";
 import { type FunctionLink, FunctionProtocol, readCallFrames } from "../src/wire.ts";
 import { Cluster, inCluster, type ManualNode } from "./cluster.ts";
 

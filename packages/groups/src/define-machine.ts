@@ -1,14 +1,11 @@
-import { checkPolicy } from "@mosaik/discovery";
+import { checkPolicy } from "@mosaik/discovery/internal";
+import { type Codec, digest, type SchemaOption, superjsonCodec } from "@mosaik/primitives";
 import {
-  type Codec,
   checkDefineArguments,
   checkInteger,
-  digest,
   hideOptions,
   type OptionNames,
-  type SchemaOption,
-  superjsonCodec,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { GroupPolicy, MachineDefinition, MachineVersion } from "./machine-definition.ts";
 import { VersionedMachine, withVersionCommands } from "./machine-versions.ts";
 import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";

@@ -1,6 +1,7 @@
-import { type GroupId, type Infer, summarizeValue } from "@mosaik/primitives";
+import type { GroupId, Infer } from "@mosaik/primitives";
+import { summarizeValue } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { type Action, defineAction, defineSection, type Section } from "@mosaik/transport/advanced";
+import { type Action, defineAction, defineSection, type Section } from "@mosaik/transport";
 import * as v from "valibot";
 import { GroupSnapshotSection, SnapshotExport } from "./backup/snapshot-export.ts";
 import { SnapshotUploads } from "./backup/snapshot-import.ts";

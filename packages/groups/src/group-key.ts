@@ -1,16 +1,13 @@
+import { type Digest, digest, type GroupId, MosaikError } from "@mosaik/primitives";
 import {
   checkType,
   concatBytes,
-  type Digest,
   decodeHex,
   deriveKey,
-  digest,
   encodeHex,
   equalBytes,
-  type GroupId,
-  MosaikError,
   stretchKey,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 
 /** Length of a new key: 128 random bits cannot be guessed. */
 const keyBytes = 16;

@@ -1,4 +1,5 @@
-import { decodeUtf8, encodeUtf8, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import { defineMachine, type PreviousMachine } from "./define-machine.ts";
 import type { GroupMember, GroupStatus } from "./groups.ts";

@@ -1,4 +1,5 @@
-import { type Codec, concatBytes, equalBytes, ok, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, ok, superjsonCodec } from "@mosaik/primitives";
+import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
 import type { GroupStatus } from "./groups.ts";
 import type { MachineVersion } from "./machine-definition.ts";
 import type { MemberId } from "./raft/membership.ts";

@@ -1,19 +1,18 @@
-import { allRules, checkRule, type Discovery, PreferredPeers } from "@mosaik/discovery";
+import type { Discovery } from "@mosaik/discovery";
+import { allRules, checkRule, PreferredPeers } from "@mosaik/discovery/internal";
+import { digest, type GroupId, MosaikError } from "@mosaik/primitives";
 import {
   checkDefinition,
   checkInteger,
   checkOptions,
   checkType,
-  digest,
   encodeHex,
-  type GroupId,
   hideOptions,
-  MosaikError,
   type OptionNames,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { systemSha256 } from "@mosaik/primitives/system";
 import { missingGrant, type ServiceContext, type ServiceFactory } from "@mosaik/transport";
-import { withFacts } from "@mosaik/transport/advanced";
+import { withFacts } from "@mosaik/transport/internal";
 import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
 import { type GroupIdentity, groupIdentity } from "./group-key.ts";

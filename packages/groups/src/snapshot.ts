@@ -1,14 +1,7 @@
-import {
-  checkOptions,
-  encodeHex,
-  equalBytes,
-  type GroupId,
-  isMosaikError,
-  MosaikError,
-  waitOptions,
-} from "@mosaik/primitives";
+import { type GroupId, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { checkOptions, encodeHex, equalBytes, waitOptions } from "@mosaik/primitives/internal";
 import { systemSha256 } from "@mosaik/primitives/system";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import type { DiagnosticsClient } from "@mosaik/transport";
 import { GroupSnapshotSection } from "./backup/snapshot-export.ts";
 import { RestoreAction } from "./diagnostics.ts";
 import type { MachineDefinition } from "./machine-definition.ts";

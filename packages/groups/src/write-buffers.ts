@@ -1,4 +1,4 @@
-import { BufferPool } from "@mosaik/primitives";
+import { BufferPool } from "@mosaik/primitives/internal";
 import { snapshotDiskChunks } from "./config.ts";
 import { snapshotBufferBytes } from "./storage/port.ts";
 

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from "vitest";
 import { bondLimits } from "../src/config.ts";
-import { peerOf } from "../src/index.ts";
+import { peerOf } from "../src/internal.ts";
 import { at, type CounterGroup, inCluster, peersOf } from "./cluster.ts";
 
 it("a member that had no room for a bond makes it once there is room", () => {

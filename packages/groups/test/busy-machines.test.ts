@@ -1,4 +1,4 @@
-import { randomInteger } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 import { expect, inject, it } from "vitest";
 import { lanTimings } from "../src/index.ts";
 import { rememberedElections } from "../src/raft/limits.ts";

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { checkpointBytes } from "../src/config.ts";
 import {

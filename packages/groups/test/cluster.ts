@@ -1,5 +1,6 @@
 import { discovery } from "@mosaik/discovery";
-import { decodeUtf8, encodeUtf8, type Logger, type PeerId } from "@mosaik/primitives";
+import type { Logger, PeerId } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { z } from "zod";
 import {
   type NodeInit,

@@ -1,16 +1,11 @@
 import { discovery } from "@mosaik/discovery";
 import { World } from "@mosaik/testing";
 import { composeNode, diagnostics } from "@mosaik/transport";
-import { MetricsSection } from "@mosaik/transport/advanced";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, test } from "vitest";
-import {
-  GroupLogSection,
-  GroupsSection,
-  groups,
-  lanTimings,
-  StepDownAction,
-} from "../src/index.ts";
+import { groups, lanTimings } from "../src/index.ts";
+import { GroupLogSection, GroupsSection, StepDownAction } from "../src/internal.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { Counter, testKey } from "./cluster.ts";
 

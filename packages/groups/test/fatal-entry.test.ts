@@ -4,10 +4,10 @@ import { snapshotOfStopped } from "../src/backup/stopped-member.ts";
 import {
   downloadSnapshot,
   type MachineDefinition,
-  RecoverAction,
   readSnapshot,
   uploadSnapshot,
 } from "../src/index.ts";
+import { RecoverAction } from "../src/internal.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, inCluster, peersOf } from "./cluster.ts";
 import {

@@ -1,4 +1,5 @@
-import { decodeUtf8, encodeUtf8, type MosaikError } from "@mosaik/primitives";
+import type { MosaikError } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import {
   type ClientOperation,
   checkLinearizable,

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { defineMachine, type GroupStatus, lanTimings } from "../src/index.ts";

@@ -1,4 +1,5 @@
-import { concatBytes, equalBytes, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
 import type { OpenFile } from "@mosaik/primitives/storage";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { ApplyContext, MachineFiles, PersistentMachine, StateMachine } from "../src/index.ts";

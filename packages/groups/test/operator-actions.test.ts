@@ -1,19 +1,18 @@
 import { discovery } from "@mosaik/discovery";
-import { encodeUtf8, type PeerId, sha256 } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { encodeUtf8, sha256 } from "@mosaik/primitives/internal";
 import { World } from "@mosaik/testing";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, inject, test } from "vitest";
 import {
   downloadSnapshot,
-  GroupsSection,
   groups,
-  JoinInstanceAction,
   lanTimings,
-  RecoverAction,
   uploadSnapshot,
   verifySnapshot,
 } from "../src/index.ts";
+import { GroupsSection, JoinInstanceAction, RecoverAction } from "../src/internal.ts";
 import { emptyChain, encodeHead, extendChain, framed } from "../src/snapshots/snapshot-file.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, Counter, type CounterGroup, testKey } from "./cluster.ts";

@@ -1,7 +1,7 @@
 import { discovery } from "@mosaik/discovery";
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
+import type { DiagnosticsClient } from "@mosaik/transport";
 import { diagnostics } from "@mosaik/transport";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { SimulatedNetwork, SimulatedNode } from "../../discovery/test/simulated-network.ts";
 import { verifyEveryMs, verifyFirstMs } from "../src/config.ts";
 import {

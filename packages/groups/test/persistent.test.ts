@@ -10,11 +10,11 @@ import {
 import {
   defineMachine,
   downloadSnapshot,
-  GroupsSection,
   lanTimings,
   noMachine,
   uploadSnapshot,
 } from "../src/index.ts";
+import { GroupsSection } from "../src/internal.ts";
 import type { CrashOutcome, DiskCall, MemoryDisk } from "../src/storage/memory/index.ts";
 import { at, type Cluster, inCluster } from "./cluster.ts";
 import {

@@ -1,4 +1,4 @@
-import { scenarioSuite } from "@mosaik/testing/scenario";
+import { scenarioSuite } from "@mosaik/testing/internal/scenario";
 import { describe } from "vitest";
 import { ScenarioGroup } from "./scenario-group.ts";
 

@@ -1,19 +1,13 @@
 import { discovery } from "@mosaik/discovery";
-import { concatBytes, decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { concatBytes, decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { World } from "@mosaik/testing";
+import type { DiagnosticsClient } from "@mosaik/transport";
 import { composeNode, diagnostics } from "@mosaik/transport";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, test } from "vitest";
 import { captureIdleMs, capturesMax } from "../src/config.ts";
-import {
-  defineMachine,
-  downloadSnapshot,
-  type Group,
-  GroupSnapshotSection,
-  groups,
-  readSnapshot,
-} from "../src/index.ts";
+import { defineMachine, downloadSnapshot, type Group, groups, readSnapshot } from "../src/index.ts";
+import { GroupSnapshotSection } from "../src/internal.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { Counter, testKey } from "./cluster.ts";
 

@@ -1,4 +1,4 @@
-import { equalBytes } from "@mosaik/primitives";
+import { equalBytes } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { noData } from "../src/raft/log.ts";
 import { snapshotChunkBytesMax } from "../src/storage/port.ts";

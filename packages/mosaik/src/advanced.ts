@@ -100,6 +100,7 @@ export {
 export { views } from "@mosaik/store/views";
 export { type StreamsOptions, type StreamsTuning, streams } from "@mosaik/streams";
 export { presence, type TopicsOptions, type TopicsTuning, topics } from "@mosaik/streams/topics";
+export type { DiagnosticsClient, DiagnosticsService } from "@mosaik/transport";
 export {
   type Action,
   type Applicant,
@@ -158,7 +159,6 @@ export {
   type TransportFactory,
   type TransportListener,
 } from "@mosaik/transport";
-export type { DiagnosticsClient, DiagnosticsService } from "@mosaik/transport/advanced";
 export { browserIdentity } from "@mosaik/transport/browser";
 export {
   type Libp2pTransportOptions,

@@ -1,25 +1,25 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Groups, GroupTimings, GroupTuning } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
+import type { PeerId } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
   checkType,
   Deadline,
   type OptionNames,
-  type PeerId,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
+import type { DataEngine, DataNode } from "@mosaik/store";
 import {
   checkServedSpaces,
-  type DataEngine,
-  type DataNode,
   type DataNodeWiring,
   defaultSpace,
   wiredDataNode,
-} from "@mosaik/store";
+} from "@mosaik/store/internal";
 import type { ComposeNodeOptions, ServiceContext, ServiceFactory } from "@mosaik/transport";
-import { checkSecrets } from "@mosaik/transport/advanced";
-import { type Libp2pTransportOptions, usesMdns } from "@mosaik/transport/libp2p";
+import { checkSecrets } from "@mosaik/transport/internal";
+import { usesMdns } from "@mosaik/transport/internal/libp2p";
+import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
 import { diskQuotaBytes, memoryQuotaBytes } from "./default-quota.ts";
 
 /** The options of `createNode` that make a node a data node. */

@@ -1,4 +1,4 @@
-import { quotaBytesDefault } from "@mosaik/store";
+import { quotaBytesDefault } from "@mosaik/store/internal";
 
 const MiB = 1_024 * 1_024;
 

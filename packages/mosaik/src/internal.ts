@@ -5,7 +5,7 @@
  * @module
  */
 
-export { type JobSignal, signalsOf } from "@mosaik/store/jobs";
+export { type JobSignal, signalsOf } from "@mosaik/store/internal";
 export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
 export {
   catchUpShare,

@@ -2,7 +2,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { type Discovery, libp2pTransport, type Service, type ServiceFactory } from "./advanced.ts";
+import { libp2pTransport, type Service, type ServiceFactory } from "./advanced.ts";
+import type { Discovery } from "./index.ts";
 import { createNode, defineStream } from "./index.ts";
 
 const loopback = { network: "preset", listen: ["127.0.0.1:0"] };

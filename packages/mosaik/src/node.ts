@@ -1,20 +1,19 @@
+import type { LogDestination } from "@mosaik/primitives";
 import {
   adaptLogger,
   checkOptions,
   checkType,
   detached,
-  type LogDestination,
   type OptionNames,
-} from "@mosaik/primitives";
-import {
-  type CloseOptions,
-  type ComposeNodeOptions,
-  type ComposeNodeTuning,
-  composeWiredNode,
-  type NodeHandle,
-  type TransportFactory,
+} from "@mosaik/primitives/internal";
+import type {
+  CloseOptions,
+  ComposeNodeOptions,
+  ComposeNodeTuning,
+  NodeHandle,
+  TransportFactory,
 } from "@mosaik/transport";
-import { checkSecrets, closeTimeoutOf } from "@mosaik/transport/advanced";
+import { checkSecrets, closeTimeoutOf, composeWiredNode } from "@mosaik/transport/internal";
 import {
   type Libp2pTransportOptions,
   type Libp2pTuning,

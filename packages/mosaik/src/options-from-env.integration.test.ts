@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { issueTicket } from "@mosaik/discovery/tickets";
-import { encodeHex } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { afterAll, expect, test } from "vitest";
 import { createNode, optionsFromEnv, silentLogger } from "./index.ts";

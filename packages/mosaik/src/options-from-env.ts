@@ -1,9 +1,11 @@
-import { isLabel } from "@mosaik/discovery";
-import { checkType, checkVariables, isId, MosaikError } from "@mosaik/primitives";
-import { checkServedSpaces } from "@mosaik/store";
-import { isInvite, parseInvite, type TicketRule } from "@mosaik/transport";
-import { looksLikeSecret, parseSecretKey } from "@mosaik/transport/advanced";
-import { isServiceName, libp2pTransport, parseAddress } from "@mosaik/transport/libp2p";
+import { isLabel } from "@mosaik/discovery/internal";
+import { MosaikError } from "@mosaik/primitives";
+import { checkType, checkVariables, isId } from "@mosaik/primitives/internal";
+import { checkServedSpaces } from "@mosaik/store/internal";
+import { parseInvite, type TicketRule } from "@mosaik/transport";
+import { isInvite, looksLikeSecret, parseSecretKey } from "@mosaik/transport/internal";
+import { isServiceName, parseAddress } from "@mosaik/transport/internal/libp2p";
+import { libp2pTransport } from "@mosaik/transport/libp2p";
 import type { NodeOptions } from "./node.ts";
 
 /** Environment variables by name, such as `process.env`. */

@@ -1,4 +1,4 @@
-import { adaptLogger } from "@mosaik/primitives";
+import { adaptLogger } from "@mosaik/primitives/internal";
 import type { NodeHandle } from "@mosaik/transport";
 import { libp2pLog } from "@mosaik/transport/libp2p";
 import type { CheckedServices, ServiceFactories, ServicesOf } from "mosaik/advanced";

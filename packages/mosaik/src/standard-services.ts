@@ -18,8 +18,8 @@ import {
   type TopicsTuning,
   topics,
 } from "@mosaik/streams/topics";
+import type { DiagnosticsService } from "@mosaik/transport";
 import { type DiagnosticsOptions, diagnostics, type ServiceFactories } from "@mosaik/transport";
-import type { DiagnosticsService } from "@mosaik/transport/advanced";
 
 /** The services that every node from `createNode` has. */
 export interface StandardServices extends KeyspaceServices {

@@ -1,4 +1,4 @@
-import { encodeHex } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 import { systemRandom } from "@mosaik/primitives/system";
 import DHT from "bittorrent-dht";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";

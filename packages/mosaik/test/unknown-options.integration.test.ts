@@ -1,11 +1,12 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
-import { EventStream } from "@mosaik/primitives";
+import { EventStream } from "@mosaik/primitives/internal";
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { openDirectory } from "@mosaik/primitives/storage/node";
 import { systemClock as clock, systemRandom as random } from "@mosaik/primitives/system";
-import { ConnectionsSection, LogNamespacesAction } from "@mosaik/transport/advanced";
+import { ConnectionsSection } from "@mosaik/transport";
+import { LogNamespacesAction } from "@mosaik/transport/internal";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { afterAll, expect, test } from "vitest";
 import {

@@ -29,7 +29,7 @@ let create = <Value>(): AsyncVariable<Value> => {
  *
  * @example
  * ```ts
- * import { createAsyncVariable } from "@mosaik/primitives";
+ * import { createAsyncVariable } from "@mosaik/primitives/internal";
  *
  * const tenant = createAsyncVariable<string>();
  * console.log(tenant.run("red", () => tenant.getStore())); // red

@@ -23,7 +23,7 @@ export interface BackoffPolicy {
  * the same thing at the same time, as with a local disk.
  * @example
  * ```ts
- * import { backoffMs } from "@mosaik/primitives";
+ * import { backoffMs } from "@mosaik/primitives/internal";
  * import { systemRandom } from "@mosaik/primitives/system";
  *
  * const reconnect = { firstMs: 100, longestMs: 5_000 };

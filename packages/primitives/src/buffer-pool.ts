@@ -21,7 +21,7 @@ interface FreeList {
  *
  * @example
  * ```ts
- * import { BufferPool } from "@mosaik/primitives";
+ * import { BufferPool } from "@mosaik/primitives/internal";
  *
  * const pool = new BufferPool([{ bytes: 4_096, freeMax: 16 }]);
  * const frame = pool.take(1_000);

@@ -4,7 +4,7 @@
  *
  * @example
  * ```ts
- * import { Cleanup } from "@mosaik/primitives";
+ * import { Cleanup } from "@mosaik/primitives/internal";
  *
  * const cleanup = new Cleanup();
  * const timer = setInterval(() => console.log("still running"), 1_000);
@@ -78,7 +78,7 @@ export function onAbort(
  * behind the promise continues unless `cancel` stops it.
  * @example
  * ```ts
- * import { abortable } from "@mosaik/primitives";
+ * import { abortable } from "@mosaik/primitives/internal";
  *
  * const abort = new AbortController();
  * setTimeout(() => abort.abort(new Error("enough")), 10);

@@ -24,7 +24,7 @@ const searchStepsMax = 40;
  *
  * @example
  * ```ts
- * import { CronTimes } from "@mosaik/primitives/cron";
+ * import { CronTimes } from "@mosaik/primitives/internal/cron";
  *
  * const next = new CronTimes("0 3 * * *", "Europe/Berlin").next(Date.UTC(2026, 6, 1));
  * console.log(new Date(next).toISOString()); // 2026-07-01T01:00:00.000Z

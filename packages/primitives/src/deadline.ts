@@ -24,7 +24,7 @@ const deadlineOptions: OptionNames<DeadlineOptions> = { signal: true, reason: tr
  *
  * @example
  * ```ts
- * import { abortable, Deadline } from "@mosaik/primitives";
+ * import { abortable, Deadline } from "@mosaik/primitives/internal";
  * import { systemClock } from "@mosaik/primitives/system";
  *
  * const slowAnswer = new Promise((resolve) => setTimeout(resolve, 200));
@@ -73,7 +73,7 @@ export class Deadline implements Disposable {
  * @throws The error of the promise, if it rejects in time. `RangeError` if `ms` is `NaN`.
  * @example
  * ```ts
- * import { waitAtMost } from "@mosaik/primitives";
+ * import { waitAtMost } from "@mosaik/primitives/internal";
  * import { systemClock } from "@mosaik/primitives/system";
  *
  * const drained = new Promise((resolve) => setTimeout(resolve, 200));
@@ -107,7 +107,7 @@ export function waitAtMost(
  * @throws The reason of the signal, as soon as it aborts. `RangeError` if `ms` is `NaN`.
  * @example
  * ```ts
- * import { sleep } from "@mosaik/primitives";
+ * import { sleep } from "@mosaik/primitives/internal";
  * import { systemClock } from "@mosaik/primitives/system";
  *
  * const closing = new AbortController();

@@ -17,7 +17,7 @@ let detach: Detach = (run) => run();
  * @example
  * ```ts
  * import { AsyncLocalStorage } from "node:async_hooks";
- * import { detached } from "@mosaik/primitives";
+ * import { detached } from "@mosaik/primitives/internal";
  * import { systemClock } from "@mosaik/primitives/system";
  *
  * const tenant = new AsyncLocalStorage<string>();

@@ -106,7 +106,7 @@ const causesMax = 8;
  * @returns The value itself, or an `Error` in its place if examining it or its causes throws.
  * @example
  * ```ts
- * import { inspectable } from "@mosaik/primitives";
+ * import { inspectable } from "@mosaik/primitives/internal";
  *
  * try {
  *   throw Object.create(null);
@@ -229,7 +229,7 @@ export function validate<Output>(
  * value itself.
  * @example
  * ```ts
- * import { checkType } from "@mosaik/primitives";
+ * import { checkType } from "@mosaik/primitives/internal";
  *
  * const network: unknown = "weather";
  * checkType("network", "a string", network, typeof network === "string");

@@ -36,7 +36,7 @@ export function digest(domain: string, ...parts: readonly (string | Uint8Array)[
  * context must make clear what was hashed.
  * @example
  * ```ts
- * import { encodeHex, encodeUtf8, sha256 } from "@mosaik/primitives";
+ * import { encodeHex, encodeUtf8, sha256 } from "@mosaik/primitives/internal";
  *
  * console.log(encodeHex(sha256(encodeUtf8("abc"))).slice(0, 8)); // ba7816bf
  * ```

@@ -7,7 +7,7 @@ import type { Clock } from "./clock.ts";
  *
  * @example
  * ```ts
- * import { OncePerTurn } from "@mosaik/primitives";
+ * import { OncePerTurn } from "@mosaik/primitives/internal";
  * import { systemClock } from "@mosaik/primitives/system";
  *
  * const lines: string[] = [];

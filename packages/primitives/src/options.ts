@@ -68,7 +68,7 @@ const synonyms: readonly (readonly [words: readonly string[], meanings: readonly
  * was probably meant, or lists all of them.
  * @example
  * ```ts
- * import { checkOptions, type OptionNames } from "@mosaik/primitives";
+ * import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
  *
  * interface GreetOptions {
  *   readonly loud?: boolean;

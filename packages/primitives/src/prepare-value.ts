@@ -19,7 +19,8 @@ import {
  * instance that the codec does not restore. The detail is `converting-schema` if it rejects or changes its own output.
  * @example
  * ```ts
- * import { prepareValue, superjsonCodec } from "@mosaik/primitives";
+ * import { superjsonCodec } from "@mosaik/primitives";
+ * import { prepareValue } from "@mosaik/primitives/internal";
  * import { z } from "zod";
  *
  * console.log(prepareValue(z.string().trim(), superjsonCodec, " ann ")); // ann

@@ -81,7 +81,7 @@ const initNames: OptionNames<EventStreamInit<unknown>> = {
  * @throws `RangeError` if `backlogMax` is not a positive integer.
  * @example
  * ```ts
- * import { EventStream } from "@mosaik/primitives";
+ * import { EventStream } from "@mosaik/primitives/internal";
  *
  * const lagged = (missed: number): string => `${missed} missed`;
  * const events = new EventStream<string>({ backlogMax: 2, lagged });

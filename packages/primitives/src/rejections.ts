@@ -11,7 +11,7 @@ let ignore: IgnoreRejections = () => {};
  *
  * @example
  * ```ts
- * import { ignoreRejectionsWith } from "@mosaik/primitives";
+ * import { ignoreRejectionsWith } from "@mosaik/primitives/internal";
  *
  * const reason = new Error("the worker is closing");
  * ignoreRejectionsWith(reason);

@@ -21,7 +21,7 @@ const initNames: OptionNames<TokenBucketInit> = { perSecond: true, burst: true, 
  *
  * @example
  * ```ts
- * import { TokenBucket } from "@mosaik/primitives";
+ * import { TokenBucket } from "@mosaik/primitives/internal";
  *
  * const requests = new TokenBucket({ perSecond: 10, burst: 1, nowMs: 0 });
  * console.log(requests.take(0), requests.take(50), requests.take(100)); // true false true

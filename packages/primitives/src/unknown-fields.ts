@@ -35,7 +35,7 @@ const nonsense = Symbol("not a value");
  * @param known - a memory for calls with one schema, which saves a schema that renames fields its experiments.
  * @example
  * ```ts
- * import { findUnknownFields } from "@mosaik/primitives";
+ * import { findUnknownFields } from "@mosaik/primitives/internal";
  *
  * const Order = z.object({ cents: z.int() });
  * const stored = { cents: 900, currency: "USD" };
@@ -60,7 +60,7 @@ export function findUnknownFields(
  * @returns Whether `next` has gained a field, or else the paths of the fields that have no certain place in it.
  * @example
  * ```ts
- * import { restoreUnknownFields } from "@mosaik/primitives";
+ * import { restoreUnknownFields } from "@mosaik/primitives/internal";
  *
  * const next = { cents: 800 };
  * restoreUnknownFields(z.object({ cents: z.int() }), { cents: 900, currency: "USD" }, next);

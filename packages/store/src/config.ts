@@ -1,4 +1,4 @@
-import type { BackoffPolicy } from "@mosaik/primitives";
+import type { BackoffPolicy } from "@mosaik/primitives/internal";
 
 const KiB = 1_024;
 const MiB = 1_024 * KiB;

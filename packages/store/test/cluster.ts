@@ -8,7 +8,8 @@ import {
   type SimulationInit,
 } from "../../discovery/test/simulated-network.ts";
 import { modelEngine } from "../src/engine/disk/memory/index.ts";
-import { type DataNodeWiring, keyspaceClient, wiredDataNode } from "../src/index.ts";
+import { keyspaceClient } from "../src/index.ts";
+import { type DataNodeWiring, wiredDataNode } from "../src/internal.ts";
 
 const clientServices = () => ({ discovery: discovery(), ...keyspaceClient() });
 const dataNodeServices = (options: DataNodeWiring) => ({

@@ -1,5 +1,5 @@
 import type { Discovery } from "@mosaik/discovery";
-import type { BufferPool } from "@mosaik/primitives";
+import type { BufferPool } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ConsumerCounts } from "./consumer/consumer-counts.ts";
 import type { BacklogBudget } from "./producer/backlog-budget.ts";

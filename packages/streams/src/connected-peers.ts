@@ -1,23 +1,20 @@
-import {
-  checkRule,
-  type PeerEntry,
-  type PeerInfo,
-  type PeerPredicate,
-  safePredicate,
-} from "@mosaik/discovery";
+import type { PeerEntry, PeerInfo, PeerPredicate } from "@mosaik/discovery";
+import { checkRule, safePredicate } from "@mosaik/discovery/internal";
 import {
   type Condition,
-  checkInteger,
-  checkOptions,
-  checkStrings,
   condition,
   type Logger,
-  type OptionNames,
   type PeerId,
   type StreamId,
   WatchSource,
-  waitOptions,
 } from "@mosaik/primitives";
+import {
+  checkInteger,
+  checkOptions,
+  checkStrings,
+  type OptionNames,
+  waitOptions,
+} from "@mosaik/primitives/internal";
 
 /** A required number of subscriptions, such as `{ atLeast: 2, tags: ["archive"] }`. */
 export interface SubscriptionCount {

@@ -1,25 +1,28 @@
-import { checkPolicy, type PeerRule } from "@mosaik/discovery";
+import type { PeerRule } from "@mosaik/discovery";
+import { checkPolicy } from "@mosaik/discovery/internal";
 import {
   type Codec,
+  isMosaikError,
+  type Logger,
+  MosaikError,
+  type Schema,
+  type SchemaOption,
+  type StreamId,
+  streamId,
+  superjsonCodec,
+} from "@mosaik/primitives";
+import {
   checkDefineArguments,
   checkInteger,
   checkOptions,
   checkSchemas,
   encodeBorrowed,
   hashText,
-  isMosaikError,
-  type Logger,
-  MosaikError,
   type OptionNames,
   prepareValue,
-  type Schema,
-  type SchemaOption,
-  type StreamId,
-  streamId,
-  superjsonCodec,
   validate,
-} from "@mosaik/primitives";
-import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transport/advanced";
+} from "@mosaik/primitives/internal";
+import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transport/internal";
 import { itemBytesMax, versionsMax } from "./config.ts";
 import { joinBytes } from "./join-bytes.ts";
 

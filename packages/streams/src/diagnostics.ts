@@ -1,5 +1,5 @@
 import { defineMetric } from "@mosaik/primitives";
-import { defineAction, defineSection } from "@mosaik/transport/advanced";
+import { defineAction, defineSection } from "@mosaik/transport";
 import * as v from "valibot";
 
 const text = v.pipe(v.string(), v.maxLength(512));

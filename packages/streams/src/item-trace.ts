@@ -1,4 +1,5 @@
-import { type TraceContext, traceBytesMax } from "@mosaik/primitives";
+import type { TraceContext } from "@mosaik/primitives";
+import { traceBytesMax } from "@mosaik/primitives/internal";
 
 /**
  * A node with telemetry sends each item with its trace context. The layout is two bytes with the

@@ -1,4 +1,4 @@
-import { checkInteger, checkOptions } from "@mosaik/primitives";
+import { checkInteger, checkOptions } from "@mosaik/primitives/internal";
 import { sampleIntervalMaxMs } from "./config.ts";
 import { parsePath } from "./field-path.ts";
 import type { Subscribe } from "./wire.ts";

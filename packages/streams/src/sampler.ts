@@ -1,12 +1,6 @@
-import {
-  type Clock,
-  type Infer,
-  type PeerId,
-  summarizeValue,
-  type Timer,
-  TokenBucket,
-} from "@mosaik/primitives";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import type { Clock, Infer, PeerId, Timer } from "@mosaik/primitives";
+import { summarizeValue, TokenBucket } from "@mosaik/primitives/internal";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import { sampleLimits } from "./config.ts";
 import type { StreamDefinition } from "./define-stream.ts";
 import type { SampledItem, StreamSampleSection } from "./diagnostics.ts";

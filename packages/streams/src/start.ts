@@ -1,4 +1,5 @@
-import { checkOptions, checkType, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { checkOptions, checkType } from "@mosaik/primitives/internal";
 
 /** A place among the items of one producer. */
 export interface ProducerPosition {

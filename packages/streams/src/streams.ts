@@ -1,15 +1,13 @@
 import type { Catalog, Discovery, PeerInfo } from "@mosaik/discovery";
+import { decodeId, MosaikError, type StreamId } from "@mosaik/primitives";
 import {
   checkDefinition,
   checkOptions,
   checkType,
-  decodeId,
-  MosaikError,
   OncePerTurn,
   type OptionNames,
-  type StreamId,
   waitAtMost,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import {
   closeDeadlineMsDefault,

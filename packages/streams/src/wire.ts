@@ -1,4 +1,5 @@
-import { defineMessage, traceBytesMax } from "@mosaik/primitives";
+import { defineMessage } from "@mosaik/primitives";
+import { traceBytesMax } from "@mosaik/primitives/internal";
 import { defineProtocol, type Link } from "@mosaik/transport";
 import * as v from "valibot";
 import {

@@ -1,7 +1,8 @@
-import { CatalogEntrySection, CatalogSection, discovery } from "@mosaik/discovery";
+import { discovery } from "@mosaik/discovery";
+import { CatalogEntrySection, CatalogSection } from "@mosaik/discovery/internal";
 import { World } from "@mosaik/testing";
 import { composeNode, diagnostics } from "@mosaik/transport";
-import { MetricsSection } from "@mosaik/transport/advanced";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import * as v from "valibot";
 import { expect, test } from "vitest";

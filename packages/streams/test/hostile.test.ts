@@ -1,6 +1,6 @@
 import { encodeId } from "@mosaik/primitives";
 import type { CloseReason, Link } from "@mosaik/transport";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import { frame, frameKinds } from "@mosaik/transport/internal";
 import { describe, expect, it } from "vitest";
 import { attemptsMax } from "../src/config.ts";
 import { defineStream, type StreamStart } from "../src/index.ts";

@@ -1,4 +1,4 @@
-import { hashText } from "@mosaik/primitives";
+import { hashText } from "@mosaik/primitives/internal";
 
 /** A record of a trace. */
 export interface TraceRecord {

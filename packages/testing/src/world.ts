@@ -1,14 +1,11 @@
+import { type Clock, type Random, seededRandom, type Timer } from "@mosaik/primitives";
 import {
-  type Clock,
   checkOptions,
   checkType,
   hashText,
   hideOptions,
   type OptionNames,
-  type Random,
-  seededRandom,
-  type Timer,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { EventQueue } from "./event-queue.ts";
 import { macrotask } from "./macrotask.ts";
 import { Trace, type TraceOptions } from "./trace.ts";

@@ -1,10 +1,5 @@
-import {
-  detached,
-  inspectable,
-  type LogFacts,
-  type Logger,
-  type LogLevel,
-} from "@mosaik/primitives";
+import type { LogFacts, Logger, LogLevel } from "@mosaik/primitives";
+import { detached, inspectable } from "@mosaik/primitives/internal";
 import type { PeerNames } from "./peer-names.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { concatBytes, encodeHex } from "@mosaik/primitives";
+import { concatBytes, encodeHex } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
 import {

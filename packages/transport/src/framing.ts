@@ -1,4 +1,4 @@
-import { allocateBytes } from "@mosaik/primitives/binary";
+import { allocateBytes } from "@mosaik/primitives/internal";
 
 /**
  * Frames on a byte channel: a 4-byte big-endian header and a payload. The two highest bits of the

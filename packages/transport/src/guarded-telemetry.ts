@@ -1,4 +1,5 @@
-import { isPromise, type Logger, type Meter, type Span, type Tracer } from "@mosaik/primitives";
+import type { Logger, Meter, Span, Tracer } from "@mosaik/primitives";
+import { isPromise } from "@mosaik/primitives/internal";
 import type { Telemetry } from "./telemetry.ts";
 
 /** Calls code of the application, and returns `undefined` if that throws or rejects. */

@@ -1,4 +1,5 @@
-import { checkOptions, defineMessage, MosaikError, type OptionNames } from "@mosaik/primitives";
+import { defineMessage, MosaikError } from "@mosaik/primitives";
+import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 import { fromBase64Url, toBase64Url } from "./base64url.ts";
 import { secretsMax } from "./config.ts";

@@ -1,14 +1,12 @@
+import { type Clock, type Logger, MosaikError } from "@mosaik/primitives";
 import {
-  type Clock,
   checkOptions,
   checkType,
   Deadline,
   detached,
-  type Logger,
-  MosaikError,
   type OptionNames,
   waitAtMost,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { closeShares, closeStorageMs, nodeCloseMsDefault } from "./config.ts";
 
 /** Options of `node.close()`. */

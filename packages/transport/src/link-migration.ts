@@ -1,11 +1,5 @@
-import {
-  type Clock,
-  concatBytes,
-  encodeHex,
-  type Logger,
-  type PeerId,
-  type Random,
-} from "@mosaik/primitives";
+import type { Clock, Logger, PeerId, Random } from "@mosaik/primitives";
+import { concatBytes, encodeHex } from "@mosaik/primitives/internal";
 import { linkBacklogBytesMax, linkCloseTimeoutMs } from "./config.ts";
 import type { CommonReason } from "./protocol.ts";
 import type { Channel, ChannelListener, Connection } from "./transport.ts";

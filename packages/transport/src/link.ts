@@ -1,13 +1,5 @@
-import {
-  type Clock,
-  concatBytes,
-  detached,
-  equalBytes,
-  type Logger,
-  OncePerTurn,
-  type PeerId,
-  type Timer,
-} from "@mosaik/primitives";
+import type { Clock, Logger, PeerId, Timer } from "@mosaik/primitives";
+import { concatBytes, detached, equalBytes, OncePerTurn } from "@mosaik/primitives/internal";
 import {
   coalesceBytesMax,
   joinedFramesBytesMax,

@@ -1,4 +1,5 @@
-import { type Clock, type Logger, MosaikError, OncePerTurn, type PeerId } from "@mosaik/primitives";
+import { type Clock, type Logger, MosaikError, type PeerId } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
 import { frameHeaderBytes, frameKind, frameKinds, frameLength } from "./framing.ts";
 import {
   type CloseReason,

@@ -1,33 +1,35 @@
 import {
-  adaptLogger,
-  Cleanup,
   type Clock,
-  checkOptions,
-  checkStrings,
-  checkType,
-  detached,
   type Ed25519,
-  hideOptions,
   type Identity,
-  isId,
-  isNameTag,
   type LogDestination,
   type Logger,
   MosaikError,
   type NetworkId,
   networkId,
-  type OptionNames,
-  onAbort,
   type PeerId,
-  processTag,
   type Random,
-  readTuning,
   type StoredIdentity,
   silentLogger,
   type Watch,
-  waitOptions,
 } from "@mosaik/primitives";
-import { runtimeFault } from "@mosaik/primitives/runtime";
+import {
+  adaptLogger,
+  Cleanup,
+  checkOptions,
+  checkStrings,
+  checkType,
+  detached,
+  hideOptions,
+  isId,
+  isNameTag,
+  type OptionNames,
+  onAbort,
+  processTag,
+  readTuning,
+  waitOptions,
+} from "@mosaik/primitives/internal";
+import { runtimeFault } from "@mosaik/primitives/internal/runtime";
 import { ed25519, processFacts, systemClock, systemRandom } from "@mosaik/primitives/system";
 import type { ConfiguredGrants } from "./access/gate.ts";
 import { checkGrants } from "./access/grants.ts";

@@ -1,4 +1,5 @@
-import { isTool, nodeName, type PeerId, sanitizeText, shortId } from "@mosaik/primitives";
+import { type PeerId, shortId } from "@mosaik/primitives";
+import { isTool, nodeName, sanitizeText } from "@mosaik/primitives/internal";
 import { peerNamesMax } from "./config.ts";
 
 /** The names of a node and of the peers that it has met, for logs and errors. A name outlives its peer. */

@@ -1,12 +1,11 @@
+import type { MessageDefinition, PeerId } from "@mosaik/primitives";
 import {
   checkDefineArguments,
   checkInteger,
   decodeUtf8,
   encodeUtf8,
-  type MessageDefinition,
   type OptionNames,
-  type PeerId,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 
 /** Why a link ended. */
 export interface CloseReason {

@@ -1,4 +1,4 @@
-import { decodeHex } from "@mosaik/primitives";
+import { decodeHex } from "@mosaik/primitives/internal";
 import { fromBase64Url } from "./base64url.ts";
 
 /** The start of a key in libp2p's format: its type, and the length of the secret and the public key. */

@@ -1,4 +1,5 @@
-import { encodeHex, seededRandom } from "@mosaik/primitives";
+import { seededRandom } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import { checkSecrets } from "./secrets.ts";
 

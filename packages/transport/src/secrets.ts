@@ -1,4 +1,4 @@
-import { deriveKey, encodeUtf8 } from "@mosaik/primitives";
+import { deriveKey, encodeUtf8 } from "@mosaik/primitives/internal";
 import { secretDigitsMin, secretsMax } from "./config.ts";
 
 /**

@@ -3,26 +3,22 @@ import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import * as v from "valibot";
 import { describe, expect, it, test } from "vitest";
-import {
-  ConnectionsSection,
-  type DiagnosticsClient,
-  DialsSection,
-  defineAction,
-  defineSection,
-  MetricsSection,
-  NodeSection,
-  RefusalsSection,
-} from "../src/advanced.ts";
 import { diagnosticsLimits } from "../src/config.ts";
 import { DiagnosticsProtocol } from "../src/diagnostics/wire.ts";
 import {
+  ConnectionsSection,
   composeNode,
+  type DiagnosticsClient,
   type DiagnosticsOptions,
+  defineAction,
+  defineSection,
   diagnostics,
+  NodeSection,
   type Service,
   type ServiceContext,
   type ServiceFactory,
 } from "../src/index.ts";
+import { DialsSection, MetricsSection, RefusalsSection } from "../src/internal.ts";
 import { createMemoryNetwork } from "../src/memory/index.ts";
 import { version } from "../src/version.ts";
 import { signedTicket } from "./signed-ticket.ts";

@@ -1,6 +1,6 @@
 import { systemClock as clock, systemRandom as random } from "@mosaik/primitives/system";
 import { composeNode, diagnostics } from "@mosaik/transport";
-import { LogNamespacesAction, LogsSection } from "@mosaik/transport/advanced";
+import { LogNamespacesAction, LogsSection } from "@mosaik/transport/internal";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { libp2pLog } from "../src/libp2p/log.ts";
 import { createMemoryNetwork } from "../src/memory/index.ts";

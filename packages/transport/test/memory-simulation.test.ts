@@ -1,5 +1,5 @@
-import { randomInteger } from "@mosaik/primitives";
-import type { Channel, ChannelListener, Connection } from "@mosaik/transport/advanced";
+import { randomInteger } from "@mosaik/primitives/internal";
+import type { Channel, ChannelListener, Connection } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";
 import { chat, MemoryWorld, never } from "./memory-world.ts";
 

@@ -1,7 +1,7 @@
 import { networkId, silentLogger } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
-import type { Channel, ChannelListener, Connection, Transport } from "@mosaik/transport/advanced";
+import type { Channel, ChannelListener, Connection, Transport } from "@mosaik/transport";
 import {
   createMemoryNetwork,
   type MemoryConditions,

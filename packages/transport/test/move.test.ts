@@ -1,9 +1,9 @@
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
-import type { Connection } from "../src/advanced.ts";
 import { linkBacklogBytesMax } from "../src/config.ts";
 import { frame, frameKinds } from "../src/framing.ts";
+import type { Connection } from "../src/index.ts";
 import { type CloseReason, composeNode, type TransportFactory } from "../src/index.ts";
 import { migrationProtocol, migrationTokenBytes } from "../src/link-migration.ts";
 import { createMemoryNetwork, type MemoryNetwork } from "../src/memory/index.ts";

@@ -1,4 +1,5 @@
-import { encodeUtf8, type Identity } from "@mosaik/primitives";
+import type { Identity } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import { toBase64Url } from "../src/base64url.ts";
 
 /** Signs a JWT with any claims. Unlike `issueTicket()` it is synchronous, so it works under virtual time. */

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { parseEnv, promisify } from "node:util";
-import { createProcessReaper, freePort } from "@mosaik/testing/processes";
+import { createProcessReaper, freePort } from "@mosaik/testing/internal/processes";
 import { expect } from "vitest";
 import { oldestNode } from "../../scripts/processes/runtimes.ts";
 import { type Role, readWorkload, type Workload } from "./manifests.ts";

@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import { freePort } from "@mosaik/testing/processes";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from "vitest";
 import { oldestNode } from "../../scripts/processes/runtimes.ts";
 import { pnpm, run } from "../src/run.ts";

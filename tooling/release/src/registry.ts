@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePort } from "@mosaik/testing/processes";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { type Env, pnpmPackage, run } from "./run.ts";
 import { root } from "./workspace.ts";
 

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
+import { freePort, type ProcessReaper } from "@mosaik/testing/internal/processes";
 import type { MemberInit, Notice } from "./member.ts";
 import type { Release } from "./releases.ts";
 

@@ -1,7 +1,7 @@
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { expect, test } from "vitest";
 import { Cluster } from "./cluster.ts";
 import { next, present } from "./releases.ts";

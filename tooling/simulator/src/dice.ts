@@ -1,4 +1,5 @@
-import { type Random, randomInteger, sample } from "@mosaik/primitives";
+import type { Random } from "@mosaik/primitives";
+import { randomInteger, sample } from "@mosaik/primitives/internal";
 
 /** A seeded source of randomness, with the draws that plans, workloads and faults need. */
 export class Dice implements Random {

@@ -11,8 +11,8 @@ import {
   type PeerId,
   peerId,
   silentLogger,
-  sleep,
 } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { ServiceFactories } from "@mosaik/transport";
 import type { Node, NodeOptions } from "mosaik";
 import type { Dice } from "./dice.ts";

@@ -1,5 +1,6 @@
-import { isMosaikError, sleep } from "@mosaik/primitives";
-import { cancelMove, inventoryPages, moveData, planMove, readMove } from "@mosaik/store/tools";
+import { isMosaikError } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
+import { cancelMove, inventoryPages, moveData, planMove, readMove } from "@mosaik/store/internal";
 import type { Dice } from "./dice.ts";
 import type { FaultName } from "./faults/index.ts";
 import type { Machine } from "./machine.ts";

@@ -2,8 +2,8 @@
 import { groups } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
 import { type Ed25519, peerId, WatchSource } from "@mosaik/primitives";
-import { wiredDataNode } from "@mosaik/store";
-import { modelEngine } from "@mosaik/store/memory";
+import { wiredDataNode } from "@mosaik/store/internal";
+import { modelEngine } from "@mosaik/store/internal/memory";
 import { diagnostics, type ServiceFactories, type TransportFactory } from "@mosaik/transport";
 import type { Conditions } from "./conditions.ts";
 import type { Machine } from "./machine.ts";

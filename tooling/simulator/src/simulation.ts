@@ -1,4 +1,4 @@
-import { hashText } from "@mosaik/primitives";
+import { hashText } from "@mosaik/primitives/internal";
 import type { World } from "@mosaik/testing";
 import type { MemoryConditions, MemoryNetwork } from "@mosaik/transport/memory";
 import type { Conditions } from "./conditions.ts";

@@ -14,13 +14,12 @@ import type { Message } from "../../../packages/groups/src/raft/messages.ts";
 import { GroupProtocol } from "../../../packages/groups/src/wire.ts";
 import {
   encodeId,
-  encodeUtf8,
   jsonCodec,
   type MessageDefinition,
   networkId,
-  signMessage,
   streamId,
 } from "../../../packages/primitives/src/index.ts";
+import { encodeUtf8, signMessage } from "../../../packages/primitives/src/internal.ts";
 import { ed25519 } from "../../../packages/primitives/src/system/node.ts";
 import { StreamProtocol } from "../../../packages/streams/src/wire.ts";
 import {

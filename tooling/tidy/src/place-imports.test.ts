@@ -34,7 +34,7 @@ describe("place-imports", () => {
     expect(
       broken(
         "packages/streams/src/producer/send-queue.ts",
-        'import { frame } from "@mosaik/transport/advanced";',
+        'import { frame } from "@mosaik/transport/internal";',
       ),
     ).toEqual([]);
   });
@@ -46,17 +46,17 @@ describe("place-imports", () => {
       'import { a } from "../storage/node/a.ts";',
       'import { createHash } from "node:crypto";',
       'import { ed25519 } from "@mosaik/primitives/system";',
-      'import { frame } from "@mosaik/transport/advanced";',
+      'import { frame } from "@mosaik/transport/internal";',
       'import { ulid } from "ulid";',
     ]) {
       expect(`${text} ${broken(`${raft}/b.ts`, `\n${text}`)}`).toBe(`${text} ${raft}/b.ts:2`);
       expect(broken(`${raft}/b.test.ts`, text)).toEqual([]);
     }
     const path = "packages/streams/src/producer/send-queue.ts";
-    expect(broken(path, 'import { createNode } from "@mosaik/transport/advanced";')).toHaveLength(
+    expect(broken(path, 'import { createNode } from "@mosaik/transport/internal";')).toHaveLength(
       1,
     );
-    expect(broken(path, 'import * as transport from "@mosaik/transport/advanced";')).toHaveLength(
+    expect(broken(path, 'import * as transport from "@mosaik/transport/internal";')).toHaveLength(
       1,
     );
   });

@@ -1,7 +1,5 @@
-import { DataNodeSection } from "@mosaik/store";
-import { moveData, planMove } from "@mosaik/store/tools";
-import type { PeerId } from "mosaik";
-import type { PeerResult } from "mosaik/advanced";
+import { DataNodeSection, moveData, planMove } from "@mosaik/store/internal";
+import type { PeerId, PeerResult } from "mosaik";
 import type { Role } from "../contract.ts";
 import {
   ListAdded,

@@ -1,5 +1,5 @@
-import { groupsMetrics } from "@mosaik/groups";
-import { MetricsSection } from "@mosaik/transport/advanced";
+import { groupsMetrics } from "@mosaik/groups/internal";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** The latency of a group's commands, ms. */

@@ -1,5 +1,6 @@
-import { type CatchUpProgress, GroupsSection } from "@mosaik/groups";
-import { type DataNodeReport, defaultSpace } from "@mosaik/store";
+import type { CatchUpProgress } from "@mosaik/groups";
+import { GroupsSection } from "@mosaik/groups/internal";
+import { type DataNodeReport, defaultSpace } from "@mosaik/store/internal";
 import { dataNodesOf, spacesOffered } from "mosaik/internal";
 import { observedNodesOf } from "./reports.ts";
 import { type Snapshot, sectionOf } from "./snapshot.ts";

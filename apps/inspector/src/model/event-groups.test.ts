@@ -1,4 +1,4 @@
-import { toolTag } from "@mosaik/primitives";
+import { toolTag } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { describeEvent, groupEvents, hidesOwnEvents, isOwnEvent } from "./event-groups.ts";
 import type { NodeEvent } from "./fact.ts";

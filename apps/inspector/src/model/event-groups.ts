@@ -1,4 +1,4 @@
-import { isId, isTool } from "@mosaik/primitives";
+import { isId, isTool } from "@mosaik/primitives/internal";
 import type { ObservedGroup } from "mosaik/internal";
 import type { NodeEvent } from "./fact.ts";
 import { nameIn, peerOfMember, tagsOf } from "./identity.ts";

@@ -1,4 +1,4 @@
-import type { CalledFunctionInfo, ServedFunctionInfo } from "@mosaik/functions";
+import type { CalledFunctionInfo, ServedFunctionInfo } from "@mosaik/functions/internal";
 import { expect, it } from "vitest";
 import type { Fact } from "./fact.ts";
 import { functionsOf } from "./functions.ts";

@@ -3,7 +3,7 @@ import {
   FunctionsSection,
   isFailure,
   type ServedFunctionInfo,
-} from "@mosaik/functions";
+} from "@mosaik/functions/internal";
 import { perSecond } from "mosaik/internal";
 import { earlierOf, type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 

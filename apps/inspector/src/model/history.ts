@@ -1,4 +1,4 @@
-import { MetricsSection } from "@mosaik/transport/advanced";
+import { MetricsSection } from "@mosaik/transport/internal";
 import type { Fact, NodeEvent } from "./fact.ts";
 import { applyFacts, emptySnapshot, type Snapshot } from "./snapshot.ts";
 

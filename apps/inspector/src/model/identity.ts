@@ -1,8 +1,10 @@
-import { DisappearedSection } from "@mosaik/discovery";
-import { type MemberId, peerOf } from "@mosaik/groups";
-import { isTool, nodeName } from "@mosaik/primitives";
-import { NodeSection } from "@mosaik/transport/advanced";
-import { type DisappearedNode, roleFrom } from "mosaik/internal";
+import { DisappearedSection } from "@mosaik/discovery/internal";
+import type { MemberId } from "@mosaik/groups";
+import { peerOf } from "@mosaik/groups/internal";
+import { isTool, nodeName } from "@mosaik/primitives/internal";
+import { NodeSection } from "@mosaik/transport";
+import { roleFrom } from "mosaik/internal";
+import type { DisappearedNode } from "mosaik/operations";
 import { sanitize } from "./sanitize.ts";
 import { type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 

@@ -1,4 +1,4 @@
-import { NodeSection } from "@mosaik/transport/advanced";
+import { NodeSection } from "@mosaik/transport";
 import {
   accessAfter,
   type ComparedReport,

@@ -1,11 +1,7 @@
-import { type Infer, validate } from "@mosaik/primitives";
-import {
-  applyDelta,
-  difference,
-  NodeSection,
-  type Plain,
-  type Section,
-} from "@mosaik/transport/advanced";
+import type { Infer } from "@mosaik/primitives";
+import { validate } from "@mosaik/primitives/internal";
+import { NodeSection, type Section } from "@mosaik/transport";
+import { applyDelta, difference, type Plain } from "@mosaik/transport/internal";
 import type { Access, Entry, Fact, Reach } from "./fact.ts";
 
 /** The value of a section, with an earlier one for computing rates. */

@@ -1,4 +1,4 @@
-import type { Action } from "@mosaik/transport/advanced";
+import type { Action } from "@mosaik/transport";
 import { actOn, mayActOn } from "../shell/nodes.ts";
 import { whyReadOnly } from "../shell/server.ts";
 import { ActionButton, type ActionProps } from "./action-button.tsx";

@@ -1,4 +1,4 @@
-import { NodeSection } from "@mosaik/transport/advanced";
+import { NodeSection } from "@mosaik/transport";
 import { formatSpan } from "mosaik/internal";
 import type { ComponentChildren } from "preact";
 import { nameIn, peerIn, roleOf, roleStyle, type Shape, tagsOf } from "../model/identity.ts";

@@ -1,4 +1,5 @@
-import { isMosaikError, MosaikError, superjsonText } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { superjsonText } from "@mosaik/primitives/internal";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { serverTrouble } from "../shell/app.ts";
 import { changesMade, type InputOf, type OutputOf, type ReadName, read } from "../shell/server.ts";

@@ -1,4 +1,4 @@
-import type { Section } from "@mosaik/transport/advanced";
+import type { Section } from "@mosaik/transport";
 import { computed } from "@preact/signals";
 import { useMemo, useRef } from "preact/hooks";
 import { view } from "../shell/app.ts";

@@ -1,4 +1,4 @@
-import { GroupLogSection, StepDownAction } from "@mosaik/groups";
+import { GroupLogSection, StepDownAction } from "@mosaik/groups/internal";
 import { useSignal } from "@preact/signals";
 import { formatSpan, type ObservedGroup, type ObservedMember } from "mosaik/internal";
 import { Fragment } from "preact";

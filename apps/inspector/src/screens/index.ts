@@ -1,4 +1,4 @@
-import { spaceOfMachine } from "@mosaik/store";
+import { spaceOfMachine } from "@mosaik/store/internal";
 import type { ComponentType } from "preact";
 import { dataNodesIn } from "../model/data.ts";
 import type { View } from "../model/view.ts";

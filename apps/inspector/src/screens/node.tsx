@@ -1,15 +1,14 @@
-import { CatalogEntrySection } from "@mosaik/discovery";
-import { GroupsSection } from "@mosaik/groups";
-import { isId } from "@mosaik/primitives";
-import { StreamsSection } from "@mosaik/streams";
+import { CatalogEntrySection } from "@mosaik/discovery/internal";
+import { GroupsSection } from "@mosaik/groups/internal";
+import { isId } from "@mosaik/primitives/internal";
+import { StreamsSection } from "@mosaik/streams/internal";
+import { ConnectionsSection, NodeSection } from "@mosaik/transport";
 import {
-  ConnectionsSection,
   DialsSection,
   LogNamespacesAction,
   LogsSection,
-  NodeSection,
   RefusalsSection,
-} from "@mosaik/transport/advanced";
+} from "@mosaik/transport/internal";
 import { useSignal } from "@preact/signals";
 import { clockAheadMs } from "mosaik/internal";
 import { nameIn, peersOf, tagsOf } from "../model/identity.ts";

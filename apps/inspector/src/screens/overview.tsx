@@ -1,5 +1,5 @@
-import { DisappearedSection, DismissAction } from "@mosaik/discovery";
-import { spaceOfMachine } from "@mosaik/store";
+import { DisappearedSection, DismissAction } from "@mosaik/discovery/internal";
+import { spaceOfMachine } from "@mosaik/store/internal";
 import { earliestStart, formatMargin, formatSpan, hasMargin } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
 import { dataNodesIn } from "../model/data.ts";

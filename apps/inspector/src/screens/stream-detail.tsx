@@ -1,4 +1,4 @@
-import { PublishAction, StreamSampleSection } from "@mosaik/streams";
+import { PublishAction, StreamSampleSection } from "@mosaik/streams/internal";
 import { type Signal, useSignal } from "@preact/signals";
 import {
   formatSpan,

@@ -1,4 +1,5 @@
-import { backoffMs, encodeUtf8, isMosaikError, sleep, superjsonCodec } from "@mosaik/primitives";
+import { isMosaikError, superjsonCodec } from "@mosaik/primitives";
+import { backoffMs, encodeUtf8, sleep } from "@mosaik/primitives/internal";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import type { FeedMessage, FeedRequest } from "../../../../packages/cli/src/inspector/wire.ts";
 import { failureOf, post } from "./server.ts";

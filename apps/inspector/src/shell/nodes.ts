@@ -1,5 +1,6 @@
-import { MosaikError, type Schema, validate } from "@mosaik/primitives";
-import type { Action, Section } from "@mosaik/transport/advanced";
+import { MosaikError, type Schema } from "@mosaik/primitives";
+import { validate } from "@mosaik/primitives/internal";
+import type { Action, Section } from "@mosaik/transport";
 import { view } from "./app.ts";
 import { change, read } from "./server.ts";
 

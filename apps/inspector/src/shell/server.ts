@@ -1,4 +1,5 @@
-import { MosaikError, superjsonCodec, superjsonText } from "@mosaik/primitives";
+import { MosaikError, superjsonCodec } from "@mosaik/primitives";
+import { superjsonText } from "@mosaik/primitives/internal";
 import { signal } from "@preact/signals";
 import type {
   ChangeName,

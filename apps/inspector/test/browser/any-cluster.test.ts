@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { issueTicket, jwtTickets } from "@mosaik/discovery/tickets";
-import { encodeHex } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import type { Grant } from "@mosaik/transport";
 import { createNode, defineMap } from "mosaik";

@@ -5,7 +5,8 @@
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { decodeUtf8, encodeUtf8, isMosaikError } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import type { CollectionDefinition } from "@mosaik/store";
 import {

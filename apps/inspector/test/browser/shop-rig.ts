@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { encodeHex } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import type { Page } from "playwright";
 import { beforeAll, expect, onTestFinished } from "vitest";

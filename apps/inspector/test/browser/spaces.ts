@@ -2,7 +2,7 @@
 // Then it reads commands, and answers each with a line when it is done.
 
 import { createInterface } from "node:readline";
-import { moveData } from "@mosaik/store/tools";
+import { moveData } from "@mosaik/store/internal";
 import {
   createLogger,
   createNode,

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { encodeHex } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import { createNode, defineCell, defineEventLog, defineMap, defineQueue, type Node } from "mosaik";
 import type { Page } from "playwright";

@@ -1,5 +1,5 @@
+import type { TopicDefinition } from "mosaik";
 import { createNode, defineTopic, type Node, rawCodec } from "mosaik";
-import type { TopicDefinition } from "mosaik/advanced";
 import type { Place, TopicSide } from "../calls.ts";
 import { bytesOf, Message, numberOfBytes, numberOfObject, objectOf } from "../messages.ts";
 

@@ -2,16 +2,18 @@ import { isMosaikError } from "@mosaik/primitives";
 import {
   type CacheLimitOptions,
   type CollectionDefinition,
+  defineMap,
+  type SharedMap,
+  type WaitOptions,
+} from "@mosaik/store";
+import {
   type CollectionRef,
   call,
-  defineMap,
   encodeKey,
   getTtl,
   incrementEntry,
   type KeyspaceClient,
-  type SharedMap,
-  type WaitOptions,
-} from "@mosaik/store";
+} from "@mosaik/store/internal";
 import * as v from "valibot";
 
 /** The hits of one client in its current window, and the milliseconds until that window ends. */

@@ -1,4 +1,4 @@
-import { checkOptions, type OptionNames } from "@mosaik/primitives";
+import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import type { CacheLimitOptions, SpaceOptions, WaitOptions } from "@mosaik/store";
 import type { ClientRateLimitInfo, Options, Store } from "express-rate-limit";
 import { defaultNames } from "../config.ts";

@@ -1,17 +1,12 @@
-import {
-  cborCodec,
-  checkInteger,
-  checkOptions,
-  type Logger,
-  type OptionNames,
-} from "@mosaik/primitives";
+import { cborCodec, type Logger } from "@mosaik/primitives";
+import { checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import {
   type CacheLimitOptions,
   defineMap,
   type SharedMap,
   type SpaceOptions,
-  ttlMsMax,
 } from "@mosaik/store";
+import { ttlMsMax } from "@mosaik/store/internal";
 import expressSession, { type SessionData } from "express-session";
 import * as v from "valibot";
 import {

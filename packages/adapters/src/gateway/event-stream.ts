@@ -1,4 +1,5 @@
-import { type Clock, encodeUtf8, every, inspectable, onAbort } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
+import { encodeUtf8, every, inspectable, onAbort } from "@mosaik/primitives/internal";
 import { heartbeatMs } from "./config.ts";
 import { formatJson } from "./json-values.ts";
 import type { HttpProblem } from "./problem.ts";

@@ -1,7 +1,8 @@
-import type { AnyFunction } from "@mosaik/functions";
-import { checkType } from "@mosaik/primitives";
-import type { CollectionDefinition, CollectionRef } from "@mosaik/store";
+import type { AnyFunction } from "@mosaik/functions/internal";
+import { checkType } from "@mosaik/primitives/internal";
+import type { CollectionDefinition } from "@mosaik/store";
 import type { EventLogDefinition } from "@mosaik/store/event-log";
+import type { CollectionRef } from "@mosaik/store/internal";
 import type { QueueDefinition } from "@mosaik/store/jobs";
 import type { StreamDefinition } from "@mosaik/streams";
 import type { Route } from "./route.ts";

@@ -1,15 +1,15 @@
+import type { Logger } from "@mosaik/primitives";
 import {
   abortable,
   checkInteger,
   checkOptions,
   checkType,
   inspectable,
-  type Logger,
   type OptionNames,
   onAbort,
   waitAtMost,
-} from "@mosaik/primitives";
-import { defaultSpace, ttlMsMax } from "@mosaik/store";
+} from "@mosaik/primitives/internal";
+import { defaultSpace, ttlMsMax } from "@mosaik/store/internal";
 import { type Context, Hono } from "hono";
 import { drainTimeoutMsDefault, idempotencyDefaults, limitDefaults } from "./config.ts";
 import { createEventStream, eventStreamHeaders, formatProblemEvent } from "./event-stream.ts";

@@ -1,4 +1,10 @@
-import { checkType, concatBytes, encodeUtf8, equalBytes, sha256 } from "@mosaik/primitives";
+import {
+  checkType,
+  concatBytes,
+  encodeUtf8,
+  equalBytes,
+  sha256,
+} from "@mosaik/primitives/internal";
 import type { Context, MiddlewareHandler } from "hono";
 import { bearerAuth } from "hono/bearer-auth";
 import { tokenLengthMin } from "./config.ts";

@@ -1,5 +1,7 @@
-import { digest, encodeHex, encodeUtf8, isMosaikError, type Logger } from "@mosaik/primitives";
-import type { CollectionRef, Transaction } from "@mosaik/store";
+import { digest, isMosaikError, type Logger } from "@mosaik/primitives";
+import { encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
+import type { Transaction } from "@mosaik/store";
+import type { CollectionRef } from "@mosaik/store/internal";
 import { idempotencyKeyLengthMax, keptResponseBytesMax, storeGraceMs } from "./config.ts";
 import { isJsonObject } from "./json-values.ts";
 import { HttpProblem, type HttpReply, invalidRequest, problemOf } from "./problem.ts";

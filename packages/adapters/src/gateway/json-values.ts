@@ -1,12 +1,5 @@
-import {
-  copyValue,
-  decodeUtf8,
-  isBinary,
-  jsonCodec,
-  type Schema,
-  validate,
-  viewBytes,
-} from "@mosaik/primitives";
+import { jsonCodec, type Schema } from "@mosaik/primitives";
+import { copyValue, decodeUtf8, isBinary, validate, viewBytes } from "@mosaik/primitives/internal";
 import { decodeBase64, encodeBase64 } from "hono/utils/encode";
 import { fieldErrorsMax } from "./config.ts";
 import { bigintPattern, type Components, type JsonSchema, type NativeType } from "./json-schema.ts";

@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { call, countEntries, type KeyspaceClient } from "@mosaik/store";
 import type { EventLog, EventLogDefinition, EventStart } from "@mosaik/store/event-log";
+import { call, countEntries, type KeyspaceClient } from "@mosaik/store/internal";
 import { formatExactJson } from "./json-values.ts";
 import { HttpProblem } from "./problem.ts";
 

@@ -1,4 +1,4 @@
-import { onAbort } from "@mosaik/primitives";
+import { onAbort } from "@mosaik/primitives/internal";
 import { HttpProblem } from "./problem.ts";
 
 /** A request that counts against the limits until it ends. */

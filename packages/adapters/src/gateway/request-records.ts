@@ -1,19 +1,12 @@
-import {
-  cborCodec,
-  concatBytes,
-  deriveKey,
-  encodeHex,
-  encodeUtf8,
-  type Random,
-} from "@mosaik/primitives";
+import { cborCodec, type Random } from "@mosaik/primitives";
+import { concatBytes, deriveKey, encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
 import {
   type CollectionDefinition,
-  type CollectionRef,
-  defineAttachedMap,
   defineMap,
   type Transaction,
   type TransactionMap,
 } from "@mosaik/store";
+import { type CollectionRef, defineAttachedMap } from "@mosaik/store/internal";
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import * as v from "valibot";
 import { HttpProblem } from "./problem.ts";

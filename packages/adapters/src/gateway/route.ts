@@ -1,6 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Functions } from "@mosaik/functions";
-import type { CollectionDefinition, CollectionRef, KeyspaceServices } from "@mosaik/store";
+import type { CollectionDefinition, KeyspaceServices } from "@mosaik/store";
+import type { CollectionRef } from "@mosaik/store/internal";
 import type { Streams } from "@mosaik/streams";
 import type { ServerEvents } from "./event-stream.ts";
 import type { JsonSchema } from "./json-schema.ts";

@@ -1,5 +1,6 @@
-import { backoffMs, isMosaikError, sleep } from "@mosaik/primitives";
-import { pageEntriesMax } from "@mosaik/store";
+import { isMosaikError } from "@mosaik/primitives";
+import { backoffMs, sleep } from "@mosaik/primitives/internal";
+import { pageEntriesMax } from "@mosaik/store/internal";
 import { staleKeysMax, staleRetryBackoff } from "../config.ts";
 import type { StoreNode } from "../stores/open.ts";
 

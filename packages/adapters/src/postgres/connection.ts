@@ -1,4 +1,5 @@
-import { abortable, type Clock, checkType, Deadline, MosaikError } from "@mosaik/primitives";
+import { type Clock, MosaikError } from "@mosaik/primitives";
+import { abortable, checkType, Deadline } from "@mosaik/primitives/internal";
 import { answerTimeoutMs } from "./config.ts";
 
 /** What the relay needs of a `Pool` of `pg`, or of a pool that is compatible with it. */

@@ -1,5 +1,6 @@
-import { decodeHex, type ErrorCode, fail, inBatches, isMosaikError } from "@mosaik/primitives";
-import { callsOfEntries, decodeOutboxEntry, type OutboxEntry } from "@mosaik/store/outbox";
+import { type ErrorCode, fail, isMosaikError } from "@mosaik/primitives";
+import { decodeHex, inBatches } from "@mosaik/primitives/internal";
+import { callsOfEntries, decodeOutboxEntry, type OutboxEntry } from "@mosaik/store/internal";
 import { batchLimits, pageLimits } from "./config.ts";
 import type { Receipts } from "./receipts.ts";
 import type { Row } from "./rows.ts";

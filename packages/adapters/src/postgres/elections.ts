@@ -1,5 +1,7 @@
-import { condition, MosaikError, onAbort, WatchSource } from "@mosaik/primitives";
-import { defaultSpace, type KeyspaceServices, type Leadership } from "@mosaik/store";
+import { condition, MosaikError, WatchSource } from "@mosaik/primitives";
+import { onAbort } from "@mosaik/primitives/internal";
+import type { KeyspaceServices, Leadership } from "@mosaik/store";
+import { defaultSpace } from "@mosaik/store/internal";
 
 /**
  * The elections of one outbox, one in each space, so that a space which is down costs no other space its relay. They

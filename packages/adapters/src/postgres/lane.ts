@@ -1,5 +1,11 @@
-import { backoffMs, isMosaikError, sleep } from "@mosaik/primitives";
-import { type CollectionRef, call, countEntries, type KeyspaceClient } from "@mosaik/store";
+import { isMosaikError } from "@mosaik/primitives";
+import { backoffMs, sleep } from "@mosaik/primitives/internal";
+import {
+  type CollectionRef,
+  call,
+  countEntries,
+  type KeyspaceClient,
+} from "@mosaik/store/internal";
 import { foreignTarget, relayBackoff } from "./config.ts";
 import {
   deliver,

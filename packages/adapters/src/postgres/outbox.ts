@@ -1,9 +1,15 @@
 import type { Discovery } from "@mosaik/discovery";
-import { checkOptions, checkType, encodeHex, inSpan, type OptionNames } from "@mosaik/primitives";
-import { attachedName, type KeyspaceServices } from "@mosaik/store";
+import {
+  checkOptions,
+  checkType,
+  encodeHex,
+  inSpan,
+  type OptionNames,
+} from "@mosaik/primitives/internal";
+import type { KeyspaceServices } from "@mosaik/store";
 import type { EventLogDefinition, EventOptions } from "@mosaik/store/event-log";
+import { attachedName, type PreparedEntry, prepareEvent, prepareJob } from "@mosaik/store/internal";
 import type { JobOptions, QueueDefinition } from "@mosaik/store/jobs";
-import { type PreparedEntry, prepareEvent, prepareJob } from "@mosaik/store/outbox";
 import { tableDefault } from "./config.ts";
 import type { RelayDatabase } from "./connection.ts";
 import { driverOf, type Queryable, type RunQuery } from "./drivers.ts";

@@ -1,6 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import { type Digest, digest, type Timer } from "@mosaik/primitives";
-import type { KeyspaceClient } from "@mosaik/store";
+import type { KeyspaceClient } from "@mosaik/store/internal";
 import { relayCheckMs } from "./config.ts";
 
 type Context = KeyspaceClient["context"];

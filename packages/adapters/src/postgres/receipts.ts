@@ -1,7 +1,8 @@
-import { inBatches, superjsonCodec } from "@mosaik/primitives";
+import { superjsonCodec } from "@mosaik/primitives";
+import { inBatches } from "@mosaik/primitives/internal";
+import type { CollectionDefinition, SharedMap } from "@mosaik/store";
 import {
   type Call,
-  type CollectionDefinition,
   type CollectionRef,
   call,
   checkReads,
@@ -12,9 +13,8 @@ import {
   type Key,
   type KeyspaceClient,
   pageEntriesMax,
-  type SharedMap,
   setEntries,
-} from "@mosaik/store";
+} from "@mosaik/store/internal";
 import * as v from "valibot";
 import { RowId } from "./rows.ts";
 

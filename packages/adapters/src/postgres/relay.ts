@@ -1,15 +1,14 @@
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import {
   backoffMs,
   checkInteger,
   checkOptions,
   detached,
   every,
-  isMosaikError,
-  MosaikError,
   type OptionNames,
   onAbort,
   sleep,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceServices } from "@mosaik/store";
 import { endCheckMs, pollMsDefault, relayBackoff } from "./config.ts";
 import { checkRelayDatabase, connect, isDatabaseClosed, type RelayDatabase } from "./connection.ts";

@@ -1,5 +1,6 @@
-import { defineMetric, inspectable, type LogFacts } from "@mosaik/primitives";
-import type { KeyspaceClient } from "@mosaik/store";
+import { defineMetric, type LogFacts } from "@mosaik/primitives";
+import { inspectable } from "@mosaik/primitives/internal";
+import type { KeyspaceClient } from "@mosaik/store/internal";
 
 const metrics = {
   delivered: defineMetric("mosaik_outbox_delivered_total", {

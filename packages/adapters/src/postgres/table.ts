@@ -1,4 +1,4 @@
-import { checkType, encodeHex, encodeUtf8 } from "@mosaik/primitives";
+import { checkType, encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
 import { tableDefault, tableNameLengthMax } from "./config.ts";
 
 /** The name of an outbox table. Its parts need no escaping. */

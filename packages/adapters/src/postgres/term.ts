@@ -1,4 +1,4 @@
-import { backoffMs, Deadline, onAbort, waitAtMost } from "@mosaik/primitives";
+import { backoffMs, Deadline, onAbort, waitAtMost } from "@mosaik/primitives/internal";
 import { heldCount, lanesMax, laneWaitMs, rowBackoff, spentReceiptsMax } from "./config.ts";
 import { type RowsOutcome, sortOut } from "./delivery.ts";
 import { type LaneParts, type StepResult, TargetLane } from "./lane.ts";

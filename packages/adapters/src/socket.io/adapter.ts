@@ -1,4 +1,4 @@
-import { waitAtMost } from "@mosaik/primitives";
+import { waitAtMost } from "@mosaik/primitives/internal";
 import type { Namespace, Socket } from "socket.io";
 import {
   Adapter,

@@ -1,18 +1,20 @@
 import type { Discovery } from "@mosaik/discovery";
 import {
-  backoffMs,
   type Clock,
-  Deadline,
-  detached,
   isMosaikError,
   type Logger,
   MosaikError,
   type PeerId,
   rawCodec,
   type Timer,
+} from "@mosaik/primitives";
+import {
+  backoffMs,
+  Deadline,
+  detached,
   TokenBucket,
   waitAtMost,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { defineTopic, type Loss, type Topics } from "@mosaik/streams/topics";
 import type { StoreNode } from "../stores/open.ts";
 import { ClientHolds } from "./client-hold.ts";

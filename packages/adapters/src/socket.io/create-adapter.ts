@@ -1,6 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
-import { checkInteger, checkOptions, type OptionNames, type PeerId } from "@mosaik/primitives";
-import { checkSpace } from "@mosaik/store";
+import type { PeerId } from "@mosaik/primitives";
+import { checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives/internal";
+import { checkSpace } from "@mosaik/store/internal";
 import type { Topics } from "@mosaik/streams/topics";
 import type { Namespace } from "socket.io";
 import type { Adapter } from "socket.io-adapter";

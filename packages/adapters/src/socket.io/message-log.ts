@@ -1,15 +1,12 @@
 import {
-  backoffMs,
   cborCodec,
   condition,
-  encodeHex,
   isMosaikError,
   MosaikError,
   type PeerId,
-  sleep,
   WatchSource,
-  waitAtMost,
 } from "@mosaik/primitives";
+import { backoffMs, encodeHex, sleep, waitAtMost } from "@mosaik/primitives/internal";
 import { defineEventLog, type EventLog, type EventLogDefinition } from "@mosaik/store/event-log";
 import * as v from "valibot";
 import type { StoreNode } from "../stores/open.ts";

@@ -1,4 +1,4 @@
-import { Deadline } from "@mosaik/primitives";
+import { Deadline } from "@mosaik/primitives/internal";
 import { defineMap } from "@mosaik/store";
 import type { Namespace, Server, Socket } from "socket.io";
 import type { Room, Session, SocketId } from "socket.io-adapter";

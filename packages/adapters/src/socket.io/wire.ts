@@ -1,4 +1,5 @@
-import { hashText, isBinary, MosaikError, viewBytes } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { hashText, isBinary, viewBytes } from "@mosaik/primitives/internal";
 import type { BroadcastFlags, BroadcastOptions, Room } from "socket.io-adapter";
 
 /** The sockets that a message is about. No rooms means all sockets of the namespace. */

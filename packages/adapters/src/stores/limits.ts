@@ -1,5 +1,6 @@
-import { checkType, digest } from "@mosaik/primitives";
-import { ttlMsMax } from "@mosaik/store";
+import { digest } from "@mosaik/primitives";
+import { checkType } from "@mosaik/primitives/internal";
+import { ttlMsMax } from "@mosaik/store/internal";
 import { plainKeyLengthMax } from "../config.ts";
 
 // The libraries accept keys and TTLs that a map does not. These functions make them fit.

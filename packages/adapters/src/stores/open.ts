@@ -1,4 +1,4 @@
-import { checkType } from "@mosaik/primitives";
+import { checkType } from "@mosaik/primitives/internal";
 import type { CacheLimitOptions, CollectionDefinition, KeyspaceServices } from "@mosaik/store";
 
 /** What a store needs of a node. Every node from `createNode` has it, whether or not it is a data node. */

@@ -1,4 +1,5 @@
-import { abortable, type Clock, checkInteger, Deadline, MosaikError } from "@mosaik/primitives";
+import { type Clock, MosaikError } from "@mosaik/primitives";
+import { abortable, checkInteger, Deadline } from "@mosaik/primitives/internal";
 import type { WaitOptions } from "@mosaik/store";
 
 /** Runs one call of a store. The work passes `wait` to each of its reads and writes. */

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@mosaik/primitives";
-import { createProcessReaper, freePort } from "@mosaik/testing/processes";
+import { createProcessReaper, freePort } from "@mosaik/testing/internal/processes";
 import { createNode, defineEventLog, defineQueue } from "mosaik";
 import pg from "pg";
 import { expect, it, onTestFinished, vi } from "vitest";

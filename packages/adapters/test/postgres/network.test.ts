@@ -1,6 +1,7 @@
 import { PGlite } from "@electric-sql/pglite";
-import { InMemoryMeter, type Span, type Tracer } from "@mosaik/primitives";
-import { call, clearEntries } from "@mosaik/store";
+import type { Span, Tracer } from "@mosaik/primitives";
+import { InMemoryMeter } from "@mosaik/primitives/internal";
+import { call, clearEntries } from "@mosaik/store/internal";
 import { defineQueue } from "mosaik";
 import { afterAll, beforeEach, expect, it } from "vitest";
 import { z } from "zod";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { chmodSync, chownSync, existsSync, globSync, mkdirSync, realpathSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
+import { freePort, type ProcessReaper } from "@mosaik/testing/internal/processes";
 
 const startTimeoutMs = 120_000;
 

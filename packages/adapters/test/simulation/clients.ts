@@ -1,5 +1,5 @@
 import { EventEmitter } from "node:events";
-import { decodeUtf8 } from "@mosaik/primitives";
+import { decodeUtf8 } from "@mosaik/primitives/internal";
 import type { Dice, Process, Simulation } from "@mosaik/simulator";
 import type { Server } from "socket.io";
 import type { Gateway } from "../../src/gateway/index.ts";

@@ -1,4 +1,5 @@
-import { isMosaikError, sleep } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { FaultName, Process, Program, Workload } from "@mosaik/simulator";
 import { type CachedKey, CacheServer } from "./cache.ts";
 import { chooseServer } from "./clients.ts";

@@ -1,4 +1,4 @@
-import { sleep } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { FaultName, Process, Program, Simulation, Workload } from "@mosaik/simulator";
 import { defineEventLog } from "mosaik";
 import { Server } from "socket.io";

@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { silentLogger } from "@mosaik/primitives";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
-import { moveData } from "@mosaik/store/tools";
+import { moveData } from "@mosaik/store/internal";
 import { createNode, type Node } from "mosaik";
 import { createMemoryNetwork } from "mosaik/advanced";
 import { Server, type ServerOptions, type Socket } from "socket.io";

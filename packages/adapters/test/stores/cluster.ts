@@ -1,5 +1,5 @@
 import { silentLogger } from "@mosaik/primitives";
-import { moveData } from "@mosaik/store/tools";
+import { moveData } from "@mosaik/store/internal";
 import { createTestCluster, type TestCluster, type TestNode } from "mosaik/testing";
 import { expect } from "vitest";
 

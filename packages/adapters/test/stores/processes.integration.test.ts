@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { visit } from "./http.ts";
 

@@ -1,6 +1,8 @@
 import type { PeerEntry } from "@mosaik/discovery";
-import { isMosaikError, isTool, type PeerId } from "@mosaik/primitives";
-import type { DiagnosticEvent, EventFact, MissedEvents } from "@mosaik/transport/advanced";
+import { isMosaikError, type PeerId } from "@mosaik/primitives";
+import { isTool } from "@mosaik/primitives/internal";
+import type { DiagnosticEvent, MissedEvents } from "@mosaik/transport";
+import type { EventFact } from "@mosaik/transport/internal";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { readKeyOf } from "../network/inspect.ts";

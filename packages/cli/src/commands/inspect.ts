@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { resolve } from "node:path";
-import { every, toolTag } from "@mosaik/primitives";
+import { every, toolTag } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { ActFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";

@@ -1,9 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { decodeHex, networkId, streamId } from "@mosaik/primitives";
+import { networkId, streamId } from "@mosaik/primitives";
+import { decodeHex } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
-import { libp2pKeyHead } from "@mosaik/transport/advanced";
+import { libp2pKeyHead } from "@mosaik/transport/internal";
 import type { PrintFlags } from "../config/options.ts";
 import { readPipedSecretKey, readText } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";

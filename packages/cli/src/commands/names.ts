@@ -1,4 +1,4 @@
-import { inventoryPages } from "@mosaik/store/tools";
+import { inventoryPages } from "@mosaik/store/internal";
 import type { InspectFlags, namedThings } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { withNode } from "../network/join.ts";

@@ -1,5 +1,6 @@
 import { issueRevocation } from "@mosaik/discovery/tickets";
-import { isId, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { isId } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { readArgument } from "../config/input.ts";
 import { type RevokeFlags, requireOption } from "../config/options.ts";

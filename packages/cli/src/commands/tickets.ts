@@ -1,13 +1,8 @@
 import { issueTicket } from "@mosaik/discovery/tickets";
-import { isId, type PeerId } from "@mosaik/primitives";
-import {
-  formatInvite,
-  type Grant,
-  isInvite,
-  parseInvite,
-  type TicketLimits,
-} from "@mosaik/transport";
-import { checkGrants } from "@mosaik/transport/advanced";
+import type { PeerId } from "@mosaik/primitives";
+import { isId } from "@mosaik/primitives/internal";
+import { formatInvite, type Grant, parseInvite, type TicketLimits } from "@mosaik/transport";
+import { checkGrants, isInvite } from "@mosaik/transport/internal";
 import {
   createRemoteJWKSet,
   decodeJwt,

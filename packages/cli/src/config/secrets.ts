@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { looksLikeSecret, parseSecretKey } from "@mosaik/transport/advanced";
+import { looksLikeSecret, parseSecretKey } from "@mosaik/transport/internal";
 import type { Environment } from "../environment.ts";
 import { CliError, systemCodeOf } from "../errors.ts";
 import { readInput } from "./input.ts";

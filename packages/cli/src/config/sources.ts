@@ -6,7 +6,7 @@ import {
   InvalidArgumentError,
   type Option,
 } from "@commander-js/extra-typings";
-import { checkOptions, checkVariables } from "@mosaik/primitives";
+import { checkOptions, checkVariables } from "@mosaik/primitives/internal";
 import type { Environment } from "../environment.ts";
 import { CliError, messageOf, systemCodeOf } from "../errors.ts";
 import { CommandLineOption, collect, programOf, secretOf, withSubcommands } from "./options.ts";

@@ -1,6 +1,6 @@
-import { FunctionsSection } from "@mosaik/functions";
-import { TopicsSection } from "@mosaik/streams/topics";
-import { MetricsSection } from "@mosaik/transport/advanced";
+import { FunctionsSection } from "@mosaik/functions/internal";
+import { TopicsSection } from "@mosaik/streams/internal";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { type ReportField, reportSections, type SectionRequest } from "mosaik/internal";
 
 /** The limits of the inspector's server. */

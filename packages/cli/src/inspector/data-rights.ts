@@ -1,4 +1,5 @@
-import { Deadline, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { Deadline } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import { dataAccessOf } from "mosaik/internal";
 import { inspectorLimits } from "./config.ts";

@@ -1,6 +1,6 @@
-import { encodeUtf8, isId, sleep, superjsonText } from "@mosaik/primitives";
+import { encodeUtf8, isId, sleep, superjsonText } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
-import { difference, type Plain } from "@mosaik/transport/advanced";
+import { difference, type Plain } from "@mosaik/transport/internal";
 import * as v from "valibot";
 import { inspectorLimits } from "./config.ts";
 import type { FollowedNetwork, PeerState } from "./followed-network.ts";

@@ -1,5 +1,6 @@
 import type { PeerEntry } from "@mosaik/discovery";
-import { every, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { every } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { InspectorNode } from "./procedure.ts";
 import type { CatalogNews } from "./wire.ts";

@@ -1,6 +1,7 @@
 import type { Logger, PeerId } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
-import type { DiagnosticsClient, Plain } from "@mosaik/transport/advanced";
+import type { DiagnosticsClient } from "@mosaik/transport";
+import type { Plain } from "@mosaik/transport/internal";
 import { isInspectable } from "mosaik/internal";
 import { inspectorLimits } from "./config.ts";
 import { followCatalog } from "./follow-catalog.ts";

@@ -1,14 +1,11 @@
 import {
-  abortable,
-  Deadline,
   type ErrorCode,
   isMosaikError,
   type Logger,
   MosaikError,
-  onAbort,
-  superjsonText,
   type Timer,
 } from "@mosaik/primitives";
+import { abortable, Deadline, onAbort, superjsonText } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import { messageOf } from "../errors.ts";
 import { inspectorLimits } from "./config.ts";

@@ -1,5 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import type { DiagnosticsClient } from "@mosaik/transport";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { inspectorLimits } from "./config.ts";
 import { type InspectionNews, Inspections } from "./inspections.ts";

@@ -1,6 +1,8 @@
-import { backoffMs, Deadline, isMosaikError, type PeerId, sleep } from "@mosaik/primitives";
+import { isMosaikError, type PeerId } from "@mosaik/primitives";
+import { backoffMs, Deadline, sleep } from "@mosaik/primitives/internal";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
-import { type DiagnosticsClient, NodeSection, type Plain } from "@mosaik/transport/advanced";
+import { type DiagnosticsClient, NodeSection } from "@mosaik/transport";
+import type { Plain } from "@mosaik/transport/internal";
 import * as v from "valibot";
 import { messageOf } from "../errors.ts";
 import { followed, inspectorLimits } from "./config.ts";

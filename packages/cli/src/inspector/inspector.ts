@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { getRequestListener } from "@hono/node-server";
-import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives";
+import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import { InspectorHandler, type InspectorUser } from "./handler.ts";
 import { pageFolder } from "./page-files.ts";
 import type { InspectorNode } from "./procedure.ts";

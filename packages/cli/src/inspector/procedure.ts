@@ -1,6 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
 import type { DataNode, KeyspaceServices } from "@mosaik/store";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import type { DiagnosticsClient } from "@mosaik/transport";
 import type * as v from "valibot";
 import type { CliNode } from "../network/join.ts";
 

@@ -1,4 +1,5 @@
-import { encodeUtf8, MosaikError, type Schema, superjsonCodec, validate } from "@mosaik/primitives";
+import { MosaikError, type Schema, superjsonCodec } from "@mosaik/primitives";
+import { encodeUtf8, validate } from "@mosaik/primitives/internal";
 import { inspectorLimits } from "./config.ts";
 
 /**

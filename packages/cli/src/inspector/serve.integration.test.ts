@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { DismissAction } from "@mosaik/discovery";
+import { DismissAction } from "@mosaik/discovery/internal";
 import { createNode } from "mosaik";
 import { afterAll, expect, test } from "vitest";
 import { pageAt } from "../../test/page.ts";

@@ -1,4 +1,4 @@
-import { isBinary, viewBytes } from "@mosaik/primitives";
+import { isBinary, viewBytes } from "@mosaik/primitives/internal";
 
 /** A stored value as text for people. */
 export interface ShownValue {

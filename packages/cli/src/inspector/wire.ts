@@ -1,8 +1,8 @@
 // What the inspector's page and its server say to each other. Every request is a POST to `api/NAME`, and every message
 // is superjson text. The page is built before this package and ships inside it, so it imports only the types of this file.
-import type { CatalogEntry } from "@mosaik/discovery";
+import type { CatalogEntry } from "@mosaik/discovery/internal";
 import type { ErrorCode } from "@mosaik/primitives";
-import type { Delta } from "@mosaik/transport/advanced";
+import type { Delta } from "@mosaik/transport/internal";
 
 /** The answer to the call of a procedure, and to any request that is refused. */
 export type CallAnswer =

@@ -1,5 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
-import type { DiagnosticsClient, Section } from "@mosaik/transport/advanced";
+import type { DiagnosticsClient, Section } from "@mosaik/transport";
 import { isInspectable } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";

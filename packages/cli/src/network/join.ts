@@ -1,17 +1,18 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
-import { Deadline, type Logger, toolTag } from "@mosaik/primitives";
+import type { Logger } from "@mosaik/primitives";
+import { Deadline, toolTag } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import { type KeyspaceServices, keyspaceClient } from "@mosaik/store";
+import type { DiagnosticsService } from "@mosaik/transport";
 import {
   type ComposeNodeOptions,
   composeNode,
   diagnostics,
-  isInvite,
   type NodeHandle,
   parseInvite,
   type TransportFactory,
 } from "@mosaik/transport";
-import { type DiagnosticsService, DialsSection, dialFailure } from "@mosaik/transport/advanced";
+import { DialsSection, dialFailure, isInvite } from "@mosaik/transport/internal";
 import { type Libp2pTransportOptions, libp2pLog, libp2pTransport } from "@mosaik/transport/libp2p";
 import { type JoinFlags, timeoutDefaultMs } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
@@ -283,7 +284,7 @@ export async function withCustomNode<Node extends CliNode>(
 
 /** The key that the programs of this user share on this machine, read when a node needs it. */
 async function findLocalKey(): Promise<string | undefined> {
-  return (await import("@mosaik/primitives/storage/node")).localKey();
+  return (await import("@mosaik/primitives/internal/node")).localKey();
 }
 
 /** Starts a node for inspecting others and for using the shared data, which offers nothing itself. */

@@ -1,4 +1,4 @@
-import { DisappearedSection } from "@mosaik/discovery";
+import { DisappearedSection } from "@mosaik/discovery/internal";
 import type { Infer, PeerId } from "@mosaik/primitives";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";

@@ -1,5 +1,5 @@
 import type { EventEmitter } from "node:events";
-import { onAbort } from "@mosaik/primitives";
+import { onAbort } from "@mosaik/primitives/internal";
 
 /** How long a client has to read the end of its event stream when the gateway shuts down, in milliseconds. */
 const lastEventMs = 1_000;

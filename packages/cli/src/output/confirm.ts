@@ -1,5 +1,5 @@
 import { createInterface } from "node:readline/promises";
-import { sanitizeText } from "@mosaik/primitives";
+import { sanitizeText } from "@mosaik/primitives/internal";
 import type { Environment } from "../environment.ts";
 import { CliError, Interrupted } from "../errors.ts";
 

@@ -1,4 +1,4 @@
-import { nodeName } from "@mosaik/primitives";
+import { nodeName } from "@mosaik/primitives/internal";
 import { shortenId } from "./printer.ts";
 
 /** The names of the peers that this process has met, by id. Ids are unique in all networks. */

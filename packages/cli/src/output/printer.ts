@@ -1,4 +1,4 @@
-import { isBinary, sanitizeJson, sanitizeText, viewBytes } from "@mosaik/primitives";
+import { isBinary, sanitizeJson, sanitizeText, viewBytes } from "@mosaik/primitives/internal";
 import type { formats, PrintFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { cell, type Line, paint, type Style, type TextSpan, widthOf } from "./text.ts";

@@ -1,4 +1,4 @@
-import { onAbort, sleep } from "@mosaik/primitives";
+import { onAbort, sleep } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import { Interrupted } from "../exit.ts";
 

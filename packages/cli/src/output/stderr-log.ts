@@ -1,11 +1,6 @@
 import { inspect } from "node:util";
-import {
-  createLogger,
-  type LogFacts,
-  type Logger,
-  sanitizeJson,
-  sanitizeText,
-} from "@mosaik/primitives";
+import { createLogger, type LogFacts, type Logger } from "@mosaik/primitives";
+import { sanitizeJson, sanitizeText } from "@mosaik/primitives/internal";
 
 /** Log levels, the most severe first. */
 export const logLevels: readonly string[] = ["error", "warn", "info", "debug"];

@@ -1,4 +1,4 @@
-import { sanitizeText } from "@mosaik/primitives";
+import { sanitizeText } from "@mosaik/primitives/internal";
 
 /** A part of a line with one style. */
 export interface TextSpan {

@@ -1,4 +1,4 @@
-import { isTool } from "@mosaik/primitives";
+import { isTool } from "@mosaik/primitives/internal";
 import { type NodeReport, watchNetwork } from "mosaik/operations";
 import { pause } from "../output/repeat.ts";
 import { paint } from "../output/text.ts";

@@ -1,4 +1,4 @@
-import { isNameTag } from "@mosaik/primitives";
+import { isNameTag } from "@mosaik/primitives/internal";
 import {
   type ComparedReport,
   compareReports,

@@ -1,4 +1,4 @@
-import { formatBytes } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives/internal";
 import { formatMargin } from "mosaik/internal";
 import type { NetworkHealth } from "mosaik/operations";
 import { type Column, formatDuration, layOut } from "../output/printer.ts";

@@ -2,7 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { defineMachine, GroupKey, groups, groupTimings } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import type { GroupId, PeerId } from "@mosaik/primitives";
-import { toolTag } from "@mosaik/primitives";
+import { toolTag } from "@mosaik/primitives/internal";
 import { defineStream, type Producer, streams } from "@mosaik/streams";
 import { diagnostics } from "@mosaik/transport";
 import type { NetworkHealth } from "mosaik/operations";

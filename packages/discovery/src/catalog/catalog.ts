@@ -1,12 +1,6 @@
-import {
-  compareBytes,
-  concatBytes,
-  decodeHex,
-  digest,
-  type NetworkId,
-  type PeerId,
-} from "@mosaik/primitives";
-import type { NetworkCoordinate } from "@mosaik/transport/advanced";
+import { digest, type NetworkId, type PeerId } from "@mosaik/primitives";
+import { compareBytes, concatBytes, decodeHex } from "@mosaik/primitives/internal";
+import type { NetworkCoordinate } from "@mosaik/transport/internal";
 import { bucketCount, failureDetectorLimits, lifeIntervals, summaryRowBytes } from "../config.ts";
 import type {
   CatalogChange,

@@ -1,4 +1,5 @@
-import { type Ed25519, encodeUtf8 } from "@mosaik/primitives";
+import type { Ed25519 } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import fc from "fast-check";
 import { expect, inject, test } from "vitest";

@@ -1,5 +1,4 @@
 import {
-  concatBytes,
   type Digest,
   decodeId,
   type Ed25519,
@@ -10,17 +9,21 @@ import {
   MosaikError,
   type NetworkId,
   ok,
-  openSigned,
   type PeerId,
   type Result,
-  signMessage,
 } from "@mosaik/primitives";
-import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
+import {
+  ByteReader,
+  ByteWriter,
+  concatBytes,
+  openSigned,
+  signMessage,
+} from "@mosaik/primitives/internal";
 import {
   decodeCoordinate,
   encodeCoordinate,
   type NetworkCoordinate,
-} from "@mosaik/transport/advanced";
+} from "@mosaik/transport/internal";
 import {
   correctionSlackMs,
   duplicateAnswersMin,

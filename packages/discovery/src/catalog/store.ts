@@ -1,15 +1,7 @@
-import {
-  backoffMs,
-  equalBytes,
-  fail,
-  ok,
-  type PeerId,
-  type Result,
-  type Watch,
-  WatchSource,
-} from "@mosaik/primitives";
+import { fail, ok, type PeerId, type Result, type Watch, WatchSource } from "@mosaik/primitives";
+import { backoffMs, equalBytes } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { estimateRoundTripMs } from "@mosaik/transport/advanced";
+import { estimateRoundTripMs } from "@mosaik/transport/internal";
 import {
   coordinateWaits,
   type DiscoveryTuning,

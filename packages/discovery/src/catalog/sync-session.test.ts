@@ -1,4 +1,5 @@
-import { encodeUtf8, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { testPeer } from "../../test/entries.ts";

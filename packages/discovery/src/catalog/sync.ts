@@ -1,13 +1,5 @@
-import {
-  backoffMs,
-  Deadline,
-  isMosaikError,
-  jitter,
-  MosaikError,
-  type PeerId,
-  sample,
-  type Timer,
-} from "@mosaik/primitives";
+import { isMosaikError, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
+import { backoffMs, Deadline, jitter, sample } from "@mosaik/primitives/internal";
 import type { CloseReason, Link, ServiceContext } from "@mosaik/transport";
 import { smallNetworkPeers, summaryRowBytes, syncLimits } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";

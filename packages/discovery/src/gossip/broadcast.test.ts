@@ -1,4 +1,5 @@
-import { type PeerId, randomInteger, seededRandom } from "@mosaik/primitives";
+import { type PeerId, seededRandom } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { testPeer } from "../../test/entries.ts";

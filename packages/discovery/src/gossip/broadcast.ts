@@ -1,4 +1,5 @@
-import { inBatches, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { inBatches } from "@mosaik/primitives/internal";
 import { compareVersions, type EntryId } from "../catalog/entry.ts";
 import { gossipLimits } from "../config.ts";
 import type { EntryVersion } from "../discovery.ts";

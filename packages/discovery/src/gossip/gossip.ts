@@ -2,12 +2,11 @@ import {
   type Clock,
   decodeId,
   encodeId,
-  jitter,
   type PeerId,
   type Random,
   type Timer,
-  TokenBucket,
 } from "@mosaik/primitives";
+import { jitter, TokenBucket } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { compareVersions, decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
 import type { ReceivedEntry, ReplicatedCatalog } from "../catalog/store.ts";

@@ -1,11 +1,5 @@
-import {
-  backoffMs,
-  OncePerTurn,
-  type PeerId,
-  type Random,
-  randomInteger,
-  sample,
-} from "@mosaik/primitives";
+import type { PeerId, Random } from "@mosaik/primitives";
+import { backoffMs, OncePerTurn, randomInteger, sample } from "@mosaik/primitives/internal";
 import type { CloseReason, Link, ServiceContext } from "@mosaik/transport";
 import { viewLimits } from "../config.ts";
 import { type GossipMessage, GossipProtocol } from "../wire.ts";

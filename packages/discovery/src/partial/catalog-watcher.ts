@@ -1,4 +1,5 @@
-import { type Digest, every, inBatches, OncePerTurn, type PeerId } from "@mosaik/primitives";
+import type { Digest, PeerId } from "@mosaik/primitives";
+import { every, inBatches, OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
 import type { CatalogStore } from "../catalog/store.ts";

@@ -1,4 +1,5 @@
-import { backoffMs, type PeerId, sample } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { backoffMs, sample } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { viewLimits, watchLimits } from "../config.ts";
 import { type WatchLink, type WatchMessage, WatchProtocol } from "../wire.ts";

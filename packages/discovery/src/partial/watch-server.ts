@@ -1,4 +1,5 @@
-import { equalBytes, OncePerTurn, type PeerId, sample } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { equalBytes, OncePerTurn, sample } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
 import type { CatalogStore, ReceivedEntry } from "../catalog/store.ts";

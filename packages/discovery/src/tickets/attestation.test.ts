@@ -1,4 +1,5 @@
-import { decodeUtf8, encodeUtf8, networkId, type PeerId } from "@mosaik/primitives";
+import { networkId, type PeerId } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { base64url } from "jose";
 import { expect, it } from "vitest";

@@ -1,3 +1,4 @@
+import { MosaikError, type PeerId } from "@mosaik/primitives";
 import {
   checkOptions,
   checkStrings,
@@ -5,10 +6,8 @@ import {
   decodeUtf8,
   encodeUtf8,
   equalBytes,
-  MosaikError,
   type OptionNames,
-  type PeerId,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { TicketRule } from "@mosaik/transport";
 import { base64url, createLocalJWKSet, jwtVerify } from "jose";
 import { issuerKeySet, signTicket, type TicketContent } from "./issue-ticket.ts";

@@ -1,13 +1,7 @@
-import {
-  checkOptions,
-  type Digest,
-  isId,
-  networkId,
-  type OptionNames,
-  type PeerId,
-} from "@mosaik/primitives";
+import { type Digest, networkId, type PeerId } from "@mosaik/primitives";
+import { checkOptions, isId, type OptionNames } from "@mosaik/primitives/internal";
 import { ed25519, systemClock } from "@mosaik/primitives/system";
-import { signRevocation, ticketId } from "@mosaik/transport/advanced";
+import { signRevocation, ticketId } from "@mosaik/transport/internal";
 import { decodeJwt } from "jose";
 
 /** The peer or ticket to revoke, and the key to sign it with. */

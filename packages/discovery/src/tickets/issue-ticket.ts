@@ -1,15 +1,14 @@
+import type { Digest, PeerId } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
-  type Digest,
   decodeHex,
   isId,
   type OptionNames,
-  type PeerId,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { ed25519, systemClock } from "@mosaik/primitives/system";
 import type { Grant, TicketLimits } from "@mosaik/transport";
-import { checkGrants, checkTicketLimits, ticketId } from "@mosaik/transport/advanced";
+import { checkGrants, checkTicketLimits, ticketId } from "@mosaik/transport/internal";
 import { base64url, importJWK, type JSONWebKeySet, SignJWT } from "jose";
 
 /** The content of a ticket, and the key to sign it with. */

@@ -1,4 +1,5 @@
-import { decodeHex, digest, networkId, type PeerId } from "@mosaik/primitives";
+import { digest, networkId, type PeerId } from "@mosaik/primitives";
+import { decodeHex } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { base64url, decodeJwt, exportJWK, generateKeyPair, SignJWT } from "jose";
 import { describe, expect, it } from "vitest";

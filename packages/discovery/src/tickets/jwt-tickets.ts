@@ -1,11 +1,5 @@
-import {
-  checkOptions,
-  checkType,
-  isId,
-  networkId,
-  type OptionNames,
-  type PeerId,
-} from "@mosaik/primitives";
+import { networkId, type PeerId } from "@mosaik/primitives";
+import { checkOptions, checkType, isId, type OptionNames } from "@mosaik/primitives/internal";
 import type { TicketGrants, TicketHolder, TicketLimits, TicketRule } from "@mosaik/transport";
 import {
   createLocalJWKSet,

@@ -5,17 +5,15 @@
  * @module
  */
 
+import { digest, MosaikError, type PeerId } from "@mosaik/primitives";
 import {
   checkOptions,
   checkStrings,
   decodeHex,
-  digest,
   encodeHex,
   equalBytes,
-  MosaikError,
   type OptionNames,
-  type PeerId,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { TDReport10 } from "@phala/dcap-qvl";
 import type { Certificate } from "pkijs";
 import * as v from "valibot";

@@ -1,7 +1,7 @@
 import { type Identity, networkId, type PeerId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import type { TicketRule } from "@mosaik/transport";
-import { signRevocation, ticketId } from "@mosaik/transport/advanced";
+import { signRevocation, ticketId } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Cluster, type ClusterNode, knownTo } from "../cluster.ts";

@@ -1,4 +1,4 @@
-import { randomInteger, sample } from "@mosaik/primitives";
+import { randomInteger, sample } from "@mosaik/primitives/internal";
 import { expect, inject, test } from "vitest";
 import { Cluster, type ClusterNode } from "../cluster.ts";
 

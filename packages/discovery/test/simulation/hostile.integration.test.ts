@@ -1,4 +1,5 @@
-import { digest, encodeId, encodeUtf8, type Identity, type PeerId } from "@mosaik/primitives";
+import { digest, encodeId, type Identity, type PeerId } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { expect, test } from "vitest";
 import { encodeEntryIds, signEntry } from "../../src/catalog/entry.ts";

@@ -1,4 +1,5 @@
-import { type Digest, digest, type PeerId, randomInteger, sample } from "@mosaik/primitives";
+import { type Digest, digest, type PeerId } from "@mosaik/primitives";
+import { randomInteger, sample } from "@mosaik/primitives/internal";
 import { expect, inject, test } from "vitest";
 import { watchLimits } from "../../src/config.ts";
 import { discovery } from "../../src/index.ts";

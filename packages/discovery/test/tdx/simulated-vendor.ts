@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { concatBytes, encodeHex, encodeUtf8, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { concatBytes, encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
 import { Integer, Utf8String } from "asn1js";
 import {
   AttributeTypeAndValue,

@@ -1,21 +1,24 @@
-import { allRules, checkRule, type PeerPreference, type PeerRule } from "@mosaik/discovery";
+import type { PeerPreference, PeerRule } from "@mosaik/discovery";
+import { allRules, checkRule } from "@mosaik/discovery/internal";
 import {
-  abortable,
-  checkDefinition,
-  checkOptions,
   condition,
-  Deadline,
   fail,
-  formatBytes,
   MosaikError,
-  OncePerTurn,
-  type OptionNames,
   ok,
   type PeerId,
   type Result,
   type SpanDescription,
   type Timer,
 } from "@mosaik/primitives";
+import {
+  abortable,
+  checkDefinition,
+  checkOptions,
+  Deadline,
+  formatBytes,
+  OncePerTurn,
+  type OptionNames,
+} from "@mosaik/primitives/internal";
 import {
   type FunctionsEnvironment,
   idleLinkMs,

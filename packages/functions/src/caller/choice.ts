@@ -1,4 +1,5 @@
-import { hashText, type PeerId, type Random, rendezvousScore } from "@mosaik/primitives";
+import type { PeerId, Random } from "@mosaik/primitives";
+import { hashText, rendezvousScore } from "@mosaik/primitives/internal";
 
 /** What load balancing needs to know about a handler. */
 export interface HandlerLoad {

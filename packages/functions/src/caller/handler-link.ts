@@ -1,5 +1,6 @@
-import { LinkSupervisor } from "@mosaik/discovery";
-import { invariant, type PeerId } from "@mosaik/primitives";
+import { LinkSupervisor } from "@mosaik/discovery/internal";
+import type { PeerId } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import { type FunctionsEnvironment, linkBackoff } from "../config.ts";
 import { type FunctionLink, type FunctionMessage, FunctionProtocol } from "../wire.ts";
 import { OpenLink } from "./open-link.ts";

@@ -1,11 +1,7 @@
-import {
-  type Catalog,
-  type PeerEntry,
-  type PeerInfo,
-  type PeerPreference,
-  PreferredPeers,
-} from "@mosaik/discovery";
-import { type PeerId, sample } from "@mosaik/primitives";
+import type { Catalog, PeerEntry, PeerInfo, PeerPreference } from "@mosaik/discovery";
+import { PreferredPeers } from "@mosaik/discovery/internal";
+import type { PeerId } from "@mosaik/primitives";
+import { sample } from "@mosaik/primitives/internal";
 import type { Right } from "@mosaik/transport";
 import {
   dialsAtOnce,

@@ -1,5 +1,6 @@
 import type { Discovery, PeerEntry } from "@mosaik/discovery";
-import { isMosaikError, MosaikError, onAbort, type PeerId, type Span } from "@mosaik/primitives";
+import { isMosaikError, MosaikError, type PeerId, type Span } from "@mosaik/primitives";
+import { onAbort } from "@mosaik/primitives/internal";
 import { valueBytesMax } from "../config.ts";
 import {
   type AnyFunction,

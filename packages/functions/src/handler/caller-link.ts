@@ -1,5 +1,6 @@
 import type { Discovery, PeerEntry, PeerInfo } from "@mosaik/discovery";
-import { decodeId, invariant, type PeerId } from "@mosaik/primitives";
+import { decodeId, type PeerId } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import type { LinkListener, ServiceContext } from "@mosaik/transport";
 import type { Caller } from "../caller/caller.ts";
 import { answersBytesMax, silenceMaxMs } from "../config.ts";

@@ -1,4 +1,5 @@
-import { invariant, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 
 /** The resources that the calls of a function use. */
 export interface Load {

@@ -1,13 +1,13 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import {
   type Clock,
-  detached,
   MosaikError,
   type PeerId,
   type Span,
   type Timer,
   type TraceContext,
 } from "@mosaik/primitives";
+import { detached } from "@mosaik/primitives/internal";
 import {
   type Caller,
   type CallFunction,

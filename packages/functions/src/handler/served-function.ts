@@ -1,19 +1,22 @@
-import { allRules, type PeerInfo, type PeerRule } from "@mosaik/discovery";
+import type { PeerInfo, PeerRule } from "@mosaik/discovery";
+import { allRules } from "@mosaik/discovery/internal";
+import {
+  isMosaikError,
+  type LogFacts,
+  type Logger,
+  type Meter,
+  type PeerId,
+  type SpanDescription,
+} from "@mosaik/primitives";
 import {
   checkInteger,
   detached,
   inspectable,
-  isMosaikError,
   isPromise,
-  type LogFacts,
-  type Logger,
-  type Meter,
   type OptionNames,
-  type PeerId,
-  type SpanDescription,
   TokenBucket,
   waitAtMost,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { Right } from "@mosaik/transport";
 import { handlerOffer } from "../caller/known-handlers.ts";
 import {

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { isMosaikError, type Random, sample } from "@mosaik/primitives";
+import { isMosaikError, type Random } from "@mosaik/primitives";
+import { sample } from "@mosaik/primitives/internal";
 import { describe, expect, inject, it } from "vitest";
 import { type CallContext, defineFunction, itemsOf, type ServedFunction } from "../../src/index.ts";
 import { type Cluster, inCluster, type Node } from "../cluster.ts";

@@ -1,6 +1,7 @@
-import { encodeHex, type Infer, waitAtMost } from "@mosaik/primitives";
+import type { Infer } from "@mosaik/primitives";
+import { encodeHex, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { defineSection } from "@mosaik/transport/advanced";
+import { defineSection } from "@mosaik/transport";
 import * as v from "valibot";
 import { captureIdleMs, capturePendingMs, capturesMax } from "../config.ts";
 import { hasStopped } from "../groups.ts";

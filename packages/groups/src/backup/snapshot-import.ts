@@ -1,4 +1,5 @@
-import { type Clock, detached, encodeHex, type Timer } from "@mosaik/primitives";
+import type { Clock, Timer } from "@mosaik/primitives";
+import { detached, encodeHex } from "@mosaik/primitives/internal";
 import { captureIdleMs } from "../config.ts";
 import type { AnyMember } from "../member/joined-group.ts";
 import type { SnapshotLoader } from "../replica/checkpoints.ts";

@@ -1,4 +1,5 @@
-import { backoffMs, type Clock, equalBytes, type Timer } from "@mosaik/primitives";
+import type { Clock, Timer } from "@mosaik/primitives";
+import { backoffMs, equalBytes } from "@mosaik/primitives/internal";
 import { submitBytesMax } from "../config.ts";
 import type { MachineDefinition } from "../machine-definition.ts";
 import { decodeCommandFrame } from "../peers/frames.ts";

@@ -1,4 +1,5 @@
-import { backoffMs, type MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
+import type { MosaikError, Timer } from "@mosaik/primitives";
+import { backoffMs, OncePerTurn } from "@mosaik/primitives/internal";
 import { commandsBytesMax, commandsMax, submitBytesMax } from "../config.ts";
 import { commandFrameSize, encodeCommandFrames, sessionKey } from "../peers/frames.ts";
 import type { AnyReplica } from "../replica/apply-queue.ts";

@@ -1,4 +1,5 @@
-import { type Clock, MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
+import { type Clock, MosaikError, type Timer } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
 import { queriesMax } from "../config.ts";
 import type { Frame } from "../peers/frames.ts";
 import type { GroupSettings } from "../raft/limits.ts";

@@ -1,4 +1,5 @@
-import { MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
+import { MosaikError, type Timer } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
 import {
   commandsBytesMax,
   commandsMax,

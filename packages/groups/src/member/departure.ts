@@ -1,4 +1,5 @@
-import { type Clock, type Timer, waitAtMost } from "@mosaik/primitives";
+import type { Clock, Timer } from "@mosaik/primitives";
+import { waitAtMost } from "@mosaik/primitives/internal";
 import type { ClientSessions } from "../client/client-sessions.ts";
 import type { ReadIndexQueue } from "../client/leader-client.ts";
 import type { GroupMember } from "../groups.ts";

@@ -1,16 +1,18 @@
 import {
-  abortable,
-  checkOptions,
   condition,
-  encodeOutput,
   type GroupId,
   isMosaikError,
   MosaikError,
-  type OptionNames,
   type Watch,
   WatchSource,
-  waitOptions,
 } from "@mosaik/primitives";
+import {
+  abortable,
+  checkOptions,
+  encodeOutput,
+  type OptionNames,
+  waitOptions,
+} from "@mosaik/primitives/internal";
 import type { ClientSession, PendingCommand } from "../client/client-sessions.ts";
 import { commandRejected } from "../client/sender.ts";
 import { batchCommandsMax } from "../config.ts";

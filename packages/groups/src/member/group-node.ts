@@ -1,4 +1,5 @@
-import type { Discovery, PreferredPeers } from "@mosaik/discovery";
+import type { Discovery } from "@mosaik/discovery";
+import type { PreferredPeers } from "@mosaik/discovery/internal";
 import {
   isMosaikError,
   type Logger,

@@ -1,11 +1,5 @@
-import {
-  backoffMs,
-  encodeHex,
-  type GroupId,
-  isMosaikError,
-  MosaikError,
-  waitAtMost,
-} from "@mosaik/primitives";
+import { type GroupId, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { backoffMs, encodeHex, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
 import type { GroupMember, GroupStatus, Preference } from "../groups.ts";

@@ -1,14 +1,12 @@
 import {
   condition,
-  Deadline,
-  encodeHex,
   isMosaikError,
   type Logger,
   MosaikError,
-  sleep,
   type Timer,
   type Watch,
 } from "@mosaik/primitives";
+import { Deadline, encodeHex, sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ClientSessions } from "../client/client-sessions.ts";
 import { requestTimeoutMsOf, restorePositionStep, retryHeartbeats } from "../config.ts";

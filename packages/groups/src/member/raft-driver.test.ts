@@ -6,7 +6,7 @@ import {
   silentLogger,
   type Timer,
 } from "@mosaik/primitives";
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
+import { frameHeaderBytes } from "@mosaik/transport/internal";
 import { describe, expect, it } from "vitest";
 import { decodeFrame } from "../peers/frames.ts";
 import { raftLimits } from "../raft/limits.ts";

@@ -1,4 +1,5 @@
-import { type Clock, encodeHex, type Logger, type Timer } from "@mosaik/primitives";
+import type { Clock, Logger, Timer } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { loopDelayMinMs } from "../config.ts";
 import { encodeFrame, encodeSharedFrame } from "../peers/frames.ts";

@@ -1,4 +1,5 @@
-import { type GroupId, InMemoryMeter, type PeerId } from "@mosaik/primitives";
+import type { GroupId, PeerId } from "@mosaik/primitives";
+import { InMemoryMeter } from "@mosaik/primitives/internal";
 import { World } from "@mosaik/testing";
 import type { ServiceContext } from "@mosaik/transport";
 import { expect, it } from "vitest";

@@ -1,11 +1,11 @@
 import {
   encodeId,
-  equalBytes,
   type GroupId,
   type NetworkId,
   type PeerId,
   seededRandom,
 } from "@mosaik/primitives";
+import { equalBytes } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
 import type { BondMessage } from "../wire.ts";

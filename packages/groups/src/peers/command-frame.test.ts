@@ -1,4 +1,4 @@
-import { ByteReader } from "@mosaik/primitives/binary";
+import { ByteReader } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import {

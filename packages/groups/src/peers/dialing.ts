@@ -1,4 +1,5 @@
-import { backoffMs, type PeerId, type Random, sample } from "@mosaik/primitives";
+import type { PeerId, Random } from "@mosaik/primitives";
+import { backoffMs, sample } from "@mosaik/primitives/internal";
 import { bondLimits } from "../config.ts";
 
 interface Prospect {

@@ -1,5 +1,5 @@
 import { digest } from "@mosaik/primitives";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { frameBytesMax, offerChunksMax, offerHashesMax } from "../config.ts";

@@ -1,11 +1,18 @@
-import { concatBytes, decodeHex, type PeerId, type Random, SharedBuffer } from "@mosaik/primitives";
-import { ByteReader, ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
+import type { PeerId, Random } from "@mosaik/primitives";
+import {
+  ByteReader,
+  ByteWriter,
+  concatBytes,
+  decodeHex,
+  decodeTotal,
+  SharedBuffer,
+} from "@mosaik/primitives/internal";
 import {
   frameHeaderBytes,
   frameKinds,
   frameLength,
   writeFrameHeader,
-} from "@mosaik/transport/advanced";
+} from "@mosaik/transport/internal";
 import { batchCommandsMax, offerChunksMax, offerHashesMax } from "../config.ts";
 import {
   memberBytesMax,

@@ -1,12 +1,11 @@
 import {
   type Digest,
   encodeId,
-  equalBytes,
   type GroupId,
   type NetworkId,
   type PeerId,
-  proveKey,
 } from "@mosaik/primitives";
+import { equalBytes, proveKey } from "@mosaik/primitives/internal";
 import type { MemberKind } from "../raft/membership.ts";
 import type { BondMessage } from "../wire.ts";
 

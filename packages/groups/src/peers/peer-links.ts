@@ -1,13 +1,7 @@
-import type { Discovery, PeerInfo, PreferredPeers } from "@mosaik/discovery";
-import {
-  Deadline,
-  decodeId,
-  encodeId,
-  every,
-  isMosaikError,
-  type PeerId,
-  type Timer,
-} from "@mosaik/primitives";
+import type { Discovery, PeerInfo } from "@mosaik/discovery";
+import type { PreferredPeers } from "@mosaik/discovery/internal";
+import { decodeId, encodeId, isMosaikError, type PeerId, type Timer } from "@mosaik/primitives";
+import { Deadline, every } from "@mosaik/primitives/internal";
 import type { CloseReason, Grant, Right, ServiceContext } from "@mosaik/transport";
 import { bondLimits } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";

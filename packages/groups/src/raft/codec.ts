@@ -1,5 +1,6 @@
-import { type Digest, decodeHex, encodeHex } from "@mosaik/primitives";
-import type { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
+import type { Digest } from "@mosaik/primitives";
+import type { ByteReader, ByteWriter } from "@mosaik/primitives/internal";
+import { decodeHex, encodeHex } from "@mosaik/primitives/internal";
 import {
   type GroupSettings,
   positionMax,

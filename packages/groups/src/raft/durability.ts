@@ -1,4 +1,4 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import type { Outgoing, Persist } from "./effects.ts";
 import type { HardState, Log, SnapshotMeta } from "./log.ts";
 

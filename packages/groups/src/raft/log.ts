@@ -1,4 +1,5 @@
-import { type Digest, encodeHex, encodeUtf8, invariant, sha256 } from "@mosaik/primitives";
+import type { Digest } from "@mosaik/primitives";
+import { encodeHex, encodeUtf8, invariant, sha256 } from "@mosaik/primitives/internal";
 import { type RaftLimits, settingNames } from "./limits.ts";
 import type { Configuration, InstanceId, Member, MemberId } from "./membership.ts";
 

@@ -1,4 +1,4 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import {
   adoptAccepted,
   announceRestore,

@@ -1,4 +1,4 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import type { LogRead } from "./effects.ts";
 import { observerMessageBytes, observerSendMs, observerWindowBytes } from "./limits.ts";
 import { entryBytes, type RaftEntry, rangeBytes } from "./log.ts";

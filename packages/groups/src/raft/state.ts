@@ -1,4 +1,5 @@
-import { invariant, type Random, sha256 } from "@mosaik/primitives";
+import type { Random } from "@mosaik/primitives";
+import { invariant, sha256 } from "@mosaik/primitives/internal";
 import { AdaptiveTimeout } from "./adaptive-timeout.ts";
 import { DurabilityTracker } from "./durability.ts";
 import type {

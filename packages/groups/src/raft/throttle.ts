@@ -1,4 +1,4 @@
-import { TokenBucket } from "@mosaik/primitives";
+import { TokenBucket } from "@mosaik/primitives/internal";
 import { heldBytesMax } from "./compaction.ts";
 import { isMemoryInstance, type MemberId } from "./membership.ts";
 import type { Progress } from "./progress.ts";

@@ -1,4 +1,5 @@
-import { backoffMs, type Clock, detached, inspectable, type Logger } from "@mosaik/primitives";
+import type { Clock, Logger } from "@mosaik/primitives";
+import { backoffMs, detached, inspectable } from "@mosaik/primitives/internal";
 import { applyTurnBytes, applyTurnMs, snapshotBackoff, snapshotPauseFactor } from "../config.ts";
 import { UnknownVersion } from "../machine-versions.ts";
 import { raftLimits } from "../raft/limits.ts";

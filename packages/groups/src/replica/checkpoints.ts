@@ -1,4 +1,5 @@
-import { type Clock, detached, invariant, type Logger, type Timer } from "@mosaik/primitives";
+import type { Clock, Logger, Timer } from "@mosaik/primitives";
+import { detached, invariant } from "@mosaik/primitives/internal";
 import {
   checkpointAfterMs,
   checkpointBytes,

@@ -1,5 +1,4 @@
-import { equalBytes } from "@mosaik/primitives";
-import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
+import { ByteReader, ByteWriter, equalBytes } from "@mosaik/primitives/internal";
 import type { OpenFile } from "@mosaik/primitives/storage";
 import type { MachineDefinition } from "../machine-definition.ts";
 import { decodeCommandFrame, writerOf } from "../peers/frames.ts";

@@ -1,4 +1,5 @@
-import { detached, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { detached } from "@mosaik/primitives/internal";
 import type { MachineDefinition } from "../machine-definition.ts";
 import type { PersistentMachine } from "../persistent-machine.ts";
 import { storageFailure } from "../storage/backend.ts";

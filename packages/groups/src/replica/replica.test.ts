@@ -1,4 +1,5 @@
-import { decodeUtf8, encodeUtf8, jsonCodec } from "@mosaik/primitives";
+import { jsonCodec } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";

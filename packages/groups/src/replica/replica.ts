@@ -1,5 +1,12 @@
-import { concatBytes, detached, equalBytes, inspectable, invariant } from "@mosaik/primitives";
-import { ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
+import {
+  ByteWriter,
+  concatBytes,
+  decodeTotal,
+  detached,
+  equalBytes,
+  inspectable,
+  invariant,
+} from "@mosaik/primitives/internal";
 import { stateHashInterval } from "../config.ts";
 import type { MachineDefinition } from "../machine-definition.ts";
 import { UnknownVersion, VersionedMachine } from "../machine-versions.ts";

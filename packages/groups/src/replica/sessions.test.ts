@@ -1,4 +1,4 @@
-import { ByteWriter } from "@mosaik/primitives/binary";
+import { ByteWriter } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { allAnswersBytesMax, answerBytesMax, sessionsMax, stateChunkBytesMax } from "../config.ts";

@@ -1,5 +1,4 @@
-import { invariant } from "@mosaik/primitives";
-import { type ByteReader, ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
+import { type ByteReader, ByteWriter, decodeTotal, invariant } from "@mosaik/primitives/internal";
 import { allAnswersBytesMax, answerBytesMax, commandsMax, sessionsMax } from "../config.ts";
 import { type CommandFrame, readSession, writeSession } from "../peers/frames.ts";
 

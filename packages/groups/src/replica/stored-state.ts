@@ -1,4 +1,5 @@
-import { concatBytes, decodeUtf8, encodeUtf8, equalBytes, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { concatBytes, decodeUtf8, encodeUtf8, equalBytes } from "@mosaik/primitives/internal";
 import type { SnapshotMeta } from "../raft/log.ts";
 import { framed } from "../snapshots/snapshot-file.ts";
 import { storageFailure } from "../storage/backend.ts";

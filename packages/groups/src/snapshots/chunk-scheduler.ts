@@ -1,4 +1,4 @@
-import { backoffMs } from "@mosaik/primitives";
+import { backoffMs } from "@mosaik/primitives/internal";
 import {
   snapshotChunksPerMember,
   snapshotChunkTimeoutMs,

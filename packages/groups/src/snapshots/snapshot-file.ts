@@ -1,4 +1,5 @@
-import { concatBytes, decodeUtf8, encodeUtf8, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { concatBytes, decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { stateChunkBytesMax } from "../config.ts";
 import type { Hash } from "../storage/records.ts";
 

@@ -1,13 +1,11 @@
 import {
   type Clock,
-  concatBytes,
-  equalBytes,
   isMosaikError,
   type Logger,
   type MosaikError,
-  type SharedBuffer,
   type Timer,
 } from "@mosaik/primitives";
+import { concatBytes, equalBytes, type SharedBuffer } from "@mosaik/primitives/internal";
 import {
   offerChunksMax,
   offerHashesMax,

@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8, isMosaikError, MosaikError } from "@mosaik/primitives";
-import { ByteWriter } from "@mosaik/primitives/binary";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { ByteWriter, decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import type { Directory, OpenFile } from "@mosaik/primitives/storage";
 import { writeBuffers } from "../write-buffers.ts";
 import { snapshotBufferBytes } from "./port.ts";

@@ -1,11 +1,13 @@
+import { MosaikError } from "@mosaik/primitives";
 import {
+  ByteReader,
+  ByteWriter,
+  decodeTotal,
   decodeUtf8,
   encodeUtf8,
   equalBytes,
-  MosaikError,
   type SharedBuffer,
-} from "@mosaik/primitives";
-import { ByteReader, ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
+} from "@mosaik/primitives/internal";
 import {
   type EntryKind,
   type HardState,

@@ -1,4 +1,4 @@
-import { equalBytes } from "@mosaik/primitives";
+import { equalBytes } from "@mosaik/primitives/internal";
 import type { HardState, RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import type { StoredState } from "../raft/node.ts";
 import {

@@ -1,4 +1,5 @@
-import { concatBytes, encodeUtf8, equalBytes, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { concatBytes, encodeUtf8, equalBytes } from "@mosaik/primitives/internal";
 import { differOnlyInCommit, type RaftEntry, type SnapshotMeta } from "../raft/log.ts";
 import { noInstance } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";

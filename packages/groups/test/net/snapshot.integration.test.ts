@@ -1,5 +1,6 @@
 import { discovery } from "@mosaik/discovery";
-import { concatBytes, digest } from "@mosaik/primitives";
+import { digest } from "@mosaik/primitives";
+import { concatBytes } from "@mosaik/primitives/internal";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { composeNode } from "@mosaik/transport";

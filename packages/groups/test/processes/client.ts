@@ -1,4 +1,5 @@
-import { type Random, randomInteger } from "@mosaik/primitives";
+import type { Random } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 import type { RegisterInput } from "@mosaik/testing";
 import type { Act } from "./history.ts";
 import type { MemberProcess, Reply } from "./member-process.ts";

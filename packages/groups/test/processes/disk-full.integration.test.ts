@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemClock } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { expect, it } from "vitest";
 import type { MemberProcess, Reply } from "./member-process.ts";
 import { createMembers } from "./members.ts";

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { openSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { ProcessReaper } from "@mosaik/testing/processes";
+import type { ProcessReaper } from "@mosaik/testing/internal/processes";
 import type { GroupStatus, MemberId } from "../../src/index.ts";
 import type { Book } from "./ledger.ts";
 import type { Ask, Call, MemberInit, Notice } from "./messages.ts";

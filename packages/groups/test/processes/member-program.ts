@@ -1,6 +1,6 @@
 import { flushCompileCache } from "node:module";
 import { discovery } from "@mosaik/discovery";
-import { deriveKey } from "@mosaik/primitives";
+import { deriveKey } from "@mosaik/primitives/internal";
 import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { GroupKey, groups, lanTimings } from "../../src/index.ts";

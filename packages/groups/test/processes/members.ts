@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
+import { freePort, type ProcessReaper } from "@mosaik/testing/internal/processes";
 import { type MemberListener, MemberProcess } from "./member-process.ts";
 
 const memberCount = 3;

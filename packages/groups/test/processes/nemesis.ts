@@ -1,4 +1,5 @@
-import { type Random, randomInteger } from "@mosaik/primitives";
+import type { Random } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 import { lanTimings } from "../../src/index.ts";
 import { pause } from "./client.ts";
 import type { MemberProcess } from "./member-process.ts";

@@ -3,7 +3,7 @@ import { cp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Random, seededRandom } from "@mosaik/primitives";
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import type { GroupStatus, MemberId } from "../../src/index.ts";
 import { type Audit, audit } from "./audit.ts";
 import { Client, pause } from "./client.ts";

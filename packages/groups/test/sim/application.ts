@@ -1,4 +1,5 @@
-import { isMosaikError, type Random, randomInteger } from "@mosaik/primitives";
+import { isMosaikError, type Random } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 import type { Group } from "../../src/index.ts";
 import type { Command, Reading } from "./history.ts";
 import type { Process } from "./process.ts";

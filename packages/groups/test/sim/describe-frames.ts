@@ -1,4 +1,4 @@
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import { decodeFrame, type Frame } from "../../src/peers/frames.ts";
 import type { RaftEntry } from "../../src/raft/log.ts";
 import type { Message } from "../../src/raft/messages.ts";

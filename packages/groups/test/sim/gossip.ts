@@ -7,14 +7,8 @@ import type {
   PeerEntry,
   PeerInfo,
 } from "@mosaik/discovery";
-import {
-  type Digest,
-  EventStream,
-  type PeerId,
-  type Random,
-  sample,
-  WatchSource,
-} from "@mosaik/primitives";
+import { type Digest, type PeerId, type Random, WatchSource } from "@mosaik/primitives";
+import { EventStream, sample } from "@mosaik/primitives/internal";
 import type { World } from "@mosaik/testing";
 import type { Network } from "./network.ts";
 import type { Process } from "./process.ts";

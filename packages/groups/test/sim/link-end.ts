@@ -1,4 +1,5 @@
-import { concatBytes, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { concatBytes } from "@mosaik/primitives/internal";
 import type { CloseReason, Link, LinkListener, Protocol } from "@mosaik/transport";
 import { commonReasons } from "@mosaik/transport";
 import type { Network } from "./network.ts";

@@ -1,4 +1,4 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import { hunt } from "./hunt.ts";
 import { mutants } from "./mutants.ts";

@@ -1,4 +1,5 @@
-import { isMosaikError, type Random, randomInteger, sample } from "@mosaik/primitives";
+import { isMosaikError, type Random } from "@mosaik/primitives";
+import { randomInteger, sample } from "@mosaik/primitives/internal";
 import { closeWaitMs } from "../../src/config.ts";
 import type { CrashMode, Original, SimNode } from "./node.ts";
 import type { Simulation } from "./simulation.ts";

@@ -1,12 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
-import {
-  encodeUtf8,
-  isMosaikError,
-  type PeerId,
-  peerId,
-  randomInteger,
-  sha256,
-} from "@mosaik/primitives";
+import { isMosaikError, type PeerId, peerId } from "@mosaik/primitives";
+import { encodeUtf8, randomInteger, sha256 } from "@mosaik/primitives/internal";
 import { checkpointBytes } from "../../src/config.ts";
 import { GroupKey, type Groups, groups, type LogStorage } from "../../src/index.ts";
 import {

@@ -4,13 +4,13 @@ import {
   type NetworkId,
   type PeerId,
   type Random,
-  silentMeter,
   WatchSource,
 } from "@mosaik/primitives";
+import { silentMeter } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import type { VirtualClock, World } from "@mosaik/testing";
-import type { Link, Protocol, ServiceContext } from "@mosaik/transport";
-import { type Diagnostics, NodeGate, NodeLifecycle, PeerNames } from "@mosaik/transport/advanced";
+import type { Diagnostics, Link, Protocol, ServiceContext } from "@mosaik/transport";
+import { NodeGate, NodeLifecycle, PeerNames } from "@mosaik/transport/internal";
 import type { Network } from "./network.ts";
 
 /** The simulated surroundings of a process. */

@@ -1,4 +1,5 @@
-import { type Random, randomInteger, sample } from "@mosaik/primitives";
+import type { Random } from "@mosaik/primitives";
+import { randomInteger, sample } from "@mosaik/primitives/internal";
 import type { GroupTimings, GroupTuning, Preference } from "../../src/index.ts";
 
 /** The kinds of faults. Each run has a random subset of them, as in swarm testing. */

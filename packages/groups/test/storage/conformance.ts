@@ -1,4 +1,5 @@
-import { concatBytes, encodeUtf8, seededRandom, sha256 } from "@mosaik/primitives";
+import { seededRandom } from "@mosaik/primitives";
+import { concatBytes, encodeUtf8, sha256 } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import type { RaftEntry } from "../../src/raft/log.ts";
 import { configuration, memberId } from "../../src/raft/membership.ts";

@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { defineMachine, type Group, lanTimings } from "../../src/index.ts";
 import { type CrashOutcome, MemoryDisk, memoryStorage } from "../../src/storage/memory/index.ts";

@@ -1,4 +1,4 @@
-import { sha256 } from "@mosaik/primitives";
+import { sha256 } from "@mosaik/primitives/internal";
 import { expect, test } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory/index.ts";
 import { openLog, storageOn } from "./crash-fixture.ts";

@@ -1,14 +1,5 @@
-import {
-  concatBytes,
-  type Digest,
-  digest,
-  encodeUtf8,
-  equalBytes,
-  type GroupId,
-  type PeerId,
-  type Random,
-  randomInteger,
-} from "@mosaik/primitives";
+import { type Digest, digest, type GroupId, type PeerId, type Random } from "@mosaik/primitives";
+import { concatBytes, encodeUtf8, equalBytes, randomInteger } from "@mosaik/primitives/internal";
 import { expect } from "vitest";
 import type { HardState, RaftEntry, SnapshotMeta } from "../../src/raft/log.ts";
 import { configuration, memberId } from "../../src/raft/membership.ts";

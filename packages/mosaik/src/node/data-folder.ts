@@ -3,8 +3,9 @@ import { readFile, rename, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileStorage } from "@mosaik/groups/node";
 import { MosaikError } from "@mosaik/primitives";
-import { openIdentity, unusable } from "@mosaik/primitives/storage/node";
-import { checkNetworkName } from "@mosaik/transport/advanced";
+import { unusable } from "@mosaik/primitives/internal/node";
+import { openIdentity } from "@mosaik/primitives/storage/node";
+import { checkNetworkName } from "@mosaik/transport/internal";
 import type { DataFolder } from "../standard-services.ts";
 import { addressFile } from "./address-file.ts";
 

@@ -1,6 +1,6 @@
 // The Node.js version of `#platform`. `../browser.ts` exports the same names.
 export { fileStorage } from "@mosaik/groups/node";
-export { localKey } from "@mosaik/primitives/storage/node";
+export { localKey } from "@mosaik/primitives/internal/node";
 export { sqliteEngine } from "@mosaik/store/node";
 export { openDataFolder } from "./data-folder.ts";
 export { joinRule } from "./join-rule.ts";

@@ -2,11 +2,12 @@ import { randomUUID } from "node:crypto";
 import { readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { homedir, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { backoffMs, isMosaikError, MosaikError, sleep } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { backoffMs, sleep } from "@mosaik/primitives/internal";
 import type { Directory } from "@mosaik/primitives/storage";
 import { openDirectory } from "@mosaik/primitives/storage/node";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
-import { defaultSpace } from "@mosaik/store";
+import { defaultSpace } from "@mosaik/store/internal";
 import type { LocalDataNode, LocalRegistration } from "../data-node.ts";
 
 /*

@@ -1,14 +1,7 @@
 /// <reference path="./bittorrent-dht.d.ts" />
 import { createCipheriv, createDecipheriv, createHash } from "node:crypto";
-import {
-  decodeUtf8,
-  deriveKey,
-  encodeId,
-  encodeUtf8,
-  type Logger,
-  peerId,
-  type Timer,
-} from "@mosaik/primitives";
+import { encodeId, type Logger, peerId, type Timer } from "@mosaik/primitives";
+import { decodeUtf8, deriveKey, encodeUtf8 } from "@mosaik/primitives/internal";
 import { ed25519, systemClock, systemRandom } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 import type DHT from "bittorrent-dht";

@@ -1,4 +1,5 @@
-import { isMosaikError, type Logger, waitAtMost } from "@mosaik/primitives";
+import { isMosaikError, type Logger } from "@mosaik/primitives";
+import { waitAtMost } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 

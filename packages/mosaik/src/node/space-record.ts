@@ -2,7 +2,7 @@ import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { MosaikError } from "@mosaik/primitives";
-import { unusable } from "@mosaik/primitives/storage/node";
+import { unusable } from "@mosaik/primitives/internal/node";
 
 /** A space, and the id of its group, which names its folder under `groups`. */
 interface HeldSpace {

@@ -1,11 +1,5 @@
-import {
-  type Counter,
-  type Gauge,
-  type Histogram,
-  InMemoryMeter,
-  type Meter,
-  type Metric,
-} from "@mosaik/primitives";
+import type { Counter, Gauge, Histogram, Meter, Metric } from "@mosaik/primitives";
+import { InMemoryMeter } from "@mosaik/primitives/internal";
 import * as api from "@opentelemetry/api";
 
 /** The name of the instrumentation scope of all spans and metrics. */

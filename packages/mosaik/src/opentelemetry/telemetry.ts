@@ -1,4 +1,4 @@
-import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives";
+import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import type { TelemetryFactory } from "@mosaik/transport";
 import { type MeterProvider, metrics, type TracerProvider, trace } from "@opentelemetry/api";
 import { OpenTelemetryMeter, scopeName } from "./meter.ts";

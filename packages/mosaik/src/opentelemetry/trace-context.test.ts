@@ -1,4 +1,4 @@
-import { encodeHex } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import {
   decodeTraceContext,

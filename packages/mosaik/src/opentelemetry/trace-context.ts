@@ -1,6 +1,7 @@
 // A trace context has the fields of W3C Trace Context in binary form: the trace id (16 bytes), the id of the parent
 // span (8), the flags (1), and then the text of `tracestate` in ASCII, if there is one.
-import { encodeHex, type TraceContext, traceBytesMax } from "@mosaik/primitives";
+import type { TraceContext } from "@mosaik/primitives";
+import { encodeHex, traceBytesMax } from "@mosaik/primitives/internal";
 import { createTraceState, type SpanContext, TraceFlags } from "@opentelemetry/api";
 
 const spanIdAt = 16;

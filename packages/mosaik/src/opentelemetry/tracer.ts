@@ -1,12 +1,11 @@
 import {
-  inspectable,
   isMosaikError,
   type Span,
   type SpanDescription,
-  summarizeValue,
   type TraceContext,
   type Tracer,
 } from "@mosaik/primitives";
+import { inspectable, summarizeValue } from "@mosaik/primitives/internal";
 import * as api from "@opentelemetry/api";
 import { exceptionOf } from "./exception.ts";
 import {

@@ -1,6 +1,6 @@
-import { checkOptions, type OptionNames } from "@mosaik/primitives";
-import type { ProducedStream } from "@mosaik/streams";
-import type { DialAttempt } from "@mosaik/transport/advanced";
+import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
+import type { ProducedStream } from "@mosaik/streams/internal";
+import type { DialAttempt } from "@mosaik/transport/internal";
 import { driftMs } from "./config.ts";
 import { durationOf } from "./health/format.ts";
 import type { NodeReport } from "./report.ts";

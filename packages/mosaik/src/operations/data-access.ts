@@ -1,7 +1,9 @@
 import type { Discovery } from "@mosaik/discovery";
-import { MosaikError, waitAtMost } from "@mosaik/primitives";
-import { dataNodeOffer, type Keyspace } from "@mosaik/store";
-import type { DiagnosticsService } from "@mosaik/transport/advanced";
+import { MosaikError } from "@mosaik/primitives";
+import { waitAtMost } from "@mosaik/primitives/internal";
+import type { Keyspace } from "@mosaik/store";
+import { dataNodeOffer } from "@mosaik/store/internal";
+import type { DiagnosticsService } from "@mosaik/transport";
 
 /** How long the other data nodes get to answer after the first one, in milliseconds. */
 const stragglerMs = 1_000;

@@ -1,24 +1,17 @@
 import type { Discovery } from "@mosaik/discovery";
+import { type Clock, isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
 import {
-  type Clock,
   checkInteger,
   checkOptions,
   Deadline,
   hideOptions,
-  isMosaikError,
-  MosaikError,
   type OptionNames,
   onAbort,
-  type PeerId,
   sleep,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
-import {
-  type DiagnosticsClient,
-  type DiagnosticsService,
-  NodeSection,
-} from "@mosaik/transport/advanced";
+import { type DiagnosticsClient, type DiagnosticsService, NodeSection } from "@mosaik/transport";
 import { networkWatchLimits } from "./config.ts";
 import { assessNetwork, type NetworkHealth } from "./health/verdict.ts";
 import { checkNode } from "./node.ts";

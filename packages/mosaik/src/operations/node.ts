@@ -1,4 +1,4 @@
-import { checkType } from "@mosaik/primitives";
+import { checkType } from "@mosaik/primitives/internal";
 
 /** Refuses an argument that is not a node, or a node that was composed without a required service. */
 export function checkNode(owner: string, node: object, services: readonly string[]): void {

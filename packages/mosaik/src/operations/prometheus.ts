@@ -1,11 +1,10 @@
-import { discoveryMetrics } from "@mosaik/discovery";
-import { functionMetrics } from "@mosaik/functions";
-import { groupsMetrics } from "@mosaik/groups";
+import { discoveryMetrics } from "@mosaik/discovery/internal";
+import { functionMetrics } from "@mosaik/functions/internal";
+import { groupsMetrics } from "@mosaik/groups/internal";
 import type { Infer, Metric } from "@mosaik/primitives";
-import { keyspaceMetrics, logMetrics, queueMetrics } from "@mosaik/store";
-import { streamsMetrics } from "@mosaik/streams";
-import { topicsMetrics } from "@mosaik/streams/topics";
-import { type MetricsSection, transportMetrics } from "@mosaik/transport/advanced";
+import { keyspaceMetrics, logMetrics, queueMetrics } from "@mosaik/store/internal";
+import { streamsMetrics, topicsMetrics } from "@mosaik/streams/internal";
+import { type MetricsSection, transportMetrics } from "@mosaik/transport/internal";
 import { formatRemedy } from "./health/problem.ts";
 import type { NetworkHealth } from "./health/verdict.ts";
 

@@ -1,25 +1,22 @@
-import { CatalogSection, DisappearedSection } from "@mosaik/discovery";
-import { GroupsSection } from "@mosaik/groups";
-import {
-  type Clock,
-  checkOptions,
-  hideOptions,
-  type Infer,
-  type OptionNames,
-} from "@mosaik/primitives";
+import { CatalogSection, DisappearedSection } from "@mosaik/discovery/internal";
+import { GroupsSection } from "@mosaik/groups/internal";
+import type { Clock, Infer } from "@mosaik/primitives";
+import { checkOptions, hideOptions, type OptionNames } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
-import { ClientSection, DataNodeSection } from "@mosaik/store";
-import { StreamsSection } from "@mosaik/streams";
+import { ClientSection, DataNodeSection } from "@mosaik/store/internal";
+import { StreamsSection } from "@mosaik/streams/internal";
 import {
   ConnectionsSection,
   type DiagnosticsClient,
-  DialsSection,
   NodeSection,
+  type Section,
+} from "@mosaik/transport";
+import {
+  DialsSection,
   ReachabilitySection,
   RefusalsSection,
   RelaySection,
-  type Section,
-} from "@mosaik/transport/advanced";
+} from "@mosaik/transport/internal";
 
 /**
  * What one node says about itself: the sections of its diagnostics, as its services publish them.

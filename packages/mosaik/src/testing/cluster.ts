@@ -1,7 +1,8 @@
-import { checkOptions, checkType, type Logger, type OptionNames } from "@mosaik/primitives";
-import { checkServedSpaces, defaultSpace, outlooksOf } from "@mosaik/store";
+import type { Logger } from "@mosaik/primitives";
+import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
+import { checkServedSpaces, defaultSpace, outlooksOf } from "@mosaik/store/internal";
 import type { CloseOptions } from "@mosaik/transport";
-import { closeTimeoutOf } from "@mosaik/transport/advanced";
+import { closeTimeoutOf } from "@mosaik/transport/internal";
 import { libp2pLog } from "@mosaik/transport/libp2p";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import type { ServiceFactories, ServicesOf } from "mosaik/advanced";

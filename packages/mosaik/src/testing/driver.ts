@@ -1,5 +1,5 @@
-import { detached, isPromise } from "@mosaik/primitives";
-import type { Outlook } from "@mosaik/store";
+import { detached, isPromise } from "@mosaik/primitives/internal";
+import type { Outlook } from "@mosaik/store/internal";
 import { skipping, ticksPerPatience, waitLimitsMs } from "./config.ts";
 import { everyRealMs, RealWork, RealWorkWatch, tellAuthor } from "./real-work.ts";
 import { Timeline } from "./timeline.ts";

@@ -1,4 +1,4 @@
-import { isPromise } from "@mosaik/primitives";
+import { isPromise } from "@mosaik/primitives/internal";
 import type { CallKind, Driver, Life } from "./driver.ts";
 
 /** The methods that are not awaited like an ordinary call, by their own name or by their path. */

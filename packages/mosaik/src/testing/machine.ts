@@ -1,7 +1,9 @@
 import { groups } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
-import { type Clock, type Logger, type Random, sleep } from "@mosaik/primitives";
-import { keyspaceClient, wiredDataNode } from "@mosaik/store";
+import type { Clock, Logger, Random } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
+import { keyspaceClient } from "@mosaik/store";
+import { wiredDataNode } from "@mosaik/store/internal";
 import { diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { MemoryNetwork } from "@mosaik/transport/memory";
 import type { Node } from "../node.ts";

@@ -1,11 +1,10 @@
+import type { LogDestination, Logger } from "@mosaik/primitives";
 import {
   adaptLogger,
   checkInteger,
   checkType,
-  type LogDestination,
-  type Logger,
   type OptionNames,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { ServiceFactories } from "mosaik/advanced";
 import type { NodeOptions } from "../node.ts";
 import { patienceMsDefault, startMsDefault } from "./config.ts";

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import timers from "node:timers";
-import { detached } from "@mosaik/primitives";
+import { detached } from "@mosaik/primitives/internal";
 
 // Fake timers that were installed before this module was loaded keep the originals on their clock.
 const fakeClock = Reflect.get(timers.setInterval, "clock");

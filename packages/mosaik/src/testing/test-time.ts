@@ -1,4 +1,4 @@
-import { checkOptions, checkType, isPromise } from "@mosaik/primitives";
+import { checkOptions, checkType, isPromise } from "@mosaik/primitives/internal";
 import { waitLimitsMs } from "./config.ts";
 import { type Driver, describeMs } from "./driver.ts";
 

@@ -1,13 +1,8 @@
-import { allRules, checkRule, type PeerRule } from "@mosaik/discovery";
+import type { PeerRule } from "@mosaik/discovery";
+import { allRules, checkRule } from "@mosaik/discovery/internal";
 import type { FunctionPolicy } from "@mosaik/functions";
-import {
-  type Codec,
-  checkDefineArguments,
-  checkType,
-  type Digest,
-  digest,
-  type OptionNames,
-} from "@mosaik/primitives";
+import { type Codec, type Digest, digest } from "@mosaik/primitives";
+import { checkDefineArguments, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import type { StreamPolicy } from "@mosaik/streams";
 
 /** The rules of a zone. Each rule is a function that decides about a peer. */

@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import { systemRandom } from "@mosaik/primitives/system";
 import fc from "fast-check";
 import { expect, it } from "vitest";

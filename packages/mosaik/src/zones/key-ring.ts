@@ -1,4 +1,5 @@
-import { concatBytes, encodeHex, encodeUtf8, MosaikError, type Random } from "@mosaik/primitives";
+import { MosaikError, type Random } from "@mosaik/primitives";
+import { concatBytes, encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { keysMax } from "./config.ts";
 import type { ZoneKey } from "./wire.ts";

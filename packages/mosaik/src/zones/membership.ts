@@ -1,4 +1,5 @@
-import { type Discovery, LinkSupervisor, type PeerEntry, type PeerInfo } from "@mosaik/discovery";
+import type { Discovery, PeerEntry, PeerInfo } from "@mosaik/discovery";
+import { LinkSupervisor } from "@mosaik/discovery/internal";
 import { encodeId, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import type { Right, ServiceContext } from "@mosaik/transport";
 import { reconnectBackoff, switchMs, takeoverMs } from "./config.ts";

@@ -1,14 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Functions } from "@mosaik/functions";
-import {
-  abortable,
-  checkDefinition,
-  checkOptions,
-  type Digest,
-  decodeId,
-  MosaikError,
-  waitOptions,
-} from "@mosaik/primitives";
+import { type Digest, decodeId, MosaikError } from "@mosaik/primitives";
+import { abortable, checkDefinition, checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Streams } from "@mosaik/streams";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { version } from "../version.ts";

@@ -1,4 +1,5 @@
-import { ConnectionsSection, DialsSection } from "@mosaik/transport/advanced";
+import { ConnectionsSection } from "@mosaik/transport";
+import { DialsSection } from "@mosaik/transport/internal";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { createNode } from "mosaik";
 import { afterAll, beforeAll, expect, it } from "vitest";

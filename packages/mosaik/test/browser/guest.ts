@@ -1,4 +1,4 @@
-import { CatalogSection } from "@mosaik/discovery";
+import { CatalogSection } from "@mosaik/discovery/internal";
 import { createNode, lanTimings, type PeerId, parseGroupKey } from "mosaik";
 import { memoryStorage } from "mosaik/advanced";
 import { Sum, Ticks } from "./definitions.ts";

@@ -1,4 +1,4 @@
-import { ConnectionsSection } from "@mosaik/transport/advanced";
+import { ConnectionsSection } from "@mosaik/transport";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { createNode, type Node } from "mosaik";
 import { Blocks } from "./definitions.ts";

@@ -1,4 +1,5 @@
-import { ConnectionsSection, RelaySection } from "@mosaik/transport/advanced";
+import { ConnectionsSection } from "@mosaik/transport";
+import { RelaySection } from "@mosaik/transport/internal";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { createNode, type Node, type NodeOptions } from "mosaik";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";

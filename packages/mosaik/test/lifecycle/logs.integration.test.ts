@@ -2,7 +2,7 @@ import { Console } from "node:console";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { Writable } from "node:stream";
-import { DialsSection } from "@mosaik/transport/advanced";
+import { DialsSection } from "@mosaik/transport/internal";
 import { pino } from "pino";
 import { expect, test, vi } from "vitest";
 import winston from "winston";

@@ -1,4 +1,5 @@
-import { InMemoryMeter, type Meter, teeMeter } from "@mosaik/primitives";
+import type { Meter } from "@mosaik/primitives";
+import { InMemoryMeter, teeMeter } from "@mosaik/primitives/internal";
 import { metrics } from "@opentelemetry/api";
 import { afterEach, expect, it } from "vitest";
 import { createNode } from "../../src/index.ts";

@@ -1,4 +1,4 @@
-import { ClientSection } from "@mosaik/store";
+import { ClientSection } from "@mosaik/store/internal";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineEventLog, defineQueue } from "../../src/index.ts";

@@ -1,6 +1,6 @@
-import { DataNodeSection } from "@mosaik/store";
-import { listCollections } from "@mosaik/store/tools";
-import { type DiagnosticsClient, MetricsSection } from "@mosaik/transport/advanced";
+import { DataNodeSection, listCollections } from "@mosaik/store/internal";
+import type { DiagnosticsClient } from "@mosaik/transport";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineEventLog, type EventLog, PermanentError } from "../../src/index.ts";

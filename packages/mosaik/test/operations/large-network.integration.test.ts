@@ -1,5 +1,5 @@
 import { discovery } from "@mosaik/discovery";
-import { toolTag } from "@mosaik/primitives";
+import { toolTag } from "@mosaik/primitives/internal";
 import { diagnostics } from "@mosaik/transport";
 import { watchNetwork } from "mosaik/operations";
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
-import type { GroupMembership } from "@mosaik/groups";
-import type { ConsumedStream, ProducedStream } from "@mosaik/streams";
+import type { GroupMembership } from "@mosaik/groups/internal";
+import type { ConsumedStream, ProducedStream } from "@mosaik/streams/internal";
 
 const common = { codec: "json/1", version: 1, sensitive: false, online: true };
 

@@ -1,5 +1,5 @@
 import { discovery } from "@mosaik/discovery";
-import { toolTag } from "@mosaik/primitives";
+import { toolTag } from "@mosaik/primitives/internal";
 import { defineStream, streams } from "@mosaik/streams";
 import { diagnostics } from "@mosaik/transport";
 import { watchNetwork } from "mosaik/operations";

@@ -2,7 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { defineList, defineMap, defineSet, keyspaceClient } from "@mosaik/store";
 import { defineQueue } from "@mosaik/store/jobs";
 import { diagnostics } from "@mosaik/transport";
-import { MetricsSection } from "@mosaik/transport/advanced";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { inCluster } from "../../../store/test/cluster.ts";

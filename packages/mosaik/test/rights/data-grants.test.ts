@@ -2,14 +2,16 @@ import { isMosaikError } from "@mosaik/primitives";
 import {
   type Call,
   call,
+  describeCollection,
   encodeKey,
+  endLeases,
   getEntry,
   keyspaceGroupKey,
+  listCollections,
   readPage,
   setEntries,
-} from "@mosaik/store";
-import { keyspaceMachine } from "@mosaik/store/machine";
-import { describeCollection, endLeases, listCollections } from "@mosaik/store/tools";
+} from "@mosaik/store/internal";
+import { keyspaceMachine } from "@mosaik/store/internal/machine";
 import type { Grant } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";

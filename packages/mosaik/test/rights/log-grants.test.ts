@@ -1,6 +1,11 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { call, getEntry, readPage } from "@mosaik/store";
-import { describeCollection, openQueueByName } from "@mosaik/store/tools";
+import {
+  call,
+  describeCollection,
+  getEntry,
+  openQueueByName,
+  readPage,
+} from "@mosaik/store/internal";
 import type { Grant } from "@mosaik/transport";
 import { expect, test } from "vitest";
 import { z } from "zod";

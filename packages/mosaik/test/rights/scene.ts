@@ -8,7 +8,7 @@ import type {
   TicketLimits,
   TicketRule,
 } from "@mosaik/transport";
-import { signRevocation, ticketId } from "@mosaik/transport/advanced";
+import { signRevocation, ticketId } from "@mosaik/transport/internal";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { createNode, type NodeOptions } from "../../src/index.ts";
 import { zones } from "../../src/zones/zones.ts";

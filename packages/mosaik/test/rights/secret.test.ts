@@ -1,15 +1,9 @@
-import {
-  downloadSnapshot,
-  GroupLogSection,
-  noMachine,
-  RecoverAction,
-  uploadSnapshot,
-  verifySnapshot,
-} from "@mosaik/groups";
-import { invariant } from "@mosaik/primitives";
+import { downloadSnapshot, noMachine, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
+import { GroupLogSection, RecoverAction } from "@mosaik/groups/internal";
+import { invariant } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
-import { PublishAction, StreamSampleSection } from "@mosaik/streams";
-import { NodeSection } from "@mosaik/transport/advanced";
+import { PublishAction, StreamSampleSection } from "@mosaik/streams/internal";
+import { NodeSection } from "@mosaik/transport";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineMap, defineStream, GroupKey, type NodeOptions } from "../../src/index.ts";

@@ -5,7 +5,7 @@ import {
   endLeases,
   listCollections,
   moveData,
-} from "@mosaik/store/tools";
+} from "@mosaik/store/internal";
 import type { Grant } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";

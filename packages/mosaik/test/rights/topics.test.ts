@@ -1,4 +1,5 @@
-import { type TopicDefinition, TopicsSection } from "@mosaik/streams/topics";
+import { TopicsSection } from "@mosaik/streams/internal";
+import type { TopicDefinition } from "@mosaik/streams/topics";
 import type { Grant } from "@mosaik/transport";
 import { expect, it } from "vitest";
 import { defineTopic } from "../../src/index.ts";

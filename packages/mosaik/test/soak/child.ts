@@ -1,6 +1,6 @@
 import { openSync, writeSync } from "node:fs";
 import { flushCompileCache } from "node:module";
-import { RecoverAction } from "@mosaik/groups";
+import { RecoverAction } from "@mosaik/groups/internal";
 import { createNode } from "mosaik";
 import { Firewall } from "./firewall.ts";
 import {

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { seededRandom } from "@mosaik/primitives";
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { plantedBugs } from "../../../store/test/simulation/planted-bugs.ts";
 import { audit, checkAlways } from "./audit.ts";
 import { expectBallast, storeBallast } from "./ballast.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { MovableSet } from "@mosaik/simulator";
-import { cancelMove, moveData, planMove } from "@mosaik/store/tools";
+import { cancelMove, moveData, planMove } from "@mosaik/store/internal";
 import { isMosaikError, type Node } from "mosaik";
 import type { Cluster } from "./cluster.ts";
 

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { cp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { sample } from "@mosaik/primitives";
+import { sample } from "@mosaik/primitives/internal";
 import { quieten } from "./audit.ts";
 import { type Cluster, Host } from "./cluster.ts";
 import type { Scene, SoakStory } from "./story.ts";

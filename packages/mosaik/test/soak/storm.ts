@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { sample } from "@mosaik/primitives";
+import { sample } from "@mosaik/primitives/internal";
 import type { MovableSet } from "@mosaik/simulator";
 import { Book, Cache, Receipts } from "../../../store/test/simulation/program.ts";
 import type { Cluster, Host } from "./cluster.ts";

@@ -1,4 +1,4 @@
-import { cancelMove, moveData } from "@mosaik/store/tools";
+import { cancelMove, moveData } from "@mosaik/store/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { defineMap, defineQueue } from "../../src/index.ts";

@@ -7,7 +7,7 @@ import {
   moveData,
   planMove,
   readMove,
-} from "@mosaik/store/tools";
+} from "@mosaik/store/internal";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { createCollection } from "../../../store/src/engine/common-operations.ts";

@@ -1,4 +1,4 @@
-import { openByName, readEntries } from "@mosaik/store/tools";
+import { openByName, readEntries } from "@mosaik/store/internal";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import {

@@ -1,6 +1,7 @@
 import { discovery, type PeerInfo } from "@mosaik/discovery";
 import { defineFunction, functions } from "@mosaik/functions";
-import { decodeUtf8, encodeUtf8, rawCodec } from "@mosaik/primitives";
+import { rawCodec } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { defineStream, streams } from "@mosaik/streams";
 import type { ServiceContext } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";

@@ -1,7 +1,14 @@
 import fc from "fast-check";
 import { expect, inject, test } from "vitest";
 import { encodeHex, encodeUtf8 } from "../bytes.ts";
-import { ByteReader, ByteWriter, type Layout, LayoutError, layout, writeBytes } from "./index.ts";
+import {
+  ByteReader,
+  ByteWriter,
+  type Layout,
+  LayoutError,
+  layout,
+  writeBytes,
+} from "../internal.ts";
 
 const numRuns = inject("fuzzCases");
 const order = layout.struct({

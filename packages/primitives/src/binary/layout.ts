@@ -11,7 +11,7 @@ import { type ByteWriter, writeBytes } from "./writer.ts";
  *
  * @example
  * ```ts
- * import { layout } from "@mosaik/primitives/binary";
+ * import { layout } from "@mosaik/primitives/internal";
  *
  * const order = layout.struct({ item: layout.text(64), count: layout.uint(1, 99) });
  * const bytes = layout.encode(order, { item: "tea", count: 2 });

@@ -19,7 +19,8 @@ const encoder = new TextEncoder();
  * @throws What `codec.encode` throws.
  * @example
  * ```ts
- * import { encodeBorrowed, superjsonCodec } from "@mosaik/primitives";
+ * import { superjsonCodec } from "@mosaik/primitives";
+ * import { encodeBorrowed } from "@mosaik/primitives/internal";
  *
  * const batch = new Uint8Array(1024);
  * batch.set(encodeBorrowed(superjsonCodec, { price: 5 }));

@@ -1,4 +1,5 @@
-import { decodeHex, encodeHex, encodeId, type PeerId } from "@mosaik/primitives";
+import { encodeId, type PeerId } from "@mosaik/primitives";
+import { decodeHex, encodeHex } from "@mosaik/primitives/internal";
 import { ed25519, systemClock, systemRandom } from "@mosaik/primitives/system";
 import { describe, expect, it } from "vitest";
 

@@ -1,4 +1,5 @@
-import { cborCodec, encodeUtf8, jsonCodec, superjsonCodec } from "@mosaik/primitives";
+import { cborCodec, jsonCodec, superjsonCodec } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { type Decode, decodeTotally } from "./total.ts";
 

@@ -5,17 +5,14 @@ import {
   defineMessage,
   type Ed25519,
   encodeId,
-  encodeUtf8,
-  isId,
   jsonCodec,
   networkId,
   ok,
-  openSigned,
   rawCodec,
-  signMessage,
   streamId,
   superjsonCodec,
 } from "@mosaik/primitives";
+import { encodeUtf8, isId, openSigned, signMessage } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import fc from "fast-check";
 import * as v from "valibot";

@@ -1,4 +1,4 @@
-import { encodeUtf8 } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 
 const keys = [

@@ -1,4 +1,4 @@
-import { defineSection, type Section } from "@mosaik/transport/advanced";
+import { defineSection, type Section } from "@mosaik/transport";
 import * as v from "valibot";
 import { flowsMax } from "../config.ts";
 import { isSpaceName } from "../engine/spaces/names.ts";

@@ -1,5 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
-import { abortable, backoffMs, MosaikError, onAbort, sleep } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { abortable, backoffMs, onAbort, sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { moveBackoff, requestTimeoutMs } from "../config.ts";
 import { inventoryCollection } from "../engine/common-operations.ts";

@@ -1,12 +1,6 @@
 import type { Discovery, PeerEntry } from "@mosaik/discovery";
-import {
-  backoffMs,
-  Deadline,
-  isMosaikError,
-  MosaikError,
-  type PeerId,
-  sample,
-} from "@mosaik/primitives";
+import { isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
+import { backoffMs, Deadline, sample } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { candidatesMax, dataNodeDialTimeoutMs, dialBackoff, missedPingsMax } from "../config.ts";
 import { keepData } from "../engine/rights.ts";

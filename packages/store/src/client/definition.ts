@@ -1,4 +1,5 @@
-import { checkType, type Schema } from "@mosaik/primitives";
+import type { Schema } from "@mosaik/primitives";
+import { checkType } from "@mosaik/primitives/internal";
 import { collectionNameMax, reservedPrefix } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
 import type { Key } from "../engine/table.ts";

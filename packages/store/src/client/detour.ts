@@ -1,4 +1,5 @@
-import { type Clock, isMosaikError, sleep } from "@mosaik/primitives";
+import { type Clock, isMosaikError } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import { movePollMs, requestTimeoutMs } from "../config.ts";
 import { type Subject, subjectOf, unitOf, type Whereabouts } from "../engine/spaces/names.ts";
 import { type MoveNotice, movingError } from "../engine/spaces/whereabouts.ts";

@@ -1,4 +1,5 @@
-import { type Clock, OncePerTurn } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
 import { gatheredBytesMax, gatheredItemsMax } from "../config.ts";
 import { type Call, type CollectionRef, call, type Operation } from "../engine/operation.ts";
 

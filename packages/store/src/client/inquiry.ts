@@ -1,5 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
-import { isMosaikError, onAbort, type PeerId, waitAtMost } from "@mosaik/primitives";
+import { isMosaikError, type PeerId } from "@mosaik/primitives";
+import { onAbort, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { inquiryLimits } from "../config.ts";
 import { inventoryCollection } from "../engine/common-operations.ts";

@@ -1,5 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
-import { checkOptions, checkType, MosaikError, waitOptions } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { checkOptions, checkType, waitOptions } from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
 import {

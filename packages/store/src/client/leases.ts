@@ -1,11 +1,5 @@
-import {
-  type Clock,
-  detached,
-  encodeHex,
-  isMosaikError,
-  MosaikError,
-  type Timer,
-} from "@mosaik/primitives";
+import { type Clock, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
+import { detached, encodeHex } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { leaseSafeShare, renewalsPerLease } from "../config.ts";
 import {

@@ -6,7 +6,8 @@
  */
 
 import type { Catalog, PeerEntry } from "@mosaik/discovery";
-import { type Digest, decodeHex, digest, encodeHex, encodeUtf8 } from "@mosaik/primitives";
+import { type Digest, digest } from "@mosaik/primitives";
+import { decodeHex, encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
 import { isSpaceName } from "../engine/spaces/names.ts";
 
 /** Something that a node announces in the catalog. */

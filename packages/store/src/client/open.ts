@@ -1,4 +1,5 @@
-import { checkOptions, isMosaikError, MosaikError, waitOptions } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { createCollection, exists } from "../engine/common-operations.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";

@@ -1,5 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
-import { abortable, backoffMs, Deadline, MosaikError, sleep, waitAtMost } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { abortable, backoffMs, Deadline, sleep, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import {
   inquiryLimits,

@@ -1,4 +1,5 @@
-import { backoffMs, type MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
+import type { MosaikError, Timer } from "@mosaik/primitives";
+import { backoffMs, OncePerTurn } from "@mosaik/primitives/internal";
 import { readsInFlightMax, requestTimeoutMs, retryBackoff } from "../config.ts";
 import { inMessages, type Numbered } from "../engine/wire.ts";
 import { ByteBudget, type PendingRequest, type QueueHost } from "./requests.ts";

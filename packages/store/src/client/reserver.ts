@@ -1,4 +1,5 @@
-import { abortable, isMosaikError, randomInteger, waitAtMost } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { abortable, randomInteger, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { reservationLimits, reservationMs } from "../config.ts";
 import { inventoryCollection } from "../engine/common-operations.ts";

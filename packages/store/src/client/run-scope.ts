@@ -1,4 +1,4 @@
-import { type AsyncVariable, createAsyncVariable } from "@mosaik/primitives";
+import { type AsyncVariable, createAsyncVariable } from "@mosaik/primitives/internal";
 
 /**
  * What a run of a job shares with the code that its handler calls, such as `node.lock` and `worker.close`. Sockets and

@@ -1,4 +1,4 @@
-import { onAbort } from "@mosaik/primitives";
+import { onAbort } from "@mosaik/primitives/internal";
 import { inventoryCollection } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
 import { findWhereabouts } from "../engine/spaces/whereabouts.ts";

@@ -1,12 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
-import {
-  abortable,
-  every,
-  MosaikError,
-  type Watch,
-  WatchSource,
-  waitAtMost,
-} from "@mosaik/primitives";
+import { MosaikError, type Watch, WatchSource } from "@mosaik/primitives";
+import { abortable, every, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import {
   clientCloseWaitMs,

@@ -1,4 +1,5 @@
-import { backoffMs, invariant, MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
+import { MosaikError, type Timer } from "@mosaik/primitives";
+import { backoffMs, invariant, OncePerTurn } from "@mosaik/primitives/internal";
 import {
   bytesInFlightMax,
   framesInFlightMax,

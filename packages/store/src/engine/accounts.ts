@@ -1,4 +1,4 @@
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { costs } from "../config.ts";
 import type { Budget } from "./budget.ts";
 import type { Engine } from "./engine.ts";

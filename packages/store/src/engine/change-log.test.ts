@@ -1,4 +1,5 @@
-import { randomInteger, seededRandom } from "@mosaik/primitives";
+import { seededRandom } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 import { expect, test } from "vitest";
 import { encodedKeyBytesMax, writeBytesMax } from "../config.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";

@@ -1,5 +1,5 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
-import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import { ByteReader, ByteWriter, invariant } from "@mosaik/primitives/internal";
 import { changeLogLimits } from "../config.ts";
 import type { StoredCollection } from "./stored-collection.ts";
 import { type Entry, type Key, LazyEntry, valueLength } from "./table.ts";

@@ -1,4 +1,4 @@
-import { ByteReader, type Layout, layout, writeBytes } from "@mosaik/primitives/binary";
+import { ByteReader, type Layout, layout, writeBytes } from "@mosaik/primitives/internal";
 import { frameWritesMax } from "../config.ts";
 import type { Capacity, OtherSpace } from "./head.ts";
 import { type CollectionRef, collectionLayout, keyLayout, type WriteLimits } from "./operation.ts";

@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { collectionNameMax, pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
 import {
   type AnyOperation,

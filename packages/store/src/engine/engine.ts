@@ -1,5 +1,6 @@
-import { invariant, isMosaikError } from "@mosaik/primitives";
-import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import { isMosaikError } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
+import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { boundsUnder, compareKeys, type Entry, type Key, type Range } from "./table.ts";
 
 /**

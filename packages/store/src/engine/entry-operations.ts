@@ -1,4 +1,4 @@
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { ttlMsMax } from "../config.ts";
 import {
   type AnyOperation,

@@ -1,5 +1,4 @@
-import { decodeUtf8, encodeUtf8, invariant } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { decodeUtf8, encodeUtf8, invariant, layout } from "@mosaik/primitives/internal";
 import { cachedCollectionsMax, collectionNameMax, reservedPrefix } from "../config.ts";
 import type { Engine } from "./engine.ts";
 import { enginePrefixes, indexEntry, indexMark, lastIndexId } from "./indexes.ts";

@@ -1,6 +1,13 @@
-import { type ApplyContext, Sessions, type StateMachine } from "@mosaik/groups";
-import { concatBytes, invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
-import { ByteReader, type ByteWriter, writeBytes } from "@mosaik/primitives/binary";
+import type { ApplyContext, StateMachine } from "@mosaik/groups";
+import { Sessions } from "@mosaik/groups/internal";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import {
+  ByteReader,
+  type ByteWriter,
+  concatBytes,
+  invariant,
+  writeBytes,
+} from "@mosaik/primitives/internal";
 import {
   budgets,
   choreUnitBytes,

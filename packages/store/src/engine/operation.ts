@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { type Layout, LayoutError, layout } from "@mosaik/primitives/binary";
+import { type Layout, LayoutError, layout } from "@mosaik/primitives/internal";
 import type { Grant, TicketLimits } from "@mosaik/transport";
 import type { CollectionKeys } from "./head.ts";
 import type { Placed, Subject, Whereabouts } from "./spaces/names.ts";

@@ -1,4 +1,5 @@
-import { formatBytes, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives/internal";
 import { quotaReserveBytesMin, quotaReserveShare, quotaWarningShare } from "../config.ts";
 import type { Capacity, QuotaState } from "./head.ts";
 import { holdersCollection, leasesCollection, noticesCollection } from "./lock/lease-operations.ts";

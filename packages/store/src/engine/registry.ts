@@ -1,5 +1,6 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
-import type { ByteReader } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import type { ByteReader } from "@mosaik/primitives/internal";
+import { invariant } from "@mosaik/primitives/internal";
 import { collectionNameMax, reservedPrefix } from "../config.ts";
 import { commonOperations } from "./common-operations.ts";
 import {

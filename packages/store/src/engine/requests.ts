@@ -6,7 +6,7 @@ import {
   type Layout,
   layout,
   writeBytes,
-} from "@mosaik/primitives/binary";
+} from "@mosaik/primitives/internal";
 import {
   type AnyOperation,
   type Call,

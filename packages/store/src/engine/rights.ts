@@ -1,4 +1,5 @@
-import { decodeUtf8, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { decodeUtf8 } from "@mosaik/primitives/internal";
 import type { Grant } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
 import type {

@@ -1,4 +1,5 @@
-import { formatBytes, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives/internal";
 import { choreWorkPerWrite, reservedPrefix } from "../config.ts";
 import type { Allowance, Call, CollectionRef, WriteContext } from "./operation.ts";
 import { type Quota, reserveAbove } from "./quota.ts";

@@ -1,6 +1,5 @@
-import type { SessionsCapture } from "@mosaik/groups";
-import { inBatches } from "@mosaik/primitives";
-import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
+import type { SessionsCapture } from "@mosaik/groups/internal";
+import { ByteReader, ByteWriter, inBatches } from "@mosaik/primitives/internal";
 import { snapshotChunkBytes } from "../config.ts";
 import type { Head } from "./head.ts";
 import type { InventoryHead } from "./inventory.ts";

@@ -1,4 +1,5 @@
-import { randomInteger, seededRandom } from "@mosaik/primitives";
+import { seededRandom } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 import { expect, test } from "vitest";
 import { memoryEngine } from "./engine.ts";
 import { Store } from "./store.ts";

@@ -1,4 +1,5 @@
-import { formatBytes, invariant, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { formatBytes, invariant } from "@mosaik/primitives/internal";
 import { choreUnitBytes, costs, largeValueBytes, replacedBytesMax } from "../config.ts";
 import { Accounts, type Charge, chargeValueBytes } from "./accounts.ts";
 import { Budget, costOfBytes } from "./budget.ts";

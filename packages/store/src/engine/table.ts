@@ -1,5 +1,5 @@
-import { encodeUtf8, MosaikError } from "@mosaik/primitives";
-import { ByteReader } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import { ByteReader, encodeUtf8 } from "@mosaik/primitives/internal";
 import { encodedKeyBytesMax, writeBytesMax } from "../config.ts";
 
 /**

@@ -1,4 +1,5 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import { costs, expiredStepsMax } from "../config.ts";
 import { Budget, costOfBytes } from "./budget.ts";
 import { outdated } from "./change-log.ts";

@@ -1,5 +1,5 @@
-import { cborCodec, inBatches } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { cborCodec } from "@mosaik/primitives";
+import { inBatches, type Layout, layout } from "@mosaik/primitives/internal";
 import { defineProtocol, type Link, type Protocol } from "@mosaik/transport";
 import { inquiryLimits, messageBytesMax, messageBytesTarget, peerLimits } from "../config.ts";
 import {

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { insertListItems, removeListItem } from "../../src/collections/list/operations.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
 import { locksCollection } from "../../src/engine/lock/operations.ts";
-import { type Change, call, countEntries, getEntry } from "../../src/index.ts";
+import { type Change, call, countEntries, getEntry } from "../../src/internal.ts";
 import { type Client, inCluster, leaderOf } from "../cluster.ts";
 
 const prices = { name: "prices", kind: "map", codec: "raw" };

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { localReadsMax } from "../../src/config.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
-import { call, getEntry } from "../../src/index.ts";
+import { call, getEntry } from "../../src/internal.ts";
 import { inCluster, leaderOf } from "../cluster.ts";
 
 const prices = { name: "prices", kind: "map", codec: "raw" };

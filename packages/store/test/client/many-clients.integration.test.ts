@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { KeyspaceClient } from "../../src/client/client.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
-import { call } from "../../src/index.ts";
+import { call } from "../../src/internal.ts";
 import { inCluster } from "../cluster.ts";
 
 const visits = { name: "visits", kind: "map", codec: "raw" };

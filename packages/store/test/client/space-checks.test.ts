@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { pendingBytesMax } from "../../src/config.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
-import { call } from "../../src/index.ts";
+import { call } from "../../src/internal.ts";
 import { inCluster } from "../cluster.ts";
 
 const orders = { name: "orders", kind: "map", codec: "raw" };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { peerLimits } from "../../src/config.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
-import { type Change, call, type SubscribeOptions } from "../../src/index.ts";
+import { type Change, call, type SubscribeOptions } from "../../src/internal.ts";
 import { type Client, inCluster } from "../cluster.ts";
 
 const files = { name: "files", kind: "map", codec: "raw" };

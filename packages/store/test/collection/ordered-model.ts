@@ -1,4 +1,5 @@
-import { randomInteger, seededRandom } from "@mosaik/primitives";
+import { seededRandom } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 import { expect } from "vitest";
 import type { CollectionDefinition } from "../../src/client/definition.ts";
 import { withClients } from "../clients.ts";

@@ -5,7 +5,7 @@ import { dataNodeOffer, spaceOffer } from "../../src/client/offers.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
 import { defaultSpace } from "../../src/engine/spaces/names.ts";
 import { keyspaceProtocol } from "../../src/engine/wire.ts";
-import { call, getEntry } from "../../src/index.ts";
+import { call, getEntry } from "../../src/internal.ts";
 import { type Client, type Cluster, inCluster, type Server } from "../cluster.ts";
 
 const prices = { name: "prices", kind: "map", codec: "raw" };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { putEntry } from "../../src/engine/entry-operations.ts";
-import { call, getEntry } from "../../src/index.ts";
+import { call, getEntry } from "../../src/internal.ts";
 import { type Client, inCluster, leaderOf } from "../cluster.ts";
 
 const yearMs = 365 * 86_400_000;

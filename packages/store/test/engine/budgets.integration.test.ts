@@ -1,6 +1,12 @@
 // These tests measure work at the engine, below the tables that charge for it, so they notice work that is not charged.
-import { concatBytes, type Random, randomInteger, seededRandom } from "@mosaik/primitives";
-import { ByteReader, LayoutError, layout } from "@mosaik/primitives/binary";
+import { type Random, seededRandom } from "@mosaik/primitives";
+import {
+  ByteReader,
+  concatBytes,
+  LayoutError,
+  layout,
+  randomInteger,
+} from "@mosaik/primitives/internal";
 import { beforeAll, describe, expect, test } from "vitest";
 import {
   insertListItems,

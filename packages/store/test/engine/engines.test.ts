@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { digest, type Random, randomInteger, seededRandom } from "@mosaik/primitives";
+import { digest, type Random, seededRandom } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { describe, expect, it, onTestFinished } from "vitest";
 import {

@@ -1,4 +1,4 @@
-import { ByteReader, decodeTotal, layout } from "@mosaik/primitives/binary";
+import { ByteReader, decodeTotal, layout } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { expect, inject, test } from "vitest";
 import { insertListItems } from "../../src/collections/list/operations.ts";

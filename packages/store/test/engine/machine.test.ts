@@ -1,5 +1,5 @@
-import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
-import { ByteReader, layout } from "@mosaik/primitives/binary";
+import { MosaikError, seededRandom } from "@mosaik/primitives";
+import { ByteReader, layout, randomInteger } from "@mosaik/primitives/internal";
 import { describe, expect, test } from "vitest";
 import { expireEntry } from "../../src/collections/map/operations.ts";
 import { cachedCollectionsMax } from "../../src/config.ts";

@@ -1,5 +1,6 @@
 import { memoryStorage } from "@mosaik/groups/memory";
-import { abortable, createLogger } from "@mosaik/primitives";
+import { createLogger } from "@mosaik/primitives";
+import { abortable } from "@mosaik/primitives/internal";
 import { describe, expect, test } from "vitest";
 import type { Leadership } from "../../src/index.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../cluster.ts";

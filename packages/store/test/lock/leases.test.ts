@@ -13,7 +13,8 @@ import {
   noticesCollection,
   renewLeases,
 } from "../../src/engine/lock/lease-operations.ts";
-import { call, countEntries, dataNode, keyspaceClient } from "../../src/index.ts";
+import { dataNode, keyspaceClient } from "../../src/index.ts";
+import { call, countEntries } from "../../src/internal.ts";
 import { endLeases } from "../../src/server/tools/locks.ts";
 import { defineQueue } from "../../src/work/jobs/define-queue.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";

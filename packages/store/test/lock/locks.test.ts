@@ -6,7 +6,8 @@ import { diagnostics } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { leasesCollection } from "../../src/engine/lock/lease-operations.ts";
 import { claimLock, locksCollection } from "../../src/engine/lock/operations.ts";
-import { call, countEntries, dataNode, keyspaceClient, type Lock } from "../../src/index.ts";
+import { dataNode, keyspaceClient, type Lock } from "../../src/index.ts";
+import { call, countEntries } from "../../src/internal.ts";
 import { type Client, inCluster, leaderOf } from "../cluster.ts";
 
 const alone = { founders: "this-node" } as const;

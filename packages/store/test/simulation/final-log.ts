@@ -2,7 +2,7 @@ import { decodeRankedItem, itemPrefix } from "../../src/collections/priority-que
 import { decodeKey } from "../../src/engine/encoding/key-format.ts";
 import { Values } from "../../src/engine/encoding/values.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
-import type { Entry, Key } from "../../src/index.ts";
+import type { Entry, Key } from "../../src/internal.ts";
 import { readQueueHead } from "../../src/work/jobs/queue/operations/queue-head.ts";
 import { queueKeys } from "../../src/work/jobs/queue/operations/queue-keys.ts";
 import type { Step } from "./events.ts";

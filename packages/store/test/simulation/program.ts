@@ -1,4 +1,5 @@
-import { type Clock, type Random, randomInteger, sample, sleep } from "@mosaik/primitives";
+import type { Clock, Random } from "@mosaik/primitives";
+import { randomInteger, sample, sleep } from "@mosaik/primitives/internal";
 import {
   defineMap,
   defineQueue,

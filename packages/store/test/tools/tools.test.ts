@@ -11,12 +11,12 @@ import {
   defineOnce,
   definePriorityQueue,
   defineSet,
-  encodeKey,
 } from "../../src/index.ts";
 import {
   describeCollection,
   type EntryEdit,
   type EntryQuery,
+  encodeKey,
   listCollections,
   listLocks,
   OpaqueValue,
@@ -27,7 +27,7 @@ import {
   removeEntry,
   valueText,
   writeEntries,
-} from "../../src/server/tools/index.ts";
+} from "../../src/internal.ts";
 import { keyspaceClient } from "../../src/services.ts";
 import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";

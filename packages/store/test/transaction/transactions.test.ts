@@ -1,22 +1,21 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { MosaikError, seededRandom } from "@mosaik/primitives";
+import { layout, randomInteger } from "@mosaik/primitives/internal";
 import { describe, expect, test, vi } from "vitest";
 import { runTransaction } from "../../src/client/transaction/transaction.ts";
 import { clearEntries, deleteEntry, putEntry } from "../../src/engine/entry-operations.ts";
 import { defineWrite } from "../../src/engine/operation.ts";
 import { checkReads } from "../../src/engine/transaction/operations.ts";
 import { decodeData, encodeData } from "../../src/engine/wire.ts";
+import type { CollectionDefinition, Transaction } from "../../src/index.ts";
 import {
-  type CollectionDefinition,
   call,
   countEntries,
   type Executor,
   getEntry,
   type Range,
   readPage,
-  type Transaction,
-} from "../../src/index.ts";
+} from "../../src/internal.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../cluster.ts";
 
 /** Adds to each key and keeps its TTL. It refuses a negative result, after it has changed the keys before that one. */

@@ -1,5 +1,6 @@
-import { type Clock, OncePerTurn } from "@mosaik/primitives";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import type { Clock } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import { settledMax } from "../config.ts";
 import type { Assign, ReturnedParcel, Settle } from "../wire.ts";
 import type { RawSource } from "./raw-source.ts";

@@ -1,5 +1,7 @@
-import { type PeerInfo, type PeerPreference, PreferredPeers } from "@mosaik/discovery";
-import { checkInteger, type PeerId } from "@mosaik/primitives";
+import type { PeerInfo, PeerPreference } from "@mosaik/discovery";
+import { PreferredPeers } from "@mosaik/discovery/internal";
+import type { PeerId } from "@mosaik/primitives";
+import { checkInteger } from "@mosaik/primitives/internal";
 import { measuredProducersMax } from "../config.ts";
 
 /** A producer that a consumer may choose. */

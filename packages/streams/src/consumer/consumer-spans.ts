@@ -1,10 +1,5 @@
-import {
-  messagingSpan,
-  type Span,
-  type SpanDescription,
-  type TraceContext,
-  type Tracer,
-} from "@mosaik/primitives";
+import type { Span, SpanDescription, TraceContext, Tracer } from "@mosaik/primitives";
+import { messagingSpan } from "@mosaik/primitives/internal";
 
 /** The spans of a consumer whose application takes the items itself. */
 export class ConsumerSpans {

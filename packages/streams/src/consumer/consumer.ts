@@ -1,13 +1,11 @@
+import { type Condition, condition, type PeerId } from "@mosaik/primitives";
 import {
-  type Condition,
   checkInteger,
   checkOptions,
   checkType,
-  condition,
   inSpan,
-  type PeerId,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { batchItemsDefault } from "../config.ts";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import type { StreamDefinition } from "../define-stream.ts";

@@ -1,20 +1,22 @@
 import {
-  detached,
-  inSpan,
-  isPromise,
   type Logger,
   MosaikError,
-  messagingSpan,
-  microtasks,
-  OncePerTurn,
   type PeerId,
   type Span,
   type SpanDescription,
   type Timer,
-  waitAtMost,
 } from "@mosaik/primitives";
+import {
+  detached,
+  inSpan,
+  isPromise,
+  messagingSpan,
+  microtasks,
+  OncePerTurn,
+  waitAtMost,
+} from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { itemCost } from "@mosaik/transport/advanced";
+import { itemCost } from "@mosaik/transport/internal";
 import { prefetchWaitMs, workWarningIntervalMs } from "../config.ts";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";

@@ -1,5 +1,6 @@
-import { type Codec, concatBytes, type PeerId } from "@mosaik/primitives";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import type { Codec, PeerId } from "@mosaik/primitives";
+import { concatBytes } from "@mosaik/primitives/internal";
+import { frame, frameKinds } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { defineStream } from "../define-stream.ts";

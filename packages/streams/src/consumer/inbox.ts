@@ -1,5 +1,6 @@
-import { microtasks, OncePerTurn, type PeerId, type TraceContext } from "@mosaik/primitives";
-import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/advanced";
+import type { PeerId, TraceContext } from "@mosaik/primitives";
+import { microtasks, OncePerTurn } from "@mosaik/primitives/internal";
+import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/internal";
 import { rememberedMax } from "../config.ts";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";

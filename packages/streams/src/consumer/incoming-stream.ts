@@ -1,7 +1,5 @@
 import {
   type Counter,
-  decodeHex,
-  encodeHex,
   isMosaikError,
   type Logger,
   MosaikError,
@@ -9,6 +7,7 @@ import {
   type StreamId,
   type Timer,
 } from "@mosaik/primitives";
+import { decodeHex, encodeHex } from "@mosaik/primitives/internal";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import {
   frame,
@@ -16,7 +15,7 @@ import {
   framesCost,
   payloadBytes,
   ReceiveCredit,
-} from "@mosaik/transport/advanced";
+} from "@mosaik/transport/internal";
 import { initialStateCostMax, type StreamsEnvironment, subscribeTimeoutMs } from "../config.ts";
 import type { SubscriptionInfo } from "../connected-peers.ts";
 import { streamsMetrics } from "../diagnostics.ts";

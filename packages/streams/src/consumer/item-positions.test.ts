@@ -1,5 +1,5 @@
-import { concatBytes } from "@mosaik/primitives";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import { concatBytes } from "@mosaik/primitives/internal";
+import { frame, frameKinds } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { ItemRuns } from "./item-positions.ts";

@@ -1,4 +1,4 @@
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 
 /** Receives items from a producer that leaves some items out. */
 export interface RunListener {

@@ -1,20 +1,7 @@
-import {
-  checkRule,
-  type PeerEntry,
-  type PeerInfo,
-  type PeerPreference,
-  type PeerRule,
-} from "@mosaik/discovery";
-import {
-  checkInteger,
-  checkOptions,
-  encodeId,
-  jitter,
-  type OptionNames,
-  type PeerId,
-  type Timer,
-  WatchSource,
-} from "@mosaik/primitives";
+import type { PeerEntry, PeerInfo, PeerPreference, PeerRule } from "@mosaik/discovery";
+import { checkRule } from "@mosaik/discovery/internal";
+import { encodeId, type PeerId, type Timer, WatchSource } from "@mosaik/primitives";
+import { checkInteger, checkOptions, jitter, type OptionNames } from "@mosaik/primitives/internal";
 import {
   attemptsMax,
   loadIntervalMs,

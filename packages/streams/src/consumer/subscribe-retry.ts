@@ -1,4 +1,5 @@
-import { backoffMs, jitter, type Random } from "@mosaik/primitives";
+import type { Random } from "@mosaik/primitives";
+import { backoffMs, jitter } from "@mosaik/primitives/internal";
 import type { RetryTimings } from "../config.ts";
 import type { RefusalReason } from "../wire.ts";
 

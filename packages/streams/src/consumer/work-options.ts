@@ -1,10 +1,10 @@
+import type { PeerId } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
   checkType,
   type OptionNames,
-  type PeerId,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { concurrencyMax, workCloseTimeoutMsDefault } from "../config.ts";
 import type { ConsumeOptions } from "./raw-consumer.ts";
 

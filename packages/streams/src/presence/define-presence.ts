@@ -1,11 +1,6 @@
-import { checkPolicy } from "@mosaik/discovery";
-import {
-  type Codec,
-  checkDefineArguments,
-  checkSchemas,
-  type OptionNames,
-  superjsonCodec,
-} from "@mosaik/primitives";
+import { checkPolicy } from "@mosaik/discovery/internal";
+import { type Codec, superjsonCodec } from "@mosaik/primitives";
+import { checkDefineArguments, checkSchemas, type OptionNames } from "@mosaik/primitives/internal";
 import { identify, type TopicFormat, type TopicOptions } from "../topics/define-topic.ts";
 import type { TopicIdentity } from "../topics/rights.ts";
 

@@ -1,5 +1,10 @@
-import { decodeHex, encodeHex, encodeUtf8 } from "@mosaik/primitives";
-import { decodeTotal, writeBytes } from "@mosaik/primitives/binary";
+import {
+  decodeHex,
+  decodeTotal,
+  encodeHex,
+  encodeUtf8,
+  writeBytes,
+} from "@mosaik/primitives/internal";
 import { firstWildcard, matches } from "../topics/subjects.ts";
 
 /** An entry as its owner keeps and sends it. An update replaces the whole object. */

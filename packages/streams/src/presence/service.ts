@@ -1,12 +1,11 @@
+import { type Digest, MosaikError } from "@mosaik/primitives";
 import {
   abortable,
   checkDefinition,
   checkOptions,
   checkType,
-  type Digest,
-  MosaikError,
   onAbort,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { ServiceFactory } from "@mosaik/transport";
 import { presenceLimits } from "../topics/config.ts";
 import { decodeTopicValue } from "../topics/define-topic.ts";

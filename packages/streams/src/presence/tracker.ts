@@ -1,4 +1,5 @@
-import { encodeHex, equalBytes, formatBytes, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { encodeHex, equalBytes, formatBytes } from "@mosaik/primitives/internal";
 import { presenceLimits } from "../topics/config.ts";
 import { encodeTopicValue, type TopicFormat } from "../topics/define-topic.ts";
 import type { Exchange } from "../topics/exchange.ts";

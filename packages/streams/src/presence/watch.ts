@@ -1,4 +1,4 @@
-import { equalBytes } from "@mosaik/primitives";
+import { equalBytes } from "@mosaik/primitives/internal";
 import type { PresenceEntry, PresenceEvent, PresenceWatch } from "./presence.ts";
 import type { EntryReader, HeldEntry } from "./replica.ts";
 

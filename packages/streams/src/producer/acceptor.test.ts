@@ -2,7 +2,7 @@ import type { PeerInfo } from "@mosaik/discovery";
 import { type NetworkId, type PeerId, silentLogger } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
-import { NodeGate } from "@mosaik/transport/advanced";
+import { NodeGate } from "@mosaik/transport/internal";
 import { describe, expect, it } from "vitest";
 import { pendingLinksMax } from "../config.ts";
 import { defineStream } from "../define-stream.ts";

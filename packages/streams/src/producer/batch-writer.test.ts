@@ -1,5 +1,5 @@
-import { BufferPool, concatBytes } from "@mosaik/primitives";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import { BufferPool, concatBytes } from "@mosaik/primitives/internal";
+import { frame, frameKinds } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { BatchWriter } from "./batch-writer.ts";

@@ -1,5 +1,5 @@
-import type { BufferPool, SharedBuffer } from "@mosaik/primitives";
-import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/advanced";
+import type { BufferPool, SharedBuffer } from "@mosaik/primitives/internal";
+import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/internal";
 import { lightTurnBytes, smallBatchBytes } from "../config.ts";
 import type { EncodedBatch } from "./outgoing-queue.ts";
 

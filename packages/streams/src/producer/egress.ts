@@ -1,4 +1,5 @@
-import { type Clock, type Timer, TokenBucket } from "@mosaik/primitives";
+import type { Clock, Timer } from "@mosaik/primitives";
+import { TokenBucket } from "@mosaik/primitives/internal";
 import { egressBurstMs, egressChunkBytes } from "../config.ts";
 
 /**

@@ -1,8 +1,8 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { encodeHex, keepBorrowed, type Timer, waitAtMost } from "@mosaik/primitives";
-import { ByteWriter } from "@mosaik/primitives/binary";
+import type { Timer } from "@mosaik/primitives";
+import { ByteWriter, encodeHex, keepBorrowed, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { frameHeaderBytes, payloadBytes } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, payloadBytes } from "@mosaik/transport/internal";
 import {
   type StreamsEnvironment,
   stallMs,

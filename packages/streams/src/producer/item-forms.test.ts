@@ -1,5 +1,6 @@
-import { concatBytes, silentLogger } from "@mosaik/primitives";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import { silentLogger } from "@mosaik/primitives";
+import { concatBytes } from "@mosaik/primitives/internal";
+import { frame, frameKinds } from "@mosaik/transport/internal";
 import { expect, it } from "vitest";
 import { defineStream, splitFrames, translationOf } from "../define-stream.ts";
 import { withTrace } from "../item-trace.ts";

@@ -1,11 +1,12 @@
-import { detached, MosaikError, type PeerId } from "@mosaik/primitives";
+import { MosaikError, type PeerId } from "@mosaik/primitives";
+import { detached } from "@mosaik/primitives/internal";
 import {
   frame,
   frameHeaderBytes,
   frameKinds,
   framesCost,
   itemCost,
-} from "@mosaik/transport/advanced";
+} from "@mosaik/transport/internal";
 import { batchBytes, initialStateCostMax, type StreamsEnvironment } from "../config.ts";
 import {
   decodeItem,

@@ -1,6 +1,6 @@
 import type { Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import {
   failuresBeforeProblem,
   groupReviewMs,

@@ -1,7 +1,7 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import type { Clock } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
-import { frameHeaderBytes, itemCost } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, itemCost } from "@mosaik/transport/internal";
 import { assignedItemsMax } from "../config.ts";
 import { joinBytes } from "../join-bytes.ts";
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../wire.ts";

@@ -1,6 +1,6 @@
-import { concatBytes } from "@mosaik/primitives";
+import { concatBytes } from "@mosaik/primitives/internal";
 import { World } from "@mosaik/testing";
-import { frame, frameKinds, itemCost } from "@mosaik/transport/advanced";
+import { frame, frameKinds, itemCost } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { NewestQueue } from "./newest-queue.ts";

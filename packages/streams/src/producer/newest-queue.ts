@@ -1,4 +1,4 @@
-import { frameHeaderBytes, itemCost, payloadBytes, SendCredit } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, itemCost, payloadBytes, SendCredit } from "@mosaik/transport/internal";
 import { joinBytes } from "../join-bytes.ts";
 import type {
   EncodedBatch,

@@ -1,4 +1,4 @@
-import type { SharedBuffer } from "@mosaik/primitives";
+import type { SharedBuffer } from "@mosaik/primitives/internal";
 
 /**
  * Encoded items, framed and stored back to back. All consumers share the bytes, which do not change

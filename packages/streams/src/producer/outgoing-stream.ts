@@ -1,7 +1,8 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { type Clock, concatBytes } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
+import { concatBytes } from "@mosaik/primitives/internal";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import { frame, frameKinds } from "@mosaik/transport/internal";
 import { stallMs } from "../config.ts";
 import { type StreamLink, type StreamMessage, StreamProtocol, type Subscribe } from "../wire.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";

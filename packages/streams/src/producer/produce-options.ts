@@ -1,11 +1,12 @@
-import { checkRule, type PeerRule } from "@mosaik/discovery";
+import type { PeerRule } from "@mosaik/discovery";
+import { checkRule } from "@mosaik/discovery/internal";
+import type { Clock } from "@mosaik/primitives";
 import {
-  type Clock,
   checkInteger,
   checkOptions,
   checkType,
   type OptionNames,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import {
   consumersMaxDefault,
   consumersPerPeerMaxDefault,

@@ -1,4 +1,5 @@
-import { type Counter, type LogFacts, OncePerTurn, type PeerId } from "@mosaik/primitives";
+import type { Counter, LogFacts, PeerId } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { refusedMax, stateErrorIntervalMs } from "../config.ts";
 import type { SubscriptionInfo } from "../connected-peers.ts";

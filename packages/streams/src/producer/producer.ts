@@ -1,14 +1,11 @@
 import {
-  checkOptions,
-  inSpan,
   MosaikError,
-  messagingSpan,
   type Span,
   type SpanDescription,
   type TraceContext,
   type Tracer,
-  waitOptions,
 } from "@mosaik/primitives";
+import { checkOptions, inSpan, messagingSpan, waitOptions } from "@mosaik/primitives/internal";
 import { pendingSendsMax, waitingSendBytesMax } from "../config.ts";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import { encodeValidItem, type StreamDefinition, validateItem } from "../define-stream.ts";

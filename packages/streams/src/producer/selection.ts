@@ -1,5 +1,6 @@
-import { type Clock, encodeHex, type PeerId, superjsonCodec, type Timer } from "@mosaik/primitives";
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
+import { type Clock, type PeerId, superjsonCodec, type Timer } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
+import { frameHeaderBytes } from "@mosaik/transport/internal";
 import { filterLimits, keyBytesMax, lostFilters, selectionCosts } from "../config.ts";
 import { readField } from "../field-path.ts";
 import { formatFilter, readFilter } from "../filter.ts";

@@ -1,11 +1,11 @@
-import { concatBytes } from "@mosaik/primitives";
+import { concatBytes } from "@mosaik/primitives/internal";
 import {
   frame,
   frameHeaderBytes,
   frameKinds,
   frameLength,
   itemCost,
-} from "@mosaik/transport/advanced";
+} from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { hasSpace } from "./lag-policies.ts";

@@ -5,7 +5,7 @@ import {
   itemCost,
   payloadBytes,
   SendCredit,
-} from "@mosaik/transport/advanced";
+} from "@mosaik/transport/internal";
 import type {
   EncodedBatch,
   Lag,

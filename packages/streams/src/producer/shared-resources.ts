@@ -1,5 +1,6 @@
 // The resources that all producers of a node share, so that a thousand of them cost little.
-import { BufferPool, type Clock, OncePerTurn } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
+import { BufferPool, OncePerTurn } from "@mosaik/primitives/internal";
 import { batchBytes, freeBufferBytesMax, queueMemory, smallBatchBytes } from "../config.ts";
 import type { Lag, LagPolicy, MeasuredQueues, MemoryShare, QueueLimits } from "./outgoing-queue.ts";
 

@@ -1,4 +1,5 @@
-import { invariant, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 
 /**
  * A limited number of slots that all peers share, such as open links. A peer gets another slot only

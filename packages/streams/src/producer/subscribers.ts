@@ -1,7 +1,8 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { decodeHex, encodeHex, invariant, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { decodeHex, encodeHex, invariant } from "@mosaik/primitives/internal";
 import type { LinkListener } from "@mosaik/transport";
-import { SendCredit } from "@mosaik/transport/advanced";
+import { SendCredit } from "@mosaik/transport/internal";
 import type { StreamsEnvironment } from "../config.ts";
 import { withRoundTrip } from "../connected-peers.ts";
 import type { StreamIdentity, Translation } from "../define-stream.ts";

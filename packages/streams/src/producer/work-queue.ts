@@ -1,4 +1,4 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 
 /** An encoded item: the bytes `from` up to `to` (exclusive) of `frames` are its frame. */
 export interface FramedItem {

@@ -1,4 +1,4 @@
-import type { BackoffPolicy, BufferSize } from "@mosaik/primitives";
+import type { BackoffPolicy, BufferSize } from "@mosaik/primitives/internal";
 
 const kib = 1024;
 const mib = 1024 * kib;

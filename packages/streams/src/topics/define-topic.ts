@@ -1,19 +1,21 @@
-import { checkPolicy } from "@mosaik/discovery";
+import { checkPolicy } from "@mosaik/discovery/internal";
 import {
   type Codec,
-  checkDefineArguments,
-  checkSchemas,
   digest,
-  encodeBorrowed,
   isMosaikError,
   MosaikError,
-  type OptionNames,
-  prepareValue,
   type Schema,
   type SchemaOption,
   superjsonCodec,
-  validate,
 } from "@mosaik/primitives";
+import {
+  checkDefineArguments,
+  checkSchemas,
+  encodeBorrowed,
+  type OptionNames,
+  prepareValue,
+  validate,
+} from "@mosaik/primitives/internal";
 import { itemBytesMax } from "../config.ts";
 import type { TopicIdentity, TopicPolicy } from "./rights.ts";
 

@@ -1,11 +1,11 @@
 // A published message is one data frame: the length of its subject in two bytes, the subject in UTF-8, and the value.
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import {
   frameHeaderBytes,
   frameKinds,
   frameLength,
   writeFrameHeader,
-} from "@mosaik/transport/advanced";
+} from "@mosaik/transport/internal";
 import { isSubject } from "./subjects.ts";
 
 const subjectOffset = frameHeaderBytes + 2;

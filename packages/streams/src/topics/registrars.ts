@@ -3,16 +3,8 @@
 // Each offers its role in the catalog, and then synchronizes its catalog with the same few peers, the registrars of
 // the topic. Whichever of the two reaches a registrar second learns of the other there, and waits for the link.
 import type { Catalog } from "@mosaik/discovery";
-import {
-  backoffMs,
-  condition,
-  type Digest,
-  hashText,
-  onAbort,
-  type PeerId,
-  rendezvousScore,
-  sleep,
-} from "@mosaik/primitives";
+import { condition, type Digest, type PeerId } from "@mosaik/primitives";
+import { backoffMs, hashText, onAbort, rendezvousScore, sleep } from "@mosaik/primitives/internal";
 import { registrarCount, registrarRetry } from "./config.ts";
 import type { TopicsEnvironment } from "./environment.ts";
 import { limitPeerWait, type MayAnswer } from "./peer-wait.ts";

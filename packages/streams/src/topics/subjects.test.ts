@@ -1,4 +1,5 @@
-import { randomInteger, seededRandom } from "@mosaik/primitives";
+import { seededRandom } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import { isPattern, isSubject, matches, PatternMap } from "./subjects.ts";
 

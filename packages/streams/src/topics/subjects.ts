@@ -1,5 +1,5 @@
 // Subjects such as `room.42.typing`, and patterns in which `*` stands for one token and a final `>` for one or more.
-import { checkType } from "@mosaik/primitives";
+import { checkType } from "@mosaik/primitives/internal";
 import { subjectLengthMax, subjectTokensMax } from "./config.ts";
 
 const token = String.raw`[^\s.*>\p{Cc}\p{Cs}]+`;

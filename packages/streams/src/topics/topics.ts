@@ -1,14 +1,14 @@
 import type { Discovery } from "@mosaik/discovery";
+import { MosaikError } from "@mosaik/primitives";
 import {
   abortable,
   checkDefinition,
   checkInteger,
   checkOptions,
   checkType,
-  MosaikError,
   type OptionNames,
   readTuning,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { version } from "../version.ts";
 import { type TopicsOptions, topicsDefaults } from "./config.ts";

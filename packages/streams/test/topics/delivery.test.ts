@@ -1,6 +1,8 @@
-import { InMemoryMeter, rawCodec } from "@mosaik/primitives";
+import { rawCodec } from "@mosaik/primitives";
+import { InMemoryMeter } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
-import { defineTopic, topicsMetrics } from "../../src/topics/index.ts";
+import { topicsMetrics } from "../../src/internal.ts";
+import { defineTopic } from "../../src/topics/index.ts";
 import { collect, inCluster, Numbers, range } from "./cluster.ts";
 
 describe("on one node", () => {

@@ -1,5 +1,6 @@
-import { encodeId, encodeUtf8, superjsonCodec } from "@mosaik/primitives";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import { encodeId, superjsonCodec } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
+import { frame, frameKinds } from "@mosaik/transport/internal";
 import { expect, it } from "vitest";
 import { defineTopic } from "../../src/topics/index.ts";
 import { offerKinds } from "../../src/topics/registrars.ts";

@@ -13,7 +13,7 @@ const [first, last] = [20_000, 32_000];
  *
  * @example
  * ```ts
- * import { freePort } from "@mosaik/testing/processes";
+ * import { freePort } from "@mosaik/testing/internal/processes";
  *
  * const address = `127.0.0.1:${await freePort()}`;
  * ```

@@ -29,7 +29,7 @@ const guard = import.meta.url.endsWith(".ts") ? "./guard.ts" : "./guard.js";
  * @example
  * ```ts
  * import { spawn } from "node:child_process";
- * import { createProcessReaper } from "@mosaik/testing/processes";
+ * import { createProcessReaper } from "@mosaik/testing/internal/processes";
  *
  * const reaper = createProcessReaper("an example");
  * const child = spawn("sleep", ["60"]);

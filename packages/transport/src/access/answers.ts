@@ -1,12 +1,5 @@
-import {
-  type Clock,
-  detached,
-  isPromise,
-  type LogFacts,
-  type Logger,
-  type PeerId,
-  TokenBucket,
-} from "@mosaik/primitives";
+import type { Clock, LogFacts, Logger, PeerId } from "@mosaik/primitives";
+import { detached, isPromise, TokenBucket } from "@mosaik/primitives/internal";
 import { decidingMsMax, decisionsMax, ruleReports } from "../config.ts";
 import { GrantSet } from "./grants.ts";
 import { checkTicketLimits, type TicketLimits } from "./limits.ts";

@@ -1,11 +1,5 @@
-import {
-  type Clock,
-  every,
-  type Logger,
-  type NetworkId,
-  OncePerTurn,
-  type PeerId,
-} from "@mosaik/primitives";
+import type { Clock, Logger, NetworkId, PeerId } from "@mosaik/primitives";
+import { every, OncePerTurn } from "@mosaik/primitives/internal";
 import { doubtMsMax, reviewIntervalMs } from "../config.ts";
 import { type Answer, Answers, type Question } from "./answers.ts";
 import { type Grant, GrantSet } from "./grants.ts";

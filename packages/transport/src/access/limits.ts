@@ -1,4 +1,4 @@
-import { checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives";
+import { checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 
 /**
  * How much of the shared data a peer may use. Each limit is a positive integer. If several of the

@@ -1,11 +1,5 @@
-import {
-  decodeUtf8,
-  type Ed25519,
-  encodeUtf8,
-  type NetworkId,
-  networkId,
-  type PeerId,
-} from "@mosaik/primitives";
+import { type Ed25519, type NetworkId, networkId, type PeerId } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 import { fromBase64Url } from "../base64url.ts";
 import { GrantSet } from "./grants.ts";

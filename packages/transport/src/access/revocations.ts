@@ -1,18 +1,15 @@
 import {
-  compareBytes,
   type Digest,
   decodeId,
   defineMessage,
   digest,
   type Ed25519,
-  encodeHex,
   encodeId,
   type Identity,
   type NetworkId,
-  openSigned,
   type PeerId,
-  signMessage,
 } from "@mosaik/primitives";
+import { compareBytes, encodeHex, openSigned, signMessage } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 import { fromBase64Url, toBase64Url } from "../base64url.ts";
 import { revocationsMax } from "../config.ts";

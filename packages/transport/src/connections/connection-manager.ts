@@ -1,15 +1,13 @@
+import { MosaikError, type PeerId, WatchSource } from "@mosaik/primitives";
 import {
   abortable,
   backoffMs,
   checkOptions,
   Deadline,
   detached,
-  MosaikError,
-  type PeerId,
-  WatchSource,
   waitAtMost,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { type GateInit, NodeGate } from "../access/gate.ts";
 import { decodeRevocation, type RevocationOutcome, Revocations } from "../access/revocations.ts";
 import {

@@ -6,12 +6,11 @@ import {
   type Meter,
   MosaikError,
   type NetworkId,
-  onAbort,
   type PeerId,
   type Random,
   type Timer,
-  TokenBucket,
 } from "@mosaik/primitives";
+import { onAbort, TokenBucket } from "@mosaik/primitives/internal";
 import type { NodeGate } from "../access/gate.ts";
 import {
   type ConnectionTuning,

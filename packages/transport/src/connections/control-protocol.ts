@@ -1,5 +1,5 @@
 import { defineMessage, ok } from "@mosaik/primitives";
-import { decodeTotal, layout } from "@mosaik/primitives/binary";
+import { decodeTotal, layout } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 import { controlBytesMax, coordinateBytesMax, revocationsAtOnce, ticketLimits } from "../config.ts";
 import { defineProtocol } from "../protocol.ts";

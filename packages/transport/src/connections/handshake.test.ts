@@ -1,11 +1,5 @@
-import {
-  deriveKey,
-  encodeId,
-  encodeUtf8,
-  networkId,
-  type PeerId,
-  peerId,
-} from "@mosaik/primitives";
+import { encodeId, networkId, type PeerId, peerId } from "@mosaik/primitives";
+import { deriveKey, encodeUtf8 } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
 import { type ControlMessage, ControlProtocol } from "./control-protocol.ts";

@@ -1,4 +1,5 @@
-import { encodeId, equalBytes, type NetworkId, type PeerId, proveKey } from "@mosaik/primitives";
+import { encodeId, type NetworkId, type PeerId } from "@mosaik/primitives";
+import { equalBytes, proveKey } from "@mosaik/primitives/internal";
 import type { ControlMessage } from "./control-protocol.ts";
 
 /**

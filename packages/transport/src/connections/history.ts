@@ -1,11 +1,5 @@
-import {
-  type Clock,
-  type Infer,
-  isMosaikError,
-  type Meter,
-  type PeerId,
-  TokenBucket,
-} from "@mosaik/primitives";
+import { type Clock, type Infer, isMosaikError, type Meter, type PeerId } from "@mosaik/primitives";
+import { TokenBucket } from "@mosaik/primitives/internal";
 import { refusalEvents } from "../config.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
 import {

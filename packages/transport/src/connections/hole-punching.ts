@@ -1,11 +1,5 @@
-import {
-  type Clock,
-  Deadline,
-  defineMessage,
-  type Logger,
-  type PeerId,
-  sleep,
-} from "@mosaik/primitives";
+import { type Clock, defineMessage, type Logger, type PeerId } from "@mosaik/primitives";
+import { Deadline, sleep } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 import { holePunchingLimits as limits } from "../config.ts";
 import { defineProtocol, type Link } from "../protocol.ts";

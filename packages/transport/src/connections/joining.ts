@@ -1,13 +1,12 @@
 import {
   type Clock,
   condition,
-  Deadline,
   type ErrorCode,
   type ErrorDetail,
-  every,
   MosaikError,
   type Watch,
 } from "@mosaik/primitives";
+import { Deadline, every } from "@mosaik/primitives/internal";
 import { refusalCheckMs } from "../config.ts";
 import type { DialAttempt } from "../diagnostics/sections.ts";
 

@@ -1,4 +1,5 @@
-import { Deadline, defineMessage, type Infer, type PeerId } from "@mosaik/primitives";
+import { defineMessage, type Infer, type PeerId } from "@mosaik/primitives";
+import { Deadline } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 import { reachabilityLimits as limits } from "../config.ts";
 import { ReachabilitySection } from "../diagnostics/sections.ts";

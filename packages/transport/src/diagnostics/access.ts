@@ -1,4 +1,10 @@
-import { type Challenge, deriveKey, encodeUtf8, equalBytes, proveKey } from "@mosaik/primitives";
+import {
+  type Challenge,
+  deriveKey,
+  encodeUtf8,
+  equalBytes,
+  proveKey,
+} from "@mosaik/primitives/internal";
 import type { Right } from "../access/gate.ts";
 import { checkGenerated } from "../secrets.ts";
 

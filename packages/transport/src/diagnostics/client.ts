@@ -1,16 +1,18 @@
 import {
-  checkOptions,
   type ErrorCode,
   type ErrorDetail,
-  EventStream,
   MosaikError,
+  type PeerId,
+  WatchSource,
+} from "@mosaik/primitives";
+import {
+  checkOptions,
+  EventStream,
   type OptionNames,
   onAbort,
-  type PeerId,
   validate,
-  WatchSource,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import type { CloseReason } from "../protocol.ts";
 import type { ServiceContext } from "../service.ts";

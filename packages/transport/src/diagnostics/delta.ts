@@ -1,4 +1,4 @@
-import { equalBytes } from "@mosaik/primitives";
+import { equalBytes } from "@mosaik/primitives/internal";
 
 /** Plain data, the content of sections. A property that is `undefined` counts as absent. */
 export type Plain =

@@ -1,10 +1,5 @@
-import {
-  checkDefineArguments,
-  checkInteger,
-  type LogFacts,
-  type OptionNames,
-  type Schema,
-} from "@mosaik/primitives";
+import type { LogFacts, Schema } from "@mosaik/primitives";
+import { checkDefineArguments, checkInteger, type OptionNames } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 
 /** The value of one field of an event. */
@@ -139,7 +134,7 @@ const actionOptions: OptionNames<Omit<Action<unknown, unknown>, "name">> = {
  * an integer from 1 to 65535.
  * @example
  * ```ts
- * import { defineSection } from "@mosaik/transport/advanced";
+ * import { defineSection } from "@mosaik/transport";
  *
  * const Cache = defineSection("cache", { version: 1, value: z.object({ entries: z.number() }) });
  * ```

@@ -1,18 +1,20 @@
 import {
   type Clock,
   type Infer,
-  InMemoryMeter,
-  inspectable,
   isMosaikError,
   type LogFacts,
   type Logger,
   type Meter,
-  type MetricSnapshot,
   type SwitchableLogger,
-  teeMeter,
-  validate,
   WatchSource,
 } from "@mosaik/primitives";
+import {
+  InMemoryMeter,
+  inspectable,
+  type MetricSnapshot,
+  teeMeter,
+  validate,
+} from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import type { Plain } from "./delta.ts";
 import type {

@@ -1,4 +1,5 @@
-import { type Clock, isMosaikError, type Timer, TokenBucket } from "@mosaik/primitives";
+import { type Clock, isMosaikError, type Timer } from "@mosaik/primitives";
+import { TokenBucket } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import type { ServiceContext } from "../service.ts";
 import { type AccessRules, type Entrance, entranceOf, isLoopback, operating } from "./access.ts";

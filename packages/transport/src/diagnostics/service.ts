@@ -1,11 +1,10 @@
+import { MosaikError, type PeerId } from "@mosaik/primitives";
 import {
   abortable,
   checkOptions,
   hideOptions,
-  MosaikError,
   type OptionNames,
-  type PeerId,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import type { Service, ServiceContext, ServiceFactory } from "../service.ts";
 import { version } from "../version.ts";
@@ -136,7 +135,7 @@ export class DiagnosticsService implements Service {
    * {@link ServiceContext.open}.
    * @example
    * ```ts
-   * import { NodeSection } from "@mosaik/transport/advanced";
+   * import { NodeSection } from "@mosaik/transport";
    *
    * const client = await node.diagnostics.inspect(node.peer);
    * const { runtime, startedAt } = await client.read(NodeSection);

@@ -9,7 +9,7 @@ import { type Multiaddr, multiaddr } from "@multiformats/multiaddr";
  * @throws `INVALID_CONFIG` if the address has none of these forms.
  * @example
  * ```ts
- * import { parseAddress } from "@mosaik/transport/libp2p";
+ * import { parseAddress } from "@mosaik/transport/internal/libp2p";
  *
  * console.log(parseAddress("seed.example:4100")); // /dns/seed.example/tcp/4100
  * console.log(parseAddress("wss://seed.example")); // /dns/seed.example/tcp/443/tls/ws

@@ -4,7 +4,8 @@
  * @module
  */
 
-import { checkOptions, MosaikError, type OptionNames, sleep } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { checkOptions, type OptionNames, sleep } from "@mosaik/primitives/internal";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { type DBSchema, type IDBPDatabase, openDB } from "idb";
 

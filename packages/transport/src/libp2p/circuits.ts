@@ -9,7 +9,8 @@ import {
   type Transport,
 } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
-import { type Clock, type Logger, MosaikError, sleep } from "@mosaik/primitives";
+import { type Clock, type Logger, MosaikError } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import { multiaddr } from "@multiformats/multiaddr";
 import type { DialTarget } from "../transport.ts";
 import { type Circuit, isWebSocket, loopbackLast, withoutPeer } from "./addresses.ts";

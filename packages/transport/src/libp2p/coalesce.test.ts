@@ -1,6 +1,6 @@
 import { defaultLogger } from "@libp2p/logger";
 import { AbstractMessageStream, type SendResult } from "@libp2p/utils";
-import { concatBytes, equalBytes } from "@mosaik/primitives";
+import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { Uint8ArrayList } from "uint8arraylist";
 import { describe, expect, it } from "vitest";

@@ -1,5 +1,5 @@
 import type { ConnectionEncrypter, MessageStream, SecuredConnection } from "@libp2p/interface";
-import { concatBytes, microtasks, OncePerTurn } from "@mosaik/primitives";
+import { concatBytes, microtasks, OncePerTurn } from "@mosaik/primitives/internal";
 import type { Uint8ArrayList } from "uint8arraylist";
 import { heldWindowBytesMax, heldWindowsMax, joinedBytesMax, pieceBytesMax } from "./options.ts";
 

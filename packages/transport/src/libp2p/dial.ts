@@ -1,4 +1,5 @@
-import { type Clock, Deadline, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
+import { type Clock, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
+import { Deadline } from "@mosaik/primitives/internal";
 import { type FailedDial, formatAddress, unreachable } from "../failed-dials.ts";
 import type { DialTarget } from "../transport.ts";
 import { circuitOf, parseAddress, withoutPeer } from "./addresses.ts";

@@ -1,13 +1,7 @@
 import type { RemoteInfo } from "node:dgram";
 import { networkInterfaces } from "node:os";
-import {
-  backoffMs,
-  type Clock,
-  type Logger,
-  type NetworkId,
-  type Random,
-  type Timer,
-} from "@mosaik/primitives";
+import type { Clock, Logger, NetworkId, Random, Timer } from "@mosaik/primitives";
+import { backoffMs } from "@mosaik/primitives/internal";
 import multicastDns from "multicast-dns";
 import { isLocal, isLocalAddress } from "./addresses.ts";
 import { lanAddressesMax, lanQueryBackoff } from "./options.ts";

@@ -5,8 +5,8 @@ import {
   type LogFacts,
   type Logger,
   type SwitchableLogger,
-  sanitizeText,
 } from "@mosaik/primitives";
+import { sanitizeText } from "@mosaik/primitives/internal";
 
 /**
  * The enabled names. As in libp2p, this is one setting for the whole process. Until someone chooses

@@ -4,7 +4,7 @@ import {
   checkType,
   hideOptions,
   type OptionNames,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { parseAddress, parseListenAddress } from "./addresses.ts";
 
 /** Options of `libp2pTransport()`. */

@@ -1,14 +1,8 @@
 import { privateKeyFromRaw, publicKeyFromRaw } from "@libp2p/crypto/keys";
 import type { PeerId as LibPeerId, PrivateKey } from "@libp2p/interface";
 import { peerIdFromPublicKey } from "@libp2p/peer-id";
-import {
-  concatBytes,
-  encodeId,
-  type Identity,
-  invariant,
-  type PeerId,
-  peerId,
-} from "@mosaik/primitives";
+import { encodeId, type Identity, type PeerId, peerId } from "@mosaik/primitives";
+import { concatBytes, invariant } from "@mosaik/primitives/internal";
 
 /** The libp2p key of an identity, with the public half, which libp2p would otherwise compute again. */
 export function privateKeyOf(identity: Identity): PrivateKey {

@@ -18,7 +18,7 @@ import {
 import { peerIdFromCID } from "@libp2p/peer-id";
 import type { TLSComponents } from "@libp2p/tls";
 import { AbstractMessageStream, type SendResult } from "@libp2p/utils";
-import { abortable, concatBytes, encodeUtf8 } from "@mosaik/primitives";
+import { abortable, concatBytes, encodeUtf8 } from "@mosaik/primitives/internal";
 import {
   Boolean as Asn1Boolean,
   BitString,

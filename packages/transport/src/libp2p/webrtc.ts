@@ -6,7 +6,7 @@
  */
 
 import { start, stop, type Transport } from "@libp2p/interface";
-import { checkOptions, type OptionNames } from "@mosaik/primitives";
+import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import {
   channelsMaxDefault,
   type WebRtc,

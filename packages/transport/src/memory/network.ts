@@ -1,4 +1,5 @@
-import { checkOptions, type OptionNames, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import type { TransportFactory } from "../transport.ts";
 import { Links, type MemoryConditions, type MemoryNetworkOptions } from "./links.ts";
 import { AddressTable, isMemoryAddress, MemoryTransport } from "./transport.ts";

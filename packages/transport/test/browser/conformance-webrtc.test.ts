@@ -1,7 +1,6 @@
 import { systemClock as clock, systemRandom as random } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
-import type { TransportFactory } from "@mosaik/transport";
-import type { Connection, Transport } from "@mosaik/transport/advanced";
+import type { Connection, Transport, TransportFactory } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -1,6 +1,6 @@
 import { networkId, silentLogger } from "@mosaik/primitives";
 import { ed25519, systemClock, systemRandom } from "@mosaik/primitives/system";
-import type { Channel } from "@mosaik/transport/advanced";
+import type { Channel } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 
 // A node in a process of its own that sends back what it is sent. It writes one line: who and where.

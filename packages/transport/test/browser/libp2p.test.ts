@@ -1,7 +1,8 @@
-import { equalBytes, networkId, silentLogger } from "@mosaik/primitives";
+import { networkId, silentLogger } from "@mosaik/primitives";
+import { equalBytes } from "@mosaik/primitives/internal";
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
-import type { Transport } from "@mosaik/transport/advanced";
+import type { Transport } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";

@@ -1,4 +1,5 @@
-import { concatBytes, equalBytes, type Random, randomInteger } from "@mosaik/primitives";
+import type { Random } from "@mosaik/primitives";
+import { concatBytes, equalBytes, randomInteger } from "@mosaik/primitives/internal";
 import { expect } from "vitest";
 import type { Channel } from "../../src/transport.ts";
 import type { DeclareTest } from "./fixture.ts";

@@ -1,12 +1,11 @@
 import {
   type Clock,
-  concatBytes,
   type NetworkId,
   networkId,
   type Random,
   silentLogger,
-  sleep,
 } from "@mosaik/primitives";
+import { concatBytes, sleep } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { expect } from "vitest";
 import type {

@@ -5,7 +5,7 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { createEchoNode, type EchoNode, EchoProtocol } from "../net/echo.ts";
 import { startFloodedNode } from "../net/start-flooded-node.ts";

@@ -1,4 +1,4 @@
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { expect, it, onTestFinished } from "vitest";
 import { halfOpenMax } from "../../src/config.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";

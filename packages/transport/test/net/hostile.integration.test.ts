@@ -1,17 +1,11 @@
-import {
-  type Clock,
-  concatBytes,
-  encodeId,
-  networkId,
-  seededRandom,
-  silentLogger,
-} from "@mosaik/primitives";
+import { type Clock, encodeId, networkId, seededRandom, silentLogger } from "@mosaik/primitives";
+import { concatBytes } from "@mosaik/primitives/internal";
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Channel, Connection, Transport } from "../../src/advanced.ts";
 import { ControlProtocol } from "../../src/connections/control-protocol.ts";
 import { frame, frameKinds } from "../../src/framing.ts";
+import type { Channel, Connection, Transport } from "../../src/index.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { createEchoNode, type EchoNode, EchoProtocol } from "./echo.ts";
 

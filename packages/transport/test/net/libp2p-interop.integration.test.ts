@@ -2,13 +2,14 @@ import { noise } from "@libp2p/noise";
 import { tcp } from "@libp2p/tcp";
 import { tls } from "@libp2p/tls";
 import { yamux } from "@libp2p/yamux";
-import { concatBytes, equalBytes, networkId, silentLogger } from "@mosaik/primitives";
+import { networkId, silentLogger } from "@mosaik/primitives";
+import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { multiaddr } from "@multiformats/multiaddr";
 import { createLibp2p, type Libp2p, type Libp2pInit } from "libp2p";
 import { afterEach, describe, expect, it } from "vitest";
-import type { Channel, Transport } from "../../src/advanced.ts";
+import type { Channel, Transport } from "../../src/index.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 
 const closing: (() => Promise<void>)[] = [];

@@ -3,7 +3,7 @@ import { networkId, silentLogger } from "@mosaik/primitives";
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, describe, expect, it } from "vitest";
-import type { Channel, Connection, Transport } from "../../src/advanced.ts";
+import type { Channel, Connection, Transport } from "../../src/index.ts";
 import { type Libp2pTransportOptions, libp2pTransport } from "../../src/libp2p/index.ts";
 import { receivedBeforeAdmissionMax } from "../../src/libp2p/options.ts";
 

@@ -1,8 +1,9 @@
-import { InMemoryMeter, type Metric } from "@mosaik/primitives";
+import type { Metric } from "@mosaik/primitives";
+import { InMemoryMeter } from "@mosaik/primitives/internal";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { expect, test } from "vitest";
-import { transportMetrics } from "../../src/advanced.ts";
+import { transportMetrics } from "../../src/internal.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import type { Telemetry } from "../../src/telemetry.ts";
 import { createEchoNode } from "./echo.ts";

@@ -1,9 +1,9 @@
-import { concatBytes, equalBytes } from "@mosaik/primitives";
+import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, describe, expect, it } from "vitest";
-import { frame, frameKinds } from "../../src/advanced.ts";
 import { parseInvite } from "../../src/index.ts";
+import { frame, frameKinds } from "../../src/internal.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { createEchoNode, type EchoNode, EchoProtocol } from "./echo.ts";
 

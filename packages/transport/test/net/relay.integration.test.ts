@@ -2,19 +2,16 @@ import { type Logger, silentLogger } from "@mosaik/primitives";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, describe, expect, it } from "vitest";
-import {
-  ConnectionsSection,
-  type defineSection,
-  MetricsSection,
-  RelaySection,
-} from "../../src/advanced.ts";
 import { spareMs } from "../../src/config.ts";
 import {
   type ComposeNodeOptions,
+  ConnectionsSection,
   composeNode,
+  type defineSection,
   diagnostics,
   type NodeWith,
 } from "../../src/index.ts";
+import { MetricsSection, RelaySection } from "../../src/internal.ts";
 import { type Libp2pTransportOptions, libp2pTransport } from "../../src/libp2p/index.ts";
 import { EchoProtocol, echo } from "./echo.ts";
 

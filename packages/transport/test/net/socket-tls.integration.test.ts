@@ -7,12 +7,13 @@ import { tcp } from "@libp2p/tcp";
 import { tls } from "@libp2p/tls";
 import { generateCertificate } from "@libp2p/tls/utils";
 import { yamux } from "@libp2p/yamux";
-import { concatBytes, encodeUtf8, equalBytes, networkId, silentLogger } from "@mosaik/primitives";
+import { networkId, silentLogger } from "@mosaik/primitives";
+import { concatBytes, encodeUtf8, equalBytes } from "@mosaik/primitives/internal";
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { createLibp2p } from "libp2p";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import type { Transport } from "../../src/advanced.ts";
+import type { Transport } from "../../src/index.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { readSocket } from "../../src/libp2p/yamux/muxer.ts";
 

@@ -1,7 +1,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import type { ProcessReaper } from "@mosaik/testing/processes";
+import type { ProcessReaper } from "@mosaik/testing/internal/processes";
 
 /** V8 gives up to 128 MiB to young objects as soon as a process works, with whatever: here they get 16. */
 const flags = ["--conditions=mosaik-source", "--expose-gc", "--max-semi-space-size=8"];

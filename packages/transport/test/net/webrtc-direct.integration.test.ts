@@ -1,6 +1,6 @@
 import { createSocket } from "node:dgram";
 import type { Upgrader } from "@libp2p/interface";
-import { encodeUtf8 } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import { expect, it, vi } from "vitest";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { createWebRtcCertificate, webrtc } from "../../src/libp2p/webrtc.ts";

@@ -1,4 +1,5 @@
-import { downloadSnapshot, RecoverAction, uploadSnapshot } from "@mosaik/groups";
+import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
+import { RecoverAction } from "@mosaik/groups/internal";
 import { isMosaikError } from "@mosaik/primitives";
 import type { Machine } from "../machine.ts";
 import { type Fault, keep, risky, type Strike } from "./fault.ts";

@@ -1,4 +1,4 @@
-import { defaultSpace } from "@mosaik/store";
+import { defaultSpace } from "@mosaik/store/internal";
 import { formatSpan } from "mosaik/internal";
 import { movesIn, spacesIn } from "../../model/data.ts";
 import { type Column, textColumn } from "../../parts/data-table.tsx";

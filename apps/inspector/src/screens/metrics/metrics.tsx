@@ -1,4 +1,4 @@
-import { MetricsSection } from "@mosaik/transport/advanced";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { nameOf, peersOf } from "../../model/identity.ts";
 import { sanitize } from "../../model/sanitize.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";

@@ -1,7 +1,7 @@
-import { GroupsSection } from "@mosaik/groups";
-import { spaceOfMachine } from "@mosaik/store";
-import { StreamsSection } from "@mosaik/streams";
-import { ConnectionsSection, NodeSection } from "@mosaik/transport/advanced";
+import { GroupsSection } from "@mosaik/groups/internal";
+import { spaceOfMachine } from "@mosaik/store/internal";
+import { StreamsSection } from "@mosaik/streams/internal";
+import { ConnectionsSection, NodeSection } from "@mosaik/transport";
 import { formatSpan } from "mosaik/internal";
 import { goneCode, nameOf, roleOf } from "../../model/identity.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";

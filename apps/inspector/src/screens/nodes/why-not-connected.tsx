@@ -1,4 +1,4 @@
-import { CatalogSection } from "@mosaik/discovery";
+import { CatalogSection } from "@mosaik/discovery/internal";
 import { explainConnectivity } from "../../model/connectivity.ts";
 import { nameOf, peersOf } from "../../model/identity.ts";
 import { SafeText } from "../../parts/text.tsx";

@@ -1,5 +1,5 @@
 import { signal, useSignal } from "@preact/signals";
-import type { FailureGroup } from "mosaik/advanced";
+import type { FailureGroup } from "mosaik";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton } from "../../parts/action-button.tsx";
 import { formatCount, formatCountOf } from "../../parts/format.ts";

@@ -1,4 +1,4 @@
-import type { FailureGroup } from "mosaik/advanced";
+import type { FailureGroup } from "mosaik";
 import { formatAge, formatCountOf, formatDateTime } from "../../parts/format.ts";
 import { SafeText } from "../../parts/text.tsx";
 import { clock } from "../../shell/app.ts";

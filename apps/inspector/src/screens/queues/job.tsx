@@ -1,4 +1,4 @@
-import { parseGroupName } from "@mosaik/store";
+import { parseGroupName } from "@mosaik/store/internal";
 import { useSignal } from "@preact/signals";
 import { sanitize } from "../../model/sanitize.ts";
 import { formatClock, formatCount, formatCountOf } from "../../parts/format.ts";

@@ -1,5 +1,5 @@
-import { parseGroupName } from "@mosaik/store";
-import type { JobState } from "mosaik/advanced";
+import { parseGroupName } from "@mosaik/store/internal";
+import type { JobState } from "mosaik";
 import { useRef } from "preact/hooks";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";

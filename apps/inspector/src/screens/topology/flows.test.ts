@@ -1,4 +1,4 @@
-import { toolTag } from "@mosaik/primitives";
+import { toolTag } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import type { Fact } from "../../model/fact.ts";
 import { applyFacts, emptySnapshot } from "../../model/snapshot.ts";

@@ -1,13 +1,13 @@
-import { givenName } from "@mosaik/primitives";
+import { givenName } from "@mosaik/primitives/internal";
 import {
   type ClientFlow,
   ClientSection,
   defaultSpace,
   parseGroupName,
   spaceOfMachine,
-} from "@mosaik/store";
-import { TopicsSection } from "@mosaik/streams/topics";
-import { ConnectionsSection } from "@mosaik/transport/advanced";
+} from "@mosaik/store/internal";
+import { TopicsSection } from "@mosaik/streams/internal";
+import { ConnectionsSection } from "@mosaik/transport";
 import { type ObservedGroup, type ObservedMember, perSecond, sumOf } from "mosaik/internal";
 import { nameOf, peerIn, peersOf, roleOf, tagsOf } from "../../model/identity.ts";
 import { sanitize } from "../../model/sanitize.ts";

@@ -1,5 +1,6 @@
-import { type AnyFunction, itemSchemaOf } from "@mosaik/functions";
-import { Deadline, MosaikError, validate } from "@mosaik/primitives";
+import { type AnyFunction, itemSchemaOf } from "@mosaik/functions/internal";
+import { MosaikError } from "@mosaik/primitives";
+import { Deadline, validate } from "@mosaik/primitives/internal";
 import { callTimeoutMs } from "../config.ts";
 import { formatEvent } from "../event-stream.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";

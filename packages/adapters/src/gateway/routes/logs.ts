@@ -1,5 +1,5 @@
 import type { EventLogDefinition } from "@mosaik/store/event-log";
-import { queueLimits } from "@mosaik/store/jobs";
+import { queueLimits } from "@mosaik/store/internal";
 import * as v from "valibot";
 import { batchEventsMax, pageEntries, pageLengthMax } from "../config.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";

@@ -1,6 +1,7 @@
-import { digest, encodeUtf8 } from "@mosaik/primitives";
+import { digest } from "@mosaik/primitives";
+import { encodeUtf8 } from "@mosaik/primitives/internal";
 import type { CollectionDefinition, CollectionKey, MapHandle } from "@mosaik/store";
-import { encodedKeyBytesMax, encodeKey, isCollectionKey, ttlMsMax } from "@mosaik/store";
+import { encodedKeyBytesMax, encodeKey, isCollectionKey, ttlMsMax } from "@mosaik/store/internal";
 import { pageEntries, pageLengthMax } from "../config.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";
 import type { Components, JsonSchema } from "../json-schema.ts";

@@ -1,11 +1,7 @@
-import { Deadline, isMosaikError } from "@mosaik/primitives";
-import {
-  type AddResult,
-  type Job,
-  jobStates,
-  type QueueDefinition,
-  queueLimits,
-} from "@mosaik/store/jobs";
+import { isMosaikError } from "@mosaik/primitives";
+import { Deadline } from "@mosaik/primitives/internal";
+import { jobStates, queueLimits } from "@mosaik/store/internal";
+import type { AddResult, Job, QueueDefinition } from "@mosaik/store/jobs";
 import * as v from "valibot";
 import { resultWaitMs } from "../config.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";

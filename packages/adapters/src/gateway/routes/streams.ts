@@ -1,4 +1,4 @@
-import { onAbort } from "@mosaik/primitives";
+import { onAbort } from "@mosaik/primitives/internal";
 import type { Consumer, StreamDefinition } from "@mosaik/streams";
 import { streamWindowBytes } from "../config.ts";
 import { formatEvent } from "../event-stream.ts";

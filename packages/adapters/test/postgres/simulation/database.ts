@@ -1,4 +1,4 @@
-import { decodeHex, decodeUtf8 } from "@mosaik/primitives";
+import { decodeHex, decodeUtf8 } from "@mosaik/primitives/internal";
 import type { Dice, Process, Simulation } from "@mosaik/simulator";
 import { pageLimits } from "../../../src/postgres/config.ts";
 import type { PgConnection, PgPool, RunQuery } from "../../../src/postgres/index.ts";

@@ -1,4 +1,4 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import type { FaultName, Process, Program, Workload } from "@mosaik/simulator";
 import { defineEventLog, defineQueue } from "mosaik";
 import { z } from "zod";

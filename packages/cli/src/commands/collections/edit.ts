@@ -5,7 +5,7 @@ import {
   type EntryEdit,
   removeEntry,
   writeEntries,
-} from "@mosaik/store/tools";
+} from "@mosaik/store/internal";
 import { readArgument, readLines } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";

@@ -1,4 +1,4 @@
-import { type EntryEdit, type EntryReport, valueText } from "@mosaik/store/tools";
+import { type EntryEdit, type EntryReport, valueText } from "@mosaik/store/internal";
 import { CliError } from "../../errors.ts";
 import type { Facts } from "../../output/printer.ts";
 

@@ -1,10 +1,11 @@
-import { formatBytes, isMosaikError } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives/internal";
 import {
   type CollectionReport,
   listCollections,
   type Opened,
   openByName,
-} from "@mosaik/store/tools";
+} from "@mosaik/store/internal";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import type { ClientNode, NodeSession } from "../../network/join.ts";

@@ -1,6 +1,7 @@
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { isMosaikError, onAbort } from "@mosaik/primitives";
-import { type EntryReport, readEntries, valueText } from "@mosaik/store/tools";
+import { isMosaikError } from "@mosaik/primitives";
+import { onAbort } from "@mosaik/primitives/internal";
+import { type EntryReport, readEntries, valueText } from "@mosaik/store/internal";
 import { behindDashes, type InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

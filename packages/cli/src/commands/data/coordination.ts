@@ -1,5 +1,5 @@
 import type { ScheduleInfo } from "@mosaik/store";
-import { type LockReport, listLocks, listSchedulesIn } from "@mosaik/store/tools";
+import { type LockReport, listLocks, listSchedulesIn } from "@mosaik/store/internal";
 import type { Environment } from "../../environment.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import {

@@ -1,5 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
-import { type DataNodeReport, DataNodeSection, dataNodeOffer, type Keyspace } from "@mosaik/store";
+import type { Keyspace } from "@mosaik/store";
+import { type DataNodeReport, DataNodeSection, dataNodeOffer } from "@mosaik/store/internal";
 import { dataAccessOf, dataNodesOf, spacesOffered } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";

@@ -1,4 +1,4 @@
-import { countLeases, endLeases, type LeaseChoice } from "@mosaik/store/tools";
+import { countLeases, endLeases, type LeaseChoice } from "@mosaik/store/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

@@ -1,4 +1,5 @@
-import { isMosaikError, onAbort } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { onAbort } from "@mosaik/primitives/internal";
 import type { JoinFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, Exit, exitCodes } from "../../errors.ts";

@@ -1,7 +1,7 @@
-import { formatBytes } from "@mosaik/primitives";
-import { defaultSpace } from "@mosaik/store";
+import { formatBytes } from "@mosaik/primitives/internal";
 import {
   cancelMove,
+  defaultSpace,
   type Move,
   type MovePlan,
   type MoveProgress,
@@ -9,7 +9,7 @@ import {
   planMove,
   readMove,
   requestTimeoutMs,
-} from "@mosaik/store/tools";
+} from "@mosaik/store/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

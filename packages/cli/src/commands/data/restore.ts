@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs";
 import { resolve } from "node:path";
-import { defaultSpace, keyspaceMachineName } from "@mosaik/store";
-import { readBackedUpSpace } from "@mosaik/store/machine";
+import { defaultSpace, keyspaceMachineName } from "@mosaik/store/internal";
+import { readBackedUpSpace } from "@mosaik/store/internal/machine";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

@@ -1,5 +1,5 @@
-import { formatBytes } from "@mosaik/primitives";
-import type { DataNodeReport } from "@mosaik/store";
+import { formatBytes } from "@mosaik/primitives/internal";
+import type { DataNodeReport } from "@mosaik/store/internal";
 import { formatMargin } from "mosaik/internal";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

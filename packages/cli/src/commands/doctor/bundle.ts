@@ -2,14 +2,10 @@ import { writeFileSync } from "node:fs";
 import { arch, platform, release } from "node:os";
 import { resolve } from "node:path";
 import { gzipSync } from "node:zlib";
-import { formatBytes, isMosaikError } from "@mosaik/primitives";
-import {
-  type DiagnosticEvent,
-  type DiagnosticsClient,
-  LogsSection,
-  MetricsSection,
-  type MissedEvents,
-} from "@mosaik/transport/advanced";
+import { isMosaikError } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives/internal";
+import type { DiagnosticEvent, DiagnosticsClient, MissedEvents } from "@mosaik/transport";
+import { LogsSection, MetricsSection } from "@mosaik/transport/internal";
 import { readReport } from "mosaik/operations";
 import type { InspectFlags } from "../../config/options.ts";
 import { readSecret } from "../../config/secrets.ts";

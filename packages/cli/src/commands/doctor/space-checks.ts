@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import type { KeyspaceServices } from "@mosaik/store";
-import { type DuplicateName, findDuplicates } from "@mosaik/store/tools";
+import { type DuplicateName, findDuplicates } from "@mosaik/store/internal";
 import { hintFor } from "../../error-pages.ts";
 import { messageOf } from "../../errors.ts";
 import { type Finding, failed, passed, warning } from "./finding.ts";

@@ -2,7 +2,7 @@ import {
   type CalledFunctionInfo,
   FunctionsSection,
   type ServedFunctionInfo,
-} from "@mosaik/functions";
+} from "@mosaik/functions/internal";
 import type { PeerId } from "@mosaik/primitives";
 import { perSecond } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";

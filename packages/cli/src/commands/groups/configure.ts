@@ -1,4 +1,5 @@
-import { ConfigureAction, type GroupSettings, groupTimings, lanTimings } from "@mosaik/groups";
+import { type GroupSettings, groupTimings, lanTimings } from "@mosaik/groups";
+import { ConfigureAction } from "@mosaik/groups/internal";
 import { MosaikError } from "@mosaik/primitives";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";

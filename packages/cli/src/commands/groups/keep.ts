@@ -1,8 +1,9 @@
 import { resolve } from "node:path";
-import { downloadSnapshot, JoinInstanceAction } from "@mosaik/groups";
+import { downloadSnapshot } from "@mosaik/groups";
+import { JoinInstanceAction } from "@mosaik/groups/internal";
 import type { GroupId, PeerId } from "@mosaik/primitives";
-import { formatBytes } from "@mosaik/primitives";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import { formatBytes } from "@mosaik/primitives/internal";
+import type { DiagnosticsClient } from "@mosaik/transport";
 import { type ActFlags, requireOption } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

@@ -1,4 +1,4 @@
-import { StepDownAction } from "@mosaik/groups";
+import { StepDownAction } from "@mosaik/groups/internal";
 import type { PeerId } from "@mosaik/primitives";
 import type { ActFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";

@@ -1,17 +1,12 @@
 import { createReadStream, existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { resolve } from "node:path";
-import {
-  downloadSnapshot,
-  type GroupMembership,
-  GroupsSection,
-  RecoverAction,
-  uploadSnapshot,
-  verifySnapshot,
-} from "@mosaik/groups";
-import { formatBytes, type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
-import { DataNodeSection, spaceOfMachine } from "@mosaik/store";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import { downloadSnapshot, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
+import { type GroupMembership, GroupsSection, RecoverAction } from "@mosaik/groups/internal";
+import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives/internal";
+import { DataNodeSection, spaceOfMachine } from "@mosaik/store/internal";
+import type { DiagnosticsClient } from "@mosaik/transport";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, messageOf } from "../../errors.ts";

@@ -1,5 +1,5 @@
-import { type GroupLogEntry, GroupLogSection } from "@mosaik/groups";
-import { formatBytes } from "@mosaik/primitives";
+import { type GroupLogEntry, GroupLogSection } from "@mosaik/groups/internal";
+import { formatBytes } from "@mosaik/primitives/internal";
 import { formatMargin, memberCountOf, type ObservedMember } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";

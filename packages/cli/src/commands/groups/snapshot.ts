@@ -1,14 +1,10 @@
 import { existsSync } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
-import { downloadSnapshot, type GroupMembership, type SnapshotHead } from "@mosaik/groups";
-import {
-  abortable,
-  formatBytes,
-  type GroupId,
-  isMosaikError,
-  type PeerId,
-} from "@mosaik/primitives";
+import { downloadSnapshot, type SnapshotHead } from "@mosaik/groups";
+import type { GroupMembership } from "@mosaik/groups/internal";
+import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
+import { abortable, formatBytes } from "@mosaik/primitives/internal";
 import { type InspectFlags, requireOption } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, systemCodeOf, unwritable } from "../../errors.ts";

@@ -1,5 +1,6 @@
-import { GroupsSection } from "@mosaik/groups";
-import { isTool, type PeerId } from "@mosaik/primitives";
+import { GroupsSection } from "@mosaik/groups/internal";
+import type { PeerId } from "@mosaik/primitives";
+import { isTool } from "@mosaik/primitives/internal";
 import {
   assessNetwork,
   bestReport,

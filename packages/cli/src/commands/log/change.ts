@@ -1,4 +1,8 @@
-import { type ConsumerGroupReport, describeCollection, parseTypedValue } from "@mosaik/store/tools";
+import {
+  type ConsumerGroupReport,
+  describeCollection,
+  parseTypedValue,
+} from "@mosaik/store/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

@@ -1,4 +1,5 @@
-import { formatBytes, isMosaikError } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives/internal";
 import type { EventGap, LoggedEvent } from "@mosaik/store/event-log";
 import {
   type CollectionReport,
@@ -7,7 +8,7 @@ import {
   type NamedLog,
   openLogByName,
   valueText,
-} from "@mosaik/store/tools";
+} from "@mosaik/store/internal";
 import { formatSpan } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";

@@ -1,5 +1,5 @@
-import { sanitizeJson } from "@mosaik/primitives";
-import { MetricsSection } from "@mosaik/transport/advanced";
+import { sanitizeJson } from "@mosaik/primitives/internal";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { formatMetrics, type NodeMetrics } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";

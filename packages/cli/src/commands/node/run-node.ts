@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { checkServedSpaces, quotaBytesMin } from "@mosaik/store";
-import { formatAddress } from "@mosaik/transport/advanced";
+import { checkServedSpaces, quotaBytesMin } from "@mosaik/store/internal";
+import { formatAddress } from "@mosaik/transport/internal";
 import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
 import { createNode } from "mosaik";
 import { serveHealth, serveMetrics } from "mosaik/operations";

@@ -1,5 +1,7 @@
-import { isNameTag, type PeerId, sanitizeText, streamId } from "@mosaik/primitives";
-import { ConnectionsSection, formatAddress, NodeSection } from "@mosaik/transport/advanced";
+import { type PeerId, streamId } from "@mosaik/primitives";
+import { isNameTag, sanitizeText } from "@mosaik/primitives/internal";
+import { ConnectionsSection, NodeSection } from "@mosaik/transport";
+import { formatAddress } from "@mosaik/transport/internal";
 import { explainDisconnect, type NodeReport, readReport } from "mosaik/operations";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";

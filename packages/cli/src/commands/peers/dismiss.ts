@@ -1,4 +1,4 @@
-import { DismissAction } from "@mosaik/discovery";
+import { DismissAction } from "@mosaik/discovery/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

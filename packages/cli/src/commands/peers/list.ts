@@ -1,6 +1,8 @@
 import type { PeerEntry } from "@mosaik/discovery";
-import { type Infer, isNameTag, type PeerId, streamId } from "@mosaik/primitives";
-import { formatAddress, NodeSection } from "@mosaik/transport/advanced";
+import { type Infer, type PeerId, streamId } from "@mosaik/primitives";
+import { isNameTag } from "@mosaik/primitives/internal";
+import { NodeSection } from "@mosaik/transport";
+import { formatAddress } from "@mosaik/transport/internal";
 import { assessNetwork, type ObservedNode } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";

@@ -1,6 +1,7 @@
-import { CatalogEntrySection } from "@mosaik/discovery";
+import { CatalogEntrySection } from "@mosaik/discovery/internal";
 import type { Infer, PeerId } from "@mosaik/primitives";
-import { type DialAttempt, DialsSection, NodeSection } from "@mosaik/transport/advanced";
+import { NodeSection } from "@mosaik/transport";
+import { type DialAttempt, DialsSection } from "@mosaik/transport/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { messageOf } from "../../errors.ts";

@@ -1,5 +1,5 @@
 import type { DiscoveryEvent } from "@mosaik/discovery";
-import { isNameTag } from "@mosaik/primitives";
+import { isNameTag } from "@mosaik/primitives/internal";
 import type { JoinFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { withNode } from "../../network/join.ts";

@@ -1,6 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { signalsOf } from "@mosaik/store/jobs";
-import { type NamedQueue, parseTypedValue } from "@mosaik/store/tools";
+import { type NamedQueue, parseTypedValue, signalsOf } from "@mosaik/store/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

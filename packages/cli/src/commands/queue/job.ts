@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
-import type { JobAttempt, JobLog, JobSignal, JobStep } from "@mosaik/store/jobs";
-import { signalsOf } from "@mosaik/store/jobs";
-import { errorTitles, OpaqueValue, valueText } from "@mosaik/store/tools";
+import type { JobSignal } from "@mosaik/store/internal";
+import { errorTitles, OpaqueValue, signalsOf, valueText } from "@mosaik/store/internal";
+import type { JobAttempt, JobLog, JobStep } from "@mosaik/store/jobs";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

@@ -1,6 +1,11 @@
 import { isMosaikError } from "@mosaik/primitives";
+import {
+  type NamedQueue,
+  openQueueByName,
+  type ValueText,
+  valueText,
+} from "@mosaik/store/internal";
 import type { Job, JobState, QueueStatus } from "@mosaik/store/jobs";
-import { type NamedQueue, openQueueByName, type ValueText, valueText } from "@mosaik/store/tools";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";

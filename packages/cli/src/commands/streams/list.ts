@@ -1,5 +1,6 @@
-import { formatBytes, streamId } from "@mosaik/primitives";
-import { StreamsSection } from "@mosaik/streams";
+import { streamId } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives/internal";
+import { StreamsSection } from "@mosaik/streams/internal";
 import {
   compareReports,
   type ObservedRefusal,

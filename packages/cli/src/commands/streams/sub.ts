@@ -1,6 +1,7 @@
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import { onAbort, type PeerId, type Schema, validate } from "@mosaik/primitives";
+import type { PeerId, Schema } from "@mosaik/primitives";
+import { onAbort, validate } from "@mosaik/primitives/internal";
 import type { Consumer, Delivery } from "@mosaik/streams";
 import { roleFrom } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";

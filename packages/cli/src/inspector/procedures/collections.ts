@@ -8,7 +8,7 @@ import {
   removeEntry,
   valueText,
   writeEntries,
-} from "@mosaik/store/tools";
+} from "@mosaik/store/internal";
 import * as v from "valibot";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";

@@ -1,5 +1,5 @@
 import type { ScheduleInfo } from "@mosaik/store";
-import { endLeases, listLocks, listSchedulesIn } from "@mosaik/store/tools";
+import { endLeases, listLocks, listSchedulesIn } from "@mosaik/store/internal";
 import * as v from "valibot";
 import { inspectorLimits } from "../config.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";

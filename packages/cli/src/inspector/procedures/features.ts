@@ -1,4 +1,4 @@
-import { listSchedulesIn } from "@mosaik/store/tools";
+import { listSchedulesIn } from "@mosaik/store/internal";
 import * as v from "valibot";
 import { defineQuery } from "../procedure.ts";
 import { hasEntries } from "./collections.ts";

@@ -1,5 +1,5 @@
 import type { CollectionInfo } from "@mosaik/store";
-import { describeListed, inventoryPages } from "@mosaik/store/tools";
+import { describeListed, inventoryPages } from "@mosaik/store/internal";
 import { inspectorLimits } from "../config.ts";
 import type { ProcedureContext } from "../procedure.ts";
 import { reachSpaces } from "./spaces.ts";

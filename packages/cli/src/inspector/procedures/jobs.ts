@@ -1,7 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
-import { parseValue } from "@mosaik/store";
-import { type ErrorChain, parseErrorChain } from "@mosaik/store/tools";
-import type { JobStep } from "mosaik/advanced";
+import { type ErrorChain, parseErrorChain, parseValue } from "@mosaik/store/internal";
+import type { JobStep } from "mosaik";
 import { signalsOf } from "mosaik/internal";
 import * as v from "valibot";
 import { firstLineOf } from "../../output/text.ts";

@@ -1,5 +1,5 @@
-import type { CollectionReport, ConsumerGroupReport } from "@mosaik/store/tools";
-import { openLogByName } from "@mosaik/store/tools";
+import type { CollectionReport, ConsumerGroupReport } from "@mosaik/store/internal";
+import { openLogByName } from "@mosaik/store/internal";
 import * as v from "valibot";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";

@@ -1,12 +1,10 @@
-import { CatalogEntrySection, CatalogSection, DismissAction } from "@mosaik/discovery";
-import { GroupLogSection, StepDownAction } from "@mosaik/groups";
-import { isId, type PeerId } from "@mosaik/primitives";
-import { PublishAction, StreamSampleSection } from "@mosaik/streams";
-import {
-  type DiagnosticsClient,
-  LogNamespacesAction,
-  LogsSection,
-} from "@mosaik/transport/advanced";
+import { CatalogEntrySection, CatalogSection, DismissAction } from "@mosaik/discovery/internal";
+import { GroupLogSection, StepDownAction } from "@mosaik/groups/internal";
+import type { PeerId } from "@mosaik/primitives";
+import { isId } from "@mosaik/primitives/internal";
+import { PublishAction, StreamSampleSection } from "@mosaik/streams/internal";
+import type { DiagnosticsClient } from "@mosaik/transport";
+import { LogNamespacesAction, LogsSection } from "@mosaik/transport/internal";
 import * as v from "valibot";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 

@@ -1,13 +1,13 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { defaultSpace } from "@mosaik/store";
-import { jobStates } from "@mosaik/store/jobs";
 import {
+  defaultSpace,
   describeCollection,
+  jobStates,
   type NamedQueue,
   openQueueByName,
   parseErrorChain,
-} from "@mosaik/store/tools";
-import type { QueueMinute } from "mosaik/advanced";
+} from "@mosaik/store/internal";
+import type { QueueMinute } from "mosaik";
 import * as v from "valibot";
 import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";

@@ -1,6 +1,7 @@
-import { isMosaikError, waitAtMost } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { waitAtMost } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
-import { probeSpace } from "@mosaik/store/tools";
+import { probeSpace } from "@mosaik/store/internal";
 import { inspectorLimits } from "../config.ts";
 import type { InspectorNode, ProcedureContext } from "../procedure.ts";
 

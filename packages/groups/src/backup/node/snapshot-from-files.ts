@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { checkOptions, encodeHex, MosaikError, type PeerId } from "@mosaik/primitives";
+import { MosaikError, type PeerId } from "@mosaik/primitives";
+import { checkOptions, encodeHex } from "@mosaik/primitives/internal";
 import { systemClock, systemRandom, systemSha256 } from "@mosaik/primitives/system";
 import { type GroupKey, groupIdentity } from "../../group-key.ts";
 import type { MachineDefinition } from "../../machine-definition.ts";

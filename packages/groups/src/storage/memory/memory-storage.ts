@@ -1,10 +1,10 @@
+import { MosaikError } from "@mosaik/primitives";
 import {
   checkOptions,
   hideOptions,
-  MosaikError,
   type OptionNames,
   readTuning,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { SnapshotMeta } from "../../raft/log.ts";

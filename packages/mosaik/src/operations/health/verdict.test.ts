@@ -1,6 +1,6 @@
-import type { GroupMembership } from "@mosaik/groups";
-import { toolTag } from "@mosaik/primitives";
-import { keyspaceMachineName } from "@mosaik/store";
+import type { GroupMembership } from "@mosaik/groups/internal";
+import { toolTag } from "@mosaik/primitives/internal";
+import { keyspaceMachineName } from "@mosaik/store/internal";
 import { expect, test } from "vitest";
 import { consumedStream, membership, producedStream } from "../../../test/operations/sections.ts";
 import type { ObservedEvent } from "../snapshot/network-snapshot.ts";

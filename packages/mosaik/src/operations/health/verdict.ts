@@ -1,4 +1,4 @@
-import { spaceOfMachine } from "@mosaik/store";
+import { spaceOfMachine } from "@mosaik/store/internal";
 import type { DisappearedNode } from "../snapshot/disappeared.ts";
 import type { GroupHealth, ObservedGroup } from "../snapshot/groups.ts";
 import {

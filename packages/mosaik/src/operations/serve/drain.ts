@@ -1,4 +1,4 @@
-import { checkInteger, checkOptions, checkType, onAbort, sleep } from "@mosaik/primitives";
+import { checkInteger, checkOptions, checkType, onAbort, sleep } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 import { firstRequestMs, idleSweepMs } from "../config.ts";

@@ -1,4 +1,4 @@
-import { checkType, inspectable } from "@mosaik/primitives";
+import { checkType, inspectable } from "@mosaik/primitives/internal";
 import { answerOf, type Endpoints, textResponse } from "./endpoints.ts";
 import { defaultHeaders, type HttpResponse } from "./http.ts";
 

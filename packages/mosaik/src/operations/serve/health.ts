@@ -1,6 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Groups } from "@mosaik/groups";
-import { checkOptions, type OptionNames } from "@mosaik/primitives";
+import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import type { DataNode } from "@mosaik/store";
 import type { NodeHandle } from "@mosaik/transport";
 import { defaultAddresses } from "../config.ts";

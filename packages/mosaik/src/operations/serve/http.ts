@@ -1,4 +1,5 @@
-import { checkType, inspectable, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { checkType, inspectable } from "@mosaik/primitives/internal";
 
 /** A running HTTP server. It keeps the process alive until it is closed. */
 export interface HttpServer extends AsyncDisposable {

@@ -1,11 +1,7 @@
-import { checkOptions, type OptionNames, sleep } from "@mosaik/primitives";
+import { checkOptions, type OptionNames, sleep } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
-import type { NodeHandle } from "@mosaik/transport";
-import {
-  type DiagnosticsClient,
-  type DiagnosticsService,
-  MetricsSection,
-} from "@mosaik/transport/advanced";
+import type { DiagnosticsClient, DiagnosticsService, NodeHandle } from "@mosaik/transport";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { defaultAddresses, metricsReadIntervalMs } from "../config.ts";
 import { type WatchingNode, watchNetwork } from "../network-watch.ts";
 import { checkNode } from "../node.ts";

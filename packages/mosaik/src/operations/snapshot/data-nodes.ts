@@ -1,4 +1,4 @@
-import type { DataNodeReport } from "@mosaik/store";
+import type { DataNodeReport } from "@mosaik/store/internal";
 
 /**
  * The reports of the data nodes among some nodes, one for each space that each serves. The first report of a space is

@@ -1,4 +1,4 @@
-import { givenName, isTool, withoutHost } from "@mosaik/primitives";
+import { givenName, isTool, withoutHost } from "@mosaik/primitives/internal";
 import { noticeMs } from "../config.ts";
 import type { NodeReport } from "../report.ts";
 import { clockAheadMs, type ObservedNode } from "./observed-node.ts";

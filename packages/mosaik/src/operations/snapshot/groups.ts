@@ -1,5 +1,5 @@
-import type { GroupMembership } from "@mosaik/groups";
-import { invariant } from "@mosaik/primitives";
+import type { GroupMembership } from "@mosaik/groups/internal";
+import { invariant } from "@mosaik/primitives/internal";
 import type { ObservedNode } from "./observed-node.ts";
 import { perSecond } from "./rates.ts";
 

@@ -1,6 +1,6 @@
-import { isTool } from "@mosaik/primitives";
-import { defaultSpace } from "@mosaik/store";
-import type { EventFact } from "@mosaik/transport/advanced";
+import { isTool } from "@mosaik/primitives/internal";
+import { defaultSpace } from "@mosaik/store/internal";
+import type { EventFact } from "@mosaik/transport/internal";
 import { type Disappearances, findGone } from "./disappeared.ts";
 import { groupsOf, type ObservedGroup } from "./groups.ts";
 import type { ObservedNode } from "./observed-node.ts";

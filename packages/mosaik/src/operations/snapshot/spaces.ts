@@ -1,4 +1,4 @@
-import { dataNodeOffer, defaultSpace, offeredSpaces, spaceOfferKind } from "@mosaik/store";
+import { dataNodeOffer, defaultSpace, offeredSpaces, spaceOfferKind } from "@mosaik/store/internal";
 import { dataNodesOf } from "./data-nodes.ts";
 import type { ObservedNode } from "./observed-node.ts";
 

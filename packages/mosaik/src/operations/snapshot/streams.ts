@@ -1,4 +1,4 @@
-import type { ConsumedStream, ProducedStream } from "@mosaik/streams";
+import type { ConsumedStream, ProducedStream } from "@mosaik/streams/internal";
 import { type ComparedReport, perSecond } from "./rates.ts";
 
 /** A stream, as its producers and consumers report it. Rates are `undefined` until two reports have arrived. */

@@ -1,4 +1,4 @@
-import { isTool, nodeName } from "@mosaik/primitives";
+import { isTool, nodeName } from "@mosaik/primitives/internal";
 
 /** Returns a peer's name, or the start of its id if its tags have none. */
 export function nameFrom(tags: Iterable<string>, peer: string): string {

@@ -1,7 +1,8 @@
-import { downloadSnapshot, GroupLogSection, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
-import { invariant } from "@mosaik/primitives";
-import { PublishAction, StreamSampleSection } from "@mosaik/streams";
-import { type DiagnosticsClient, NodeSection } from "@mosaik/transport/advanced";
+import { downloadSnapshot, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
+import { GroupLogSection } from "@mosaik/groups/internal";
+import { invariant } from "@mosaik/primitives/internal";
+import { PublishAction, StreamSampleSection } from "@mosaik/streams/internal";
+import { type DiagnosticsClient, NodeSection } from "@mosaik/transport";
 import { z } from "zod";
 import { defineMap, defineStream } from "../../../src/index.ts";
 import { insiders, type Scene, type SceneNode } from "../scene.ts";

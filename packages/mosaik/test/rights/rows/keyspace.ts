@@ -1,14 +1,14 @@
-import { keyspaceGroupKey } from "@mosaik/store";
-import { keyspaceMachine } from "@mosaik/store/machine";
 import {
   describeCollection,
   endLeases,
+  keyspaceGroupKey,
   listLocks,
   openByName,
   openQueueByName,
   readEntries,
   writeEntries,
-} from "@mosaik/store/tools";
+} from "@mosaik/store/internal";
+import { keyspaceMachine } from "@mosaik/store/internal/machine";
 import type { Grant } from "@mosaik/transport";
 import { z } from "zod";
 import { dataNodeOffer, spaceOffer } from "../../../../store/src/client/offers.ts";

@@ -11,7 +11,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { type Random, randomInteger } from "@mosaik/primitives";
+import type { Random } from "@mosaik/primitives";
+import { randomInteger } from "@mosaik/primitives/internal";
 
 /** A disk writes this many bytes as a whole or not at all. */
 const sectorBytes = 512;

@@ -1,4 +1,4 @@
-import { abortable, backoffMs, checkInteger, onAbort, sleep } from "@mosaik/primitives";
+import { abortable, backoffMs, checkInteger, onAbort, sleep } from "@mosaik/primitives/internal";
 import { leaseMsDefault, leaseMsMax, leaseMsMin, retryBackoff } from "../../config.ts";
 import { getEntry } from "../../engine/common-operations.ts";
 import { claimKey, claimLock, readClaim } from "../../engine/lock/operations.ts";

@@ -1,14 +1,12 @@
+import { isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
 import {
   backoffMs,
   detached,
   inspectable,
-  isMosaikError,
-  MosaikError,
   onAbort,
   sleep,
-  type Timer,
   waitAtMost,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { dialBackoff, electedStopMs, electionBackoff } from "../../config.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import type { SpaceOptions } from "../../engine/spaces/names.ts";

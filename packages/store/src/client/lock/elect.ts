@@ -1,4 +1,4 @@
-import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives";
+import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { electionsCollection } from "../../engine/lock/operations.ts";
 import type { Keyspace } from "../keyspace.ts";

@@ -1,12 +1,11 @@
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
   Deadline,
-  isMosaikError,
-  MosaikError,
   type OptionNames,
   onAbort,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { lockWaitMsDefault } from "../../config.ts";
 import { locksCollection } from "../../engine/lock/operations.ts";

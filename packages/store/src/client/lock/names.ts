@@ -1,4 +1,4 @@
-import { checkType, encodeUtf8 } from "@mosaik/primitives";
+import { checkType, encodeUtf8 } from "@mosaik/primitives/internal";
 import { lockNameBytesMax } from "../../config.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import { type SpaceOptions, type Subject, spaceIn } from "../../engine/spaces/names.ts";

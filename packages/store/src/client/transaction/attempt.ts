@@ -1,5 +1,5 @@
-import { abortable, fail, isMosaikError, MosaikError, ok, type Result } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { fail, isMosaikError, MosaikError, ok, type Result } from "@mosaik/primitives";
+import { abortable, layout } from "@mosaik/primitives/internal";
 import { lookAheadCallsMax } from "../../config.ts";
 import type { CollectionKeys } from "../../engine/head.ts";
 import { type Call, type CollectionRef, checkInput, inCollection } from "../../engine/operation.ts";

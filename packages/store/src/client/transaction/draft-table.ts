@@ -1,4 +1,4 @@
-import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { encodedKeyBytesMax } from "../../config.ts";
 import { clearEntries, deleteEntry, putEntry } from "../../engine/entry-operations.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";

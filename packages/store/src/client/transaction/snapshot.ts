@@ -1,5 +1,6 @@
-import { inBatches, MosaikError } from "@mosaik/primitives";
-import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import { MosaikError } from "@mosaik/primitives";
+import { inBatches } from "@mosaik/primitives/internal";
+import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import {
   bookkeepingBytes,
   firstFetchEntries,

@@ -1,21 +1,23 @@
 import {
+  fail,
+  isMosaikError,
+  MosaikError,
+  ok,
+  type Result,
+  type Span,
+  type SpanDescription,
+} from "@mosaik/primitives";
+import {
   abortable,
   type BackoffPolicy,
   backoffMs,
   checkOptions,
   checkType,
   Deadline,
-  fail,
   inSpan,
-  isMosaikError,
-  MosaikError,
   type OptionNames,
-  ok,
-  type Result,
-  type Span,
-  type SpanDescription,
   sleep,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import {
   conflictPauseAttemptsMax,

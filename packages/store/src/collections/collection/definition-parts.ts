@@ -1,4 +1,5 @@
-import { checkType, superjsonCodec } from "@mosaik/primitives";
+import { superjsonCodec } from "@mosaik/primitives";
+import { checkType } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { UnknownFields } from "../../engine/encoding/unknown-fields.ts";
 import { Values } from "../../engine/encoding/values.ts";

@@ -1,13 +1,12 @@
+import type { Codec, SchemaOption } from "@mosaik/primitives";
 import {
-  type Codec,
   checkDefineArguments,
   checkInteger,
   checkOptions,
   checkSchemas,
   checkType,
   type OptionNames,
-  type SchemaOption,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { WaitOptions } from "../../client/client.ts";
 import { checkCollectionName } from "../../client/definition.ts";
 import { ttlMsMax } from "../../config.ts";

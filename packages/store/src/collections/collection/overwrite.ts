@@ -1,4 +1,5 @@
-import { concatBytes, isMosaikError } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { concatBytes } from "@mosaik/primitives/internal";
 import { type Executor, KeyspaceClient, type WaitOptions } from "../../client/client.ts";
 import { Attempt } from "../../client/transaction/attempt.ts";
 import { DraftTable } from "../../client/transaction/draft-table.ts";

@@ -1,4 +1,5 @@
-import { inBatches, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { inBatches } from "@mosaik/primitives/internal";
 import type { Executor, WaitOptions } from "../../client/client.ts";
 import { pageBytesMax, pageEntriesMax } from "../../config.ts";
 import { type Page, type PageRequest, readPage } from "../../engine/common-operations.ts";

@@ -1,13 +1,11 @@
+import { isMosaikError, MosaikError, type Schema } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
   equalBytes,
-  isMosaikError,
-  MosaikError,
-  type Schema,
   sha256,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { WaitOptions } from "../../client/client.ts";
 import type { TransactionExecutor } from "../../client/definition.ts";
 import { writeBytesMax } from "../../config.ts";

@@ -1,4 +1,4 @@
-import { checkInteger, checkOptions, waitOptions } from "@mosaik/primitives";
+import { checkInteger, checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition } from "../../client/definition.ts";
 import { countEntries } from "../../engine/common-operations.ts";

@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { listStepsMax, pageEntriesMax } from "../../config.ts";
 import { type Page, pageLayout, pageOf } from "../../engine/common-operations.ts";
 import { plainWrites } from "../../engine/entry-operations.ts";

@@ -1,4 +1,4 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import { type Key, type Table, take } from "../../engine/table.ts";
 
 // A position is a number of 128 bits. The first value of a list gets the middle one, and each value at an end goes a

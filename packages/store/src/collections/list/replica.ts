@@ -1,4 +1,4 @@
-import { checkType } from "@mosaik/primitives";
+import { checkType } from "@mosaik/primitives/internal";
 import type { Entry, Key } from "../../engine/table.ts";
 import type { Change } from "../../engine/wire.ts";
 import type { FrozenValues } from "../collection/local/frozen-values.ts";

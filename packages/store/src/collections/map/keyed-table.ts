@@ -1,4 +1,4 @@
-import { checkOptions, waitOptions } from "@mosaik/primitives";
+import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { WaitOptions } from "../../client/client.ts";
 import { countEntries } from "../../engine/common-operations.ts";
 import { clearEntries, deleteEntry } from "../../engine/entry-operations.ts";

@@ -1,4 +1,4 @@
-import { checkOptions } from "@mosaik/primitives";
+import { checkOptions } from "@mosaik/primitives/internal";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import type { Keys } from "../../engine/encoding/keys.ts";
 import type { Entry, Key } from "../../engine/table.ts";

@@ -1,11 +1,11 @@
+import type { Schema } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
   inBatches,
   type OptionNames,
-  type Schema,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition, TransactionExecutor } from "../../client/definition.ts";
 import { pageEntriesMax, readBytesMax } from "../../config.ts";

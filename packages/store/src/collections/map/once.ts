@@ -1,4 +1,5 @@
-import { checkOptions, MosaikError, waitOptions } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition } from "../../client/definition.ts";
 import type { ChangeStream } from "../collection/local/feed.ts";

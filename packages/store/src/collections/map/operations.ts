@@ -1,5 +1,5 @@
-import { equalBytes, MosaikError, sha256 } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import { equalBytes, type Layout, layout, sha256 } from "@mosaik/primitives/internal";
 import { pageBytesMax, pageEntriesMax, ttlMsMax } from "../../config.ts";
 import { decodeNumberValue, encodeNumberValue } from "../../engine/encoding/value-format.ts";
 import { plainWrites } from "../../engine/entry-operations.ts";

@@ -1,4 +1,5 @@
-import { checkOptions, type Schema, waitOptions } from "@mosaik/primitives";
+import type { Schema } from "@mosaik/primitives";
+import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition } from "../../client/definition.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";

@@ -1,12 +1,12 @@
+import { MosaikError } from "@mosaik/primitives";
 import {
   abortable,
   checkOptions,
   checkType,
   copyValue,
   Deadline,
-  MosaikError,
   type OptionNames,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { type Executor, KeyspaceClient } from "../../client/client.ts";
 import { runTransaction } from "../../client/transaction/transaction.ts";
 import { transactionTimeoutMs } from "../../config.ts";

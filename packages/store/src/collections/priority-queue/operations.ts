@@ -1,4 +1,4 @@
-import { ByteReader, layout, writeBytes } from "@mosaik/primitives/binary";
+import { ByteReader, layout, writeBytes } from "@mosaik/primitives/internal";
 import { encodedKeyBytesMax, pageEntriesMax } from "../../config.ts";
 import {
   type Page,

@@ -4,7 +4,7 @@ import {
   checkType,
   type OptionNames,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition } from "../../client/definition.ts";
 import { countEntries, getEntry } from "../../engine/common-operations.ts";

@@ -1,4 +1,4 @@
-import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives";
+import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import type { Keys } from "../../engine/encoding/keys.ts";
 import type { Entry, Key, Range } from "../../engine/table.ts";

@@ -1,6 +1,6 @@
-import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
-import { allocateBytes } from "@mosaik/primitives/binary";
-import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { allocateBytes, invariant } from "@mosaik/primitives/internal";
+import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { bookkeepingBytes, type DiskLimits, largeValueBytes } from "../../config.ts";
 import type { Engine, EngineSnapshot } from "../engine.ts";
 import {

@@ -1,11 +1,5 @@
-import {
-  copyValue,
-  MosaikError,
-  prepareValue,
-  type Schema,
-  superjsonCodec,
-  validate,
-} from "@mosaik/primitives";
+import { MosaikError, type Schema, superjsonCodec } from "@mosaik/primitives";
+import { copyValue, prepareValue, validate } from "@mosaik/primitives/internal";
 import { encodedKeyBytesMax } from "../../config.ts";
 import { type Key, prefixRange, type Range } from "../table.ts";
 import { anyValue } from "./any-value.ts";

@@ -1,4 +1,5 @@
-import { encodeUtf8, superjsonCodec, superjsonText } from "@mosaik/primitives";
+import { superjsonCodec } from "@mosaik/primitives";
+import { encodeUtf8, superjsonText } from "@mosaik/primitives/internal";
 import { type CollectionKey, isCollectionKey } from "./key-format.ts";
 
 /** Formats a key for people, as JSON. A bigint is written as in JavaScript, such as `7n`. */

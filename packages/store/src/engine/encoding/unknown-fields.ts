@@ -1,12 +1,10 @@
+import { type Codec, MosaikError, type Schema } from "@mosaik/primitives";
 import {
-  type Codec,
   copyValue,
   findUnknownFields,
-  MosaikError,
   restoreUnknownFields,
-  type Schema,
   validate,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { describePlace } from "./errors.ts";
 import type { CollectionKey } from "./key-format.ts";
 import { decodeValue, encodeValue } from "./value-format.ts";

@@ -8,9 +8,8 @@ import {
   type Result,
   rawCodec,
   superjsonCodec,
-  writeSuperjson,
 } from "@mosaik/primitives";
-import { ByteReader, ByteWriter, writeBytes } from "@mosaik/primitives/binary";
+import { ByteReader, ByteWriter, writeBytes, writeSuperjson } from "@mosaik/primitives/internal";
 
 /**
  * The first byte of a stored value says what follows: the bytes of the collection's codec, or a float of 64 bits.

@@ -1,13 +1,11 @@
+import { type Codec, type Schema, superjsonCodec } from "@mosaik/primitives";
 import {
-  type Codec,
   copyValue,
   isPlainData,
   isSameValue,
   prepareValue,
-  type Schema,
-  superjsonCodec,
   validate,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { anyValue, OpaqueValue } from "./any-value.ts";
 import { invalid, unreadable, type ValuePlace } from "./errors.ts";
 import type { CollectionKey } from "./key-format.ts";

@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { leaseBatchMax } from "../../config.ts";
 import { defineWrite, type Kind, type WriteContext, type WriteOperation } from "../operation.ts";
 import { needToKeep, needToOperate } from "../rights.ts";

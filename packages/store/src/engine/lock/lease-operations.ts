@@ -1,5 +1,5 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import {
   holdersPerPeerMax,
   leaseBatchMax,

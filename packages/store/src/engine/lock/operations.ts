@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import type { LongLock } from "../commands.ts";
 import {
   type CollectionRef,

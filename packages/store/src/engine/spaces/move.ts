@@ -18,7 +18,7 @@
  * @module
  */
 
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { lockNameBytesMax, moveLimits } from "../../config.ts";
 import { ownerOf, type Subject } from "./names.ts";
 

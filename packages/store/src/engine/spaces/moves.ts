@@ -1,5 +1,5 @@
 import type { MosaikError } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { cachedCollectionsMax, moveLimits, reservedPrefix } from "../../config.ts";
 import type { Engine } from "../engine.ts";
 import type { Head } from "../head.ts";

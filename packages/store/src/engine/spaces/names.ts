@@ -1,4 +1,4 @@
-import { checkType } from "@mosaik/primitives";
+import { checkType } from "@mosaik/primitives/internal";
 import { collectionNameMax, reservedPrefix } from "../../config.ts";
 
 /** The space of everything that names no other. */

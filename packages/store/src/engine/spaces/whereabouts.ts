@@ -5,7 +5,7 @@
  */
 
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { lockNameBytesMax } from "../../config.ts";
 import { defineRead, type ReadOperation, type Requirement } from "../operation.ts";
 import { need, needToList } from "../rights.ts";

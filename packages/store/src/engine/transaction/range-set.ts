@@ -1,4 +1,4 @@
-import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { afterAllKeys, compareKeys, type Key, keyAfter } from "../table.ts";
 
 /** The keys from `start` (included) to `end` (excluded). */

@@ -1,4 +1,4 @@
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { collectionNameMax, reservationLimits } from "../../config.ts";
 import { defineWrite, keyLayout, type WriteOperation } from "../operation.ts";
 import { need } from "../rights.ts";

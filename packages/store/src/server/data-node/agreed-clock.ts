@@ -1,4 +1,5 @@
-import { type Clock, Deadline, every, type PeerId } from "@mosaik/primitives";
+import type { Clock, PeerId } from "@mosaik/primitives";
+import { Deadline, every } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { clockRate, clockRoundMs, dataNodeDialTimeoutMs } from "../../config.ts";
 import type { Stamp } from "../../engine/commands.ts";

@@ -1,4 +1,5 @@
-import { isMosaikError, MosaikError, OncePerTurn } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import {
   bookkeepingBytes,

@@ -1,5 +1,5 @@
 import { isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
-import { ByteReader } from "@mosaik/primitives/binary";
+import { ByteReader } from "@mosaik/primitives/internal";
 import { type Gate, missingGrant, type TicketLimits } from "@mosaik/transport";
 import {
   type CheckedFrame,

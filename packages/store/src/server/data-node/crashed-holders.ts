@@ -1,6 +1,7 @@
-import { every, isMosaikError, type PeerId } from "@mosaik/primitives";
+import { isMosaikError, type PeerId } from "@mosaik/primitives";
+import { every } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { wasRefused } from "@mosaik/transport/advanced";
+import { wasRefused } from "@mosaik/transport/internal";
 import { crashCheck } from "../../config.ts";
 import { keyspaceProtocol } from "../../engine/wire.ts";
 import type { LeaseTimers, TimedHolder } from "./lease-timers.ts";

@@ -8,10 +8,10 @@ import {
   type JoinOptions,
   type LogStorage,
   type MachineDefinition,
-  peerOf,
 } from "@mosaik/groups";
-import { type LogFacts, OncePerTurn } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { peerOf } from "@mosaik/groups/internal";
+import type { LogFacts } from "@mosaik/primitives";
+import { layout, OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import type { LocalReader } from "../../client/local-readers.ts";
 import { dataNodeOffer, nodesOffering, spaceOffer } from "../../client/offers.ts";

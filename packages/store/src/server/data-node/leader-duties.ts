@@ -1,4 +1,5 @@
-import { backoffMs, type Timer } from "@mosaik/primitives";
+import type { Timer } from "@mosaik/primitives";
+import { backoffMs } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { clockRoundMs, frameWritesMax, recordOverheadBytes, retryBackoff } from "../../config.ts";
 import { type Stamp, splitParts } from "../../engine/commands.ts";

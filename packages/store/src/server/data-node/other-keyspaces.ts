@@ -1,14 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { GroupStatus } from "@mosaik/groups";
-import {
-  abortable,
-  Deadline,
-  type Digest,
-  digest,
-  every,
-  type PeerId,
-  type Timer,
-} from "@mosaik/primitives";
+import { type Digest, digest, type PeerId, type Timer } from "@mosaik/primitives";
+import { abortable, Deadline, every } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { dataNodeOffer, spaceOffer } from "../../client/offers.ts";
 import {

@@ -1,4 +1,5 @@
-import { type Clock, type PeerId, TokenBucket } from "@mosaik/primitives";
+import type { Clock, PeerId } from "@mosaik/primitives";
+import { TokenBucket } from "@mosaik/primitives/internal";
 import { peerLimits } from "../../config.ts";
 import { RequestRate } from "./request-rate.ts";
 import type { Standing } from "./turns.ts";

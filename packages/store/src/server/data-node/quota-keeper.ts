@@ -1,4 +1,5 @@
-import { backoffMs, formatBytes, type Timer } from "@mosaik/primitives";
+import type { Timer } from "@mosaik/primitives";
+import { backoffMs, formatBytes } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { quotaCalmShare, retryBackoff } from "../../config.ts";
 import type { OtherSpace } from "../../engine/head.ts";

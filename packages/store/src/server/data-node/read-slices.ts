@@ -1,4 +1,5 @@
-import { type Clock, OncePerTurn } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
 import { readSliceMs } from "../../config.ts";
 
 /**

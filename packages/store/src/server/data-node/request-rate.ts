@@ -1,4 +1,5 @@
-import { type Clock, type Timer, TokenBucket } from "@mosaik/primitives";
+import type { Clock, Timer } from "@mosaik/primitives";
+import { TokenBucket } from "@mosaik/primitives/internal";
 
 /** Holds the reads or the writes of a peer to the rate in its tickets. A second's worth may come at once. */
 export class RequestRate {

@@ -1,15 +1,12 @@
 import type { Discovery } from "@mosaik/discovery";
 import { GroupKey, type Groups } from "@mosaik/groups";
+import { digest, encodeId, MosaikError, type NetworkId } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
   checkType,
-  digest,
-  encodeId,
-  MosaikError,
-  type NetworkId,
   type OptionNames,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { missingGrant, type ServiceContext, type ServiceFactory } from "@mosaik/transport";
 import { localReaders } from "../../client/local-readers.ts";
 import { quotaBytesMin, servedSpacesMax } from "../../config.ts";

@@ -1,5 +1,5 @@
-import { invariant } from "@mosaik/primitives";
-import { withFacts } from "@mosaik/transport/advanced";
+import { invariant } from "@mosaik/primitives/internal";
+import { withFacts } from "@mosaik/transport/internal";
 import { quotaBytesDefault } from "../../config.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import type { Reporter } from "../diagnostics/reporter.ts";

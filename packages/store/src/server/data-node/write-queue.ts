@@ -1,5 +1,5 @@
-import { type Clock, equalBytes, TokenBucket } from "@mosaik/primitives";
-import { ByteReader } from "@mosaik/primitives/binary";
+import type { Clock } from "@mosaik/primitives";
+import { ByteReader, equalBytes, TokenBucket } from "@mosaik/primitives/internal";
 import { peerLimits } from "../../config.ts";
 import type { CommandResult, FrameFailure, WriteFrame } from "../../engine/commands.ts";
 import { renewLeases } from "../../engine/lock/lease-operations.ts";

@@ -1,4 +1,4 @@
-import { every } from "@mosaik/primitives";
+import { every } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { metricsIntervalMs } from "../../config.ts";
 import { unlessEngineFails } from "../../engine/engine.ts";

@@ -1,4 +1,4 @@
-import { defineSection } from "@mosaik/transport/advanced";
+import { defineSection } from "@mosaik/transport";
 import * as v from "valibot";
 import { servedSpacesMax } from "../../config.ts";
 import { movePhases } from "../../engine/spaces/move.ts";

@@ -5,8 +5,15 @@
  * @module
  */
 
-import { concatBytes, formatBytes, MosaikError } from "@mosaik/primitives";
-import { ByteReader, type Layout, layout, writeBytes } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import {
+  ByteReader,
+  concatBytes,
+  formatBytes,
+  type Layout,
+  layout,
+  writeBytes,
+} from "@mosaik/primitives/internal";
 import { collectionNameMax, moveLimits, pageEntriesMax } from "../../config.ts";
 import {
   type CollectionInfo,

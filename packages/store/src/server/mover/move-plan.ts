@@ -1,4 +1,5 @@
-import { checkOptions, checkType, MosaikError, type OptionNames } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { checkCollectionName } from "../../client/definition.ts";
 import { nameKey } from "../../client/lock/names.ts";

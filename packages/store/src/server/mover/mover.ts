@@ -1,4 +1,5 @@
-import { backoffMs, checkInteger, isMosaikError, MosaikError, sleep } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { backoffMs, checkInteger, sleep } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { SpaceClient } from "../../client/space-client.ts";
 import { moveBackoff, moveDrainMsDefault, moveLimits, movePollMs } from "../../config.ts";

@@ -6,7 +6,7 @@
  */
 
 import { MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { moveLimits } from "../../config.ts";
 import { lockCollections } from "../../engine/lock/operations.ts";
 import {

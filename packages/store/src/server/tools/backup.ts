@@ -1,4 +1,4 @@
-import { peekSnapshot } from "@mosaik/groups";
+import { peekSnapshot } from "@mosaik/groups/internal";
 import type { Head } from "../../engine/head.ts";
 import { readChunk } from "../../engine/snapshot.ts";
 import { spaceOfMachine } from "../../engine/spaces/machine-names.ts";

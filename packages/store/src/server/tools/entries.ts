@@ -1,4 +1,5 @@
-import { checkInteger, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { checkInteger } from "@mosaik/primitives/internal";
 import type { WaitOptions } from "../../client/client.ts";
 import { RemoteTable } from "../../collections/collection/remote-table.ts";
 import { sliceList } from "../../collections/list/operations.ts";

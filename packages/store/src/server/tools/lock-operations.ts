@@ -1,5 +1,4 @@
-import { invariant } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { invariant, layout } from "@mosaik/primitives/internal";
 import {
   leaseIdLayout,
   leasePrefix,

@@ -1,4 +1,4 @@
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { countItems } from "../../collections/priority-queue/operations.ts";
 import { lookUpCollection } from "../../engine/common-operations.ts";
 import {

@@ -1,4 +1,10 @@
-import { checkInteger, checkOptions, checkType, inBatches, waitOptions } from "@mosaik/primitives";
+import {
+  checkInteger,
+  checkOptions,
+  checkType,
+  inBatches,
+  waitOptions,
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { collectionNameMax } from "../../config.ts";
 import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";

@@ -1,16 +1,13 @@
+import { type Codec, isMosaikError, type Schema, type SchemaOption } from "@mosaik/primitives";
 import {
-  type Codec,
   checkDefineArguments,
   checkInteger,
   checkOptions,
   checkSchemas,
   checkType,
   inSpan,
-  isMosaikError,
   type OptionNames,
-  type Schema,
-  type SchemaOption,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import {
   type CollectionDefinition,

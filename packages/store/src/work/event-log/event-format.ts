@@ -1,15 +1,12 @@
+import { type Codec, MosaikError, type Schema, type SpanDescription } from "@mosaik/primitives";
 import {
   type BatchLimits,
-  type Codec,
   checkInteger,
   checkOptions,
   checkType,
-  MosaikError,
   messagingSpan,
   type OptionNames,
-  type Schema,
-  type SpanDescription,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { decodeKey } from "../../engine/encoding/key-format.ts";
 import { Values } from "../../engine/encoding/values.ts";
 import type { Key } from "../../engine/table.ts";

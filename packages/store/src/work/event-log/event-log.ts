@@ -1,5 +1,12 @@
-import { checkOptions, checkType, inBatches, inSpan, waitOptions } from "@mosaik/primitives";
-import type { Recorder, Recording } from "@mosaik/streams";
+import {
+  checkOptions,
+  checkType,
+  inBatches,
+  inSpan,
+  waitOptions,
+} from "@mosaik/primitives/internal";
+import type { Recorder } from "@mosaik/streams";
+import type { Recording } from "@mosaik/streams/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import { withSpanContext } from "../jobs/spans.ts";

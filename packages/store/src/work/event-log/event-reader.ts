@@ -1,14 +1,5 @@
-import {
-  checkOptions,
-  checkType,
-  condition,
-  isMosaikError,
-  type MosaikError,
-  onAbort,
-  WatchSource,
-  waitOptions,
-} from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { condition, isMosaikError, type MosaikError, WatchSource } from "@mosaik/primitives";
+import { checkOptions, checkType, layout, onAbort, waitOptions } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { ReadResult } from "../../engine/requests.ts";

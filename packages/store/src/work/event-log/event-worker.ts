@@ -5,7 +5,7 @@ import {
   invariant,
   messagingSpan,
   type OptionNames,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { runTransaction } from "../../client/transaction/transaction.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";

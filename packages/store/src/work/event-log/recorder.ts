@@ -1,16 +1,14 @@
+import { condition, digest, type PeerId, WatchSource } from "@mosaik/primitives";
 import {
   backoffMs,
-  condition,
   detached,
-  digest,
   inBatches,
   invariant,
-  type PeerId,
   sleep,
-  WatchSource,
   waitAtMost,
-} from "@mosaik/primitives";
-import type { Delivery, Recorder, Recording, RecordingGap } from "@mosaik/streams";
+} from "@mosaik/primitives/internal";
+import type { Delivery, Recorder, RecordingGap } from "@mosaik/streams";
+import type { Recording } from "@mosaik/streams/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { encodeKey } from "../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";

@@ -1,14 +1,12 @@
+import type { Codec, Schema, SchemaOption } from "@mosaik/primitives";
 import {
-  type Codec,
   checkDefineArguments,
   checkInteger,
   checkOptions,
   checkSchemas,
   checkType,
   type OptionNames,
-  type Schema,
-  type SchemaOption,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionDefinition, checkCollectionName } from "../../client/definition.ts";
 import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";

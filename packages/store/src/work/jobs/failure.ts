@@ -1,4 +1,4 @@
-import { checkOptions, type OptionNames, summarizeValue } from "@mosaik/primitives";
+import { checkOptions, type OptionNames, summarizeValue } from "@mosaik/primitives/internal";
 import { queueLimits } from "./queue/operations/limits.ts";
 import { checkDueTime } from "./queue/settings.ts";
 

@@ -1,4 +1,4 @@
-import { encodeHex, encodeUtf8, sha256 } from "@mosaik/primitives";
+import { encodeHex, encodeUtf8, sha256 } from "@mosaik/primitives/internal";
 
 /** Derives a key for other systems from the strings and numbers that identify a piece of work. */
 export function idempotencyKeyOf(identity: readonly unknown[]): string {

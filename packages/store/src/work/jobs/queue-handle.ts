@@ -1,12 +1,11 @@
+import { isMosaikError, type Schema } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
   checkType,
   inSpan,
-  isMosaikError,
-  type Schema,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { decodeKey, encodeKey } from "../../engine/encoding/key-format.ts";
 import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";

@@ -1,4 +1,5 @@
-import { messagingSpan, type Span, type SpanDescription } from "@mosaik/primitives";
+import type { Span, SpanDescription } from "@mosaik/primitives";
+import { messagingSpan } from "@mosaik/primitives/internal";
 
 /** The spans of a queue. */
 export interface QueueSpans {

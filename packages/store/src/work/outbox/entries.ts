@@ -1,5 +1,5 @@
-import { checkOptions, fail, ok, type Result, type Span } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { fail, ok, type Result, type Span } from "@mosaik/primitives";
+import { checkOptions, type Layout, layout } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { checkCollectionName } from "../../client/definition.ts";
 import { collectionNameMax } from "../../config.ts";

@@ -11,15 +11,14 @@
  * @module
  */
 
+import { digest, isMosaikError, MosaikError } from "@mosaik/primitives";
 import {
   concatBytes,
-  digest,
   inBatches,
-  isMosaikError,
+  type Layout,
+  layout,
   looksTheSame,
-  MosaikError,
-} from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import {
   addEntries,

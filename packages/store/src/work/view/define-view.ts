@@ -1,12 +1,10 @@
+import { type Codec, type PeerId, superjsonCodec } from "@mosaik/primitives";
 import {
-  type Codec,
   checkDefineArguments,
   checkInteger,
   checkType,
   type OptionNames,
-  type PeerId,
-  superjsonCodec,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { StreamDefinition } from "@mosaik/streams";
 import type { EventLogDefinition } from "../event-log/define-event-log.ts";
 import type { EventInfo } from "../event-log/event-api.ts";

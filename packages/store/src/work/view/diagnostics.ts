@@ -1,4 +1,4 @@
-import { defineSection } from "@mosaik/transport/advanced";
+import { defineSection } from "@mosaik/transport";
 import * as v from "valibot";
 
 const text = v.pipe(v.string(), v.maxLength(512));

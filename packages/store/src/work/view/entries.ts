@@ -1,5 +1,5 @@
-import { checkType, detached } from "@mosaik/primitives";
-import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import { checkType, detached } from "@mosaik/primitives/internal";
+import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { compareKeys } from "../../engine/table.ts";
 import type { ViewDefinition } from "./define-view.ts";
 

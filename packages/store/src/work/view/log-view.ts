@@ -1,13 +1,11 @@
+import { type Condition, isMosaikError, MosaikError } from "@mosaik/primitives";
 import {
-  type Condition,
   checkInteger,
   checkOptions,
   copyValue,
-  isMosaikError,
-  MosaikError,
   sleep,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { call } from "../../engine/operation.ts";
 import type { LoggedEvent } from "../event-log/event-api.ts";

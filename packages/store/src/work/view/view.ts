@@ -1,13 +1,6 @@
-import {
-  type Condition,
-  checkOptions,
-  condition,
-  type MosaikError,
-  OncePerTurn,
-  WatchSource,
-  waitOptions,
-} from "@mosaik/primitives";
-import type { KeyRange } from "@mosaik/primitives/sorted-tree";
+import { type Condition, condition, type MosaikError, WatchSource } from "@mosaik/primitives";
+import { checkOptions, OncePerTurn, waitOptions } from "@mosaik/primitives/internal";
+import type { KeyRange } from "@mosaik/primitives/internal/sorted-tree";
 import type { ServiceContext } from "@mosaik/transport";
 import type { WaitOptions } from "../../client/client.ts";
 import { watchedKeysMax } from "./config.ts";

@@ -1,4 +1,5 @@
-import { checkDefinition, checkOptions, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { checkDefinition, checkOptions } from "@mosaik/primitives/internal";
 import type { Streams } from "@mosaik/streams";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../client/client.ts";

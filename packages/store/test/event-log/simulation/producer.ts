@@ -1,4 +1,5 @@
-import { isMosaikError, sleep } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
 import type { Appended, EventLog } from "../../../src/work/event-log/index.ts";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";

@@ -1,4 +1,4 @@
-import { sleep } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
 import { defineStream } from "@mosaik/streams";
 import { z } from "zod";

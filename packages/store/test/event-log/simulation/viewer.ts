@@ -1,4 +1,5 @@
-import { isMosaikError, sleep } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
 import { defineView, type LogView } from "../../../src/work/view/index.ts";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";

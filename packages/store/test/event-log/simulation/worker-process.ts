@@ -1,4 +1,4 @@
-import { sleep } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { Process, Program } from "@mosaik/simulator";
 import type { EventRun } from "../../../src/work/event-log/index.ts";
 import { type JobWorker, PermanentError, RetryLaterError } from "../../../src/work/jobs/index.ts";

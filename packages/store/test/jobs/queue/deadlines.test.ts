@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineQueue, type JobRun, queueLimits } from "../../../src/work/jobs/index.ts";
+import { queueLimits } from "../../../src/internal.ts";
+import { defineQueue, type JobRun } from "../../../src/work/jobs/index.ts";
 import { collect, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
 
 it("a job fails at its deadline without a worker, counted from when it is due", () =>

@@ -1,7 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { groups } from "@mosaik/groups";
 import { diagnostics } from "@mosaik/transport";
-import { MetricsSection } from "@mosaik/transport/advanced";
+import { MetricsSection } from "@mosaik/transport/internal";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { dataNode } from "../../../src/server/data-node/service.ts";

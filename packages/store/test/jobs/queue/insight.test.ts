@@ -3,13 +3,12 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../../src/collections/map/map.ts";
+import { queueLimits, signalsOf } from "../../../src/internal.ts";
 import {
   defineSignal,
   type JobFilter,
   PermanentError,
   type Queue,
-  queueLimits,
-  signalsOf,
 } from "../../../src/work/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import { lowerLimits } from "../../lower-limits.ts";

@@ -1,6 +1,6 @@
 // The bounds of what a queue remembers. Reaching them would take a whole node a day, or a thousand workers.
 
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import { memoryEngine } from "../../../src/engine/engine.ts";
 import { Store } from "../../../src/engine/store.ts";

@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import { queueLimits } from "../../../src/internal.ts";
 import {
   defineQueue,
   defineSignal,
   type JobRun,
   PermanentError,
   type Queue,
-  queueLimits,
 } from "../../../src/work/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
 import { entriesOf, hang, numbers, withQueue } from "../setup.ts";

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { describe, expect, test } from "vitest";
 import { countEntries } from "../../../src/engine/common-operations.ts";
 import { leasesCollection } from "../../../src/engine/lock/lease-operations.ts";
-import { call, getEntry } from "../../../src/index.ts";
+import { call, getEntry } from "../../../src/internal.ts";
 import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { queueKeys } from "../../../src/work/jobs/queue/operations/queue-keys.ts";
 import { fireSchedule } from "../../../src/work/jobs/schedule/firing-operations.ts";

@@ -1,4 +1,5 @@
-import { createLogger, sleep } from "@mosaik/primitives";
+import { createLogger } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import { describe, expect, test } from "vitest";
 import type { ScheduledRun, ScheduledRunOptions } from "../../../src/index.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../../cluster.ts";

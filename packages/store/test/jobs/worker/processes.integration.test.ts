@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { discovery } from "@mosaik/discovery";
 import { groups } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
-import { createProcessReaper } from "@mosaik/testing/processes";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { expect, it, onTestFinished } from "vitest";

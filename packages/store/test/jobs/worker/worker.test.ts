@@ -1,5 +1,6 @@
 import { runInNewContext } from "node:vm";
-import { InMemoryMeter, type Metric } from "@mosaik/primitives";
+import type { Metric } from "@mosaik/primitives";
+import { InMemoryMeter } from "@mosaik/primitives/internal";
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import type { ChangeListener } from "../../../src/client/subscriptions.ts";

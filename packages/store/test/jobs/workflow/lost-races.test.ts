@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineSignal, queueLimits } from "../../../src/work/jobs/index.ts";
+import { queueLimits } from "../../../src/internal.ts";
+import { defineSignal } from "../../../src/work/jobs/index.ts";
 import { withQueue } from "../setup.ts";
 import { Approval, refuse } from "./handlers.ts";
 

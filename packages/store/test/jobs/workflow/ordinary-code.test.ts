@@ -1,10 +1,10 @@
 import { isMosaikError, type MosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import { queueLimits } from "../../../src/internal.ts";
 import {
   defineSignal,
   type JobRun,
-  queueLimits,
   RetryLaterError,
   type Step,
 } from "../../../src/work/jobs/index.ts";

@@ -1,4 +1,5 @@
-import { isMosaikError, type LogFacts, sleep } from "@mosaik/primitives";
+import { isMosaikError, type LogFacts } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { Process, Program, Simulation } from "@mosaik/simulator";
 import type { RegisterInput } from "@mosaik/testing";
 import type { Journal } from "../../simulation/journal.ts";

@@ -1,4 +1,5 @@
-import { isMosaikError, sleep } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type {
   Conditions,
   Machine,

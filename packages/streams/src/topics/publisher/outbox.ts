@@ -1,5 +1,6 @@
-import { BufferPool, type Clock, OncePerTurn, type SharedBuffer } from "@mosaik/primitives";
-import { frameHeaderBytes, itemCost, SendCredit } from "@mosaik/transport/advanced";
+import type { Clock } from "@mosaik/primitives";
+import { BufferPool, OncePerTurn, type SharedBuffer } from "@mosaik/primitives/internal";
+import { frameHeaderBytes, itemCost, SendCredit } from "@mosaik/transport/internal";
 import { batchSizes, bufferedOverheadBytes, windowBytes } from "../config.ts";
 import { messageFrameBytesMax, writeMessageFrame } from "../frames.ts";
 import { type LinkMessage, type TopicLink, TopicProtocol } from "../wire.ts";

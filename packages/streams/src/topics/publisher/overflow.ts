@@ -1,4 +1,5 @@
-import { formatBytes, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives/internal";
 import { bufferedOverheadBytes } from "../config.ts";
 
 /** An encoded message. */

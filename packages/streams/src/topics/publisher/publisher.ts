@@ -1,15 +1,8 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import {
-  type Counter,
-  detached,
-  MosaikError,
-  OncePerTurn,
-  type PeerId,
-  type Timer,
-  waitAtMost,
-} from "@mosaik/primitives";
+import { type Counter, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
+import { detached, OncePerTurn, waitAtMost } from "@mosaik/primitives/internal";
 import type { CloseReason } from "@mosaik/transport";
-import { itemCost } from "@mosaik/transport/advanced";
+import { itemCost } from "@mosaik/transport/internal";
 import { backlogBytes, blockedMs, drainMs, registrarCount, turnBytes } from "../config.ts";
 import { type PublishedTopic, topicsMetrics } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";

@@ -1,7 +1,8 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { BoundedQueue, inBatches, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { BoundedQueue, inBatches } from "@mosaik/primitives/internal";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
-import { itemCost } from "@mosaik/transport/advanced";
+import { itemCost } from "@mosaik/transport/internal";
 import {
   backlogBytes,
   interestBytesMax,

@@ -1,4 +1,5 @@
-import { type Clock, OncePerTurn } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
 import { type EncodedMessage, memoryOfMessage } from "../publisher/overflow.ts";
 
 /** The messages that wait for the reader of one subscription. */

@@ -1,7 +1,9 @@
-import { LinkSupervisor, type PeerEntry, type PeerInfo } from "@mosaik/discovery";
-import { encodeId, inBatches, type PeerId, type Timer } from "@mosaik/primitives";
+import type { PeerEntry, PeerInfo } from "@mosaik/discovery";
+import { LinkSupervisor } from "@mosaik/discovery/internal";
+import { encodeId, type PeerId, type Timer } from "@mosaik/primitives";
+import { inBatches } from "@mosaik/primitives/internal";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
-import { framesCost, ReceiveCredit } from "@mosaik/transport/advanced";
+import { framesCost, ReceiveCredit } from "@mosaik/transport/internal";
 import { deniedSubjectsMax, relinkBackoff, transferBytes, windowBytes } from "../config.ts";
 import type { SubscribedTopic } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";

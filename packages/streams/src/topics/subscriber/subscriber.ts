@@ -1,12 +1,6 @@
 import type { Catalog } from "@mosaik/discovery";
-import {
-  type Counter,
-  detached,
-  type Gauge,
-  OncePerTurn,
-  type PeerId,
-  type Timer,
-} from "@mosaik/primitives";
+import type { Counter, Gauge, PeerId, Timer } from "@mosaik/primitives";
+import { detached, OncePerTurn } from "@mosaik/primitives/internal";
 import { type SubscribedTopic, topicsMetrics } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";
 import { limitPeerWait, type MayAnswer } from "../peer-wait.ts";

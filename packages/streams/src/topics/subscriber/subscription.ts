@@ -1,4 +1,5 @@
-import { detached, inspectable, isPromise, onAbort, type PeerId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
+import { detached, inspectable, isPromise, onAbort } from "@mosaik/primitives/internal";
 import type { TopicFormat } from "../define-topic.ts";
 import { topicsMetrics } from "../diagnostics.ts";
 import { grantFor } from "../rights.ts";

@@ -1,4 +1,5 @@
-import { type Codec, isMosaikError, ok, sleep } from "@mosaik/primitives";
+import { type Codec, isMosaikError, ok } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { Dice, Process, Program, Simulation } from "@mosaik/simulator";
 import {
   definePresence,

@@ -1,4 +1,4 @@
-import { concatBytes, encodeHex } from "@mosaik/primitives";
+import { concatBytes, encodeHex } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { BacklogLimit, type FrameSocket, frameTypes, YamuxReader, YamuxWriter } from "./frames.ts";

@@ -1,4 +1,5 @@
-import { type Clock, microtasks, OncePerTurn } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
+import { microtasks, OncePerTurn } from "@mosaik/primitives/internal";
 import { pieceBytesMax } from "../options.ts";
 
 /** The length of the header of a frame: version, type, flags (16 bits), stream and length (32 bits each). */

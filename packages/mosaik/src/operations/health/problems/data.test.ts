@@ -1,4 +1,4 @@
-import type { DataNodeReport } from "@mosaik/store";
+import type { DataNodeReport } from "@mosaik/store/internal";
 import { expect, test } from "vitest";
 import { spaceOffer } from "../../../../../store/src/client/offers.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";

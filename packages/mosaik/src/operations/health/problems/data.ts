@@ -1,5 +1,5 @@
-import { formatBytes } from "@mosaik/primitives";
-import { defaultSpace } from "@mosaik/store";
+import { formatBytes } from "@mosaik/primitives/internal";
+import { defaultSpace } from "@mosaik/store/internal";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { type ObservedSpace, spacesOffered } from "../../snapshot/spaces.ts";

@@ -1,4 +1,4 @@
-import { defaultSpace, spaceOfMachine } from "@mosaik/store";
+import { defaultSpace, spaceOfMachine } from "@mosaik/store/internal";
 import type { ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
 import { countOf, formatCatchUp, formatMargin, listOf } from "../format.ts";

@@ -1,4 +1,4 @@
-import type { DataNodeReport } from "@mosaik/store";
+import type { DataNodeReport } from "@mosaik/store/internal";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { formatSpan, listOf } from "../format.ts";
 import { type FoundProblem, found } from "../problem.ts";

@@ -1,4 +1,4 @@
-import { givenName } from "@mosaik/primitives";
+import { givenName } from "@mosaik/primitives/internal";
 import { driftMs, noticeMs } from "../../config.ts";
 import type { DisappearedNode } from "../../snapshot/disappeared.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";

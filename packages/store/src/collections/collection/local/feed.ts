@@ -1,4 +1,5 @@
-import { backoffMs, isMosaikError, onAbort, sleep } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { backoffMs, onAbort, sleep } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { readPage } from "../../../engine/common-operations.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";

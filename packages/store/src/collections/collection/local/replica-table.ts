@@ -1,4 +1,4 @@
-import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import {
   compareKeys,
   counterKey,

@@ -1,11 +1,11 @@
+import { MosaikError } from "@mosaik/primitives";
 import {
   checkOptions,
   Deadline,
   invariant,
-  MosaikError,
   onAbort,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
 import { exists } from "../../../engine/common-operations.ts";
 import { type CollectionRef, call, type ReadOperation } from "../../../engine/operation.ts";

@@ -1,11 +1,5 @@
-import {
-  BoundedQueue,
-  checkInteger,
-  isMosaikError,
-  type MosaikError,
-  type OptionNames,
-  onAbort,
-} from "@mosaik/primitives";
+import { isMosaikError, type MosaikError } from "@mosaik/primitives";
+import { BoundedQueue, checkInteger, type OptionNames, onAbort } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";

@@ -19,7 +19,7 @@ const modelLimits: DiskLimits = { blockBytes: 256, cacheBytes: 2_048, verifiedBy
  * ```ts
  * import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
  * import { dataNode } from "@mosaik/store";
- * import { modelEngine } from "@mosaik/store/memory";
+ * import { modelEngine } from "@mosaik/store/internal/memory";
  *
  * const storage = memoryStorage({ disk: new MemoryDisk() });
  * const service = dataNode({ founders: 3, storage, engine: modelEngine });

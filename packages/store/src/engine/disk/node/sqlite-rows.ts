@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync } from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import { MosaikError } from "@mosaik/primitives";
-import { executeSql, loadSqlite } from "@mosaik/primitives/storage/node";
+import { executeSql, loadSqlite } from "@mosaik/primitives/internal/node";
 import { countRead } from "@mosaik/primitives/system";
 import { afterAllKeys, type Key, writeKey } from "../../table.ts";
 import { damaged, type RowChange, type RowReader, type RowStore } from "../row-store.ts";

@@ -12,8 +12,8 @@
  * @module
  */
 
-import { hashText, invariant, MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import { hashText, invariant, layout } from "@mosaik/primitives/internal";
 import { reserveRetryMs } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";

@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import {
   type AnyOperation,

@@ -13,8 +13,8 @@
  * @module
  */
 
-import { invariant, MosaikError, traceBytesMax } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import { invariant, type Layout, layout, traceBytesMax } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../engine/encoding/key-format.ts";
 import {
   counterKey,

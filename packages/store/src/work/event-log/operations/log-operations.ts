@@ -1,5 +1,4 @@
-import { inBatches, traceBytesMax } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { inBatches, type Layout, layout, traceBytesMax } from "@mosaik/primitives/internal";
 import { pageEntriesMax } from "../../../config.ts";
 import { type Page, pageLayout, pageOf } from "../../../engine/common-operations.ts";
 import {

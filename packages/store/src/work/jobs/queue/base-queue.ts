@@ -5,7 +5,7 @@ import {
   inBatches,
   inSpan,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
 import { type CollectionRef, call, type Operation } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";

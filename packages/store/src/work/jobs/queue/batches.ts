@@ -1,4 +1,4 @@
-import type { BatchLimits } from "@mosaik/primitives";
+import type { BatchLimits } from "@mosaik/primitives/internal";
 import { jobBatchBytes } from "../config.ts";
 import { queueLimits } from "./operations/limits.ts";
 

@@ -1,4 +1,5 @@
-import { abortable, type MosaikError } from "@mosaik/primitives";
+import type { MosaikError } from "@mosaik/primitives";
+import { abortable } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";

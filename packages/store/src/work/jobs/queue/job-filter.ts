@@ -1,4 +1,4 @@
-import { checkOptions, checkType, decodeHex, encodeHex } from "@mosaik/primitives";
+import { checkOptions, checkType, decodeHex, encodeHex } from "@mosaik/primitives/internal";
 import { encodedKeyBytesMax } from "../../../config.ts";
 import { encodeKeyPrefix } from "../../../engine/encoding/key-format.ts";
 import { type Key, readKey } from "../../../engine/table.ts";

@@ -1,11 +1,5 @@
-import {
-  type Codec,
-  checkInteger,
-  checkType,
-  MosaikError,
-  type OptionNames,
-  type Schema,
-} from "@mosaik/primitives";
+import { type Codec, MosaikError, type Schema } from "@mosaik/primitives";
+import { checkInteger, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
 import { Values } from "../../../engine/encoding/values.ts";
 import type { Key } from "../../../engine/table.ts";

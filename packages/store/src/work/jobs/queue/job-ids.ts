@@ -1,4 +1,5 @@
-import { type Clock, encodeHex, type Random } from "@mosaik/primitives";
+import type { Clock, Random } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 
 /** The sources from which a new job id is generated. */
 export interface IdSources {

@@ -1,4 +1,5 @@
-import { isMosaikError, sleep } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { Call } from "../../../engine/operation.ts";
 import type { ReadResult } from "../../../engine/requests.ts";

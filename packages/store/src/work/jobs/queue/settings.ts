@@ -1,4 +1,5 @@
-import { backoffMs, checkInteger, checkOptions, checkType, type Random } from "@mosaik/primitives";
+import type { Random } from "@mosaik/primitives";
+import { backoffMs, checkInteger, checkOptions, checkType } from "@mosaik/primitives/internal";
 import { retryDefaults, retryJitter } from "../config.ts";
 import type { JobOptions } from "./job.ts";
 import type { JobSettings } from "./operations/job-record.ts";

@@ -1,4 +1,4 @@
-import { checkOptions, inSpan } from "@mosaik/primitives";
+import { checkOptions, inSpan } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { TransactionExecutor } from "../../../client/definition.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";

@@ -1,4 +1,4 @@
-import { onAbort } from "@mosaik/primitives";
+import { onAbort } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import type { Change } from "../../../engine/wire.ts";

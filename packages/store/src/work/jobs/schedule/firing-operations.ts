@@ -1,5 +1,5 @@
-import { formatIsoTime, invariant, MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import { formatIsoTime, invariant, layout } from "@mosaik/primitives/internal";
 import { scheduleBatch } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import {

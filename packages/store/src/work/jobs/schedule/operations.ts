@@ -2,7 +2,7 @@
 // schedule works out its next step, and commits it on the condition that the record has not changed since.
 
 import { MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { schedulesPerPage } from "../../../config.ts";
 import { pageOf } from "../../../engine/common-operations.ts";
 import {

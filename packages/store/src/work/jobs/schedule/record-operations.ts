@@ -13,8 +13,7 @@
  * @module
  */
 
-import { encodeUtf8 } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { encodeUtf8, type Layout, layout } from "@mosaik/primitives/internal";
 import { cronLengthMax, lockNameBytesMax, scheduleEveryMs } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import { type CollectionRef, collectionLayout, keyLayout } from "../../../engine/operation.ts";

@@ -1,5 +1,6 @@
-import { formatIsoTime, type Logger } from "@mosaik/primitives";
-import { CronTimes } from "@mosaik/primitives/cron";
+import type { Logger } from "@mosaik/primitives";
+import { formatIsoTime } from "@mosaik/primitives/internal";
+import { CronTimes } from "@mosaik/primitives/internal/cron";
 import { scheduleLateMs, scheduleRewindMs } from "../../../config.ts";
 import {
   noNextMs,

@@ -1,4 +1,4 @@
-import { checkInteger, checkOptions, checkType } from "@mosaik/primitives";
+import { checkInteger, checkOptions, checkType } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
 import { nameKey } from "../../../client/lock/names.ts";
 import { cronLengthMax, scheduleEveryMs } from "../../../config.ts";

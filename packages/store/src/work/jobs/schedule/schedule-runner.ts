@@ -1,11 +1,5 @@
-import {
-  abortable,
-  backoffMs,
-  detached,
-  inspectable,
-  isMosaikError,
-  sleep,
-} from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
+import { abortable, backoffMs, detached, inspectable, sleep } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { Leadership } from "../../../client/lock/lock.ts";
 import { clockRoundMs, dialBackoff, scheduleAttemptsMax } from "../../../config.ts";

@@ -1,4 +1,5 @@
-import { createLogger, invariant, type Logger, TokenBucket } from "@mosaik/primitives";
+import { createLogger, type Logger } from "@mosaik/primitives";
+import { invariant, TokenBucket } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import {
   clockRoundMs,

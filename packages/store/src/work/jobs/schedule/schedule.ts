@@ -1,4 +1,9 @@
-import { checkOptions, checkType, type OptionNames, waitOptions } from "@mosaik/primitives";
+import {
+  checkOptions,
+  checkType,
+  type OptionNames,
+  waitOptions,
+} from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { WaitOptions } from "../../../client/client.ts";
 import type { Keyspace } from "../../../client/keyspace.ts";

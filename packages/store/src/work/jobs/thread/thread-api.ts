@@ -10,7 +10,7 @@ import type { JobRun, WorkOptions } from "../worker/worker-api.ts";
  *
  * @example
  * ```ts
- * import type { ThreadRun } from "mosaik/advanced";
+ * import type { ThreadRun } from "mosaik";
  *
  * // The default export of the module that is passed to `queue.work`.
  * function render(month: string, run: ThreadRun): string {

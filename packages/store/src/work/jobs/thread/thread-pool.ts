@@ -1,4 +1,5 @@
-import { backoffMs, inspectable, MosaikError, onAbort, sleep } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { backoffMs, inspectable, onAbort, sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { threadBackoff } from "../config.ts";
 import { PermanentError, RetryLaterError } from "../failure.ts";

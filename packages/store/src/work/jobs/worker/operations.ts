@@ -1,4 +1,4 @@
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { defineWrite, type WriteOperation } from "../../../engine/operation.ts";
 import { change } from "../queue/operations/change.ts";
 import { applyReports, type Report, reportLayout } from "../queue/operations/completing.ts";

@@ -1,4 +1,5 @@
-import { invariant, MosaikError, sleep } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
+import { invariant, sleep } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { readPage } from "../../../engine/common-operations.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";

@@ -1,4 +1,4 @@
-import { summarizeValue } from "@mosaik/primitives";
+import { summarizeValue } from "@mosaik/primitives/internal";
 import type { Key } from "../../../engine/table.ts";
 import { describeFailure, isError } from "../failure.ts";
 import {

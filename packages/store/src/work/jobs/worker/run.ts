@@ -1,11 +1,5 @@
-import {
-  checkType,
-  detached,
-  inspectable,
-  MosaikError,
-  type Span,
-  type Timer,
-} from "@mosaik/primitives";
+import { MosaikError, type Span, type Timer } from "@mosaik/primitives";
+import { checkType, detached, inspectable } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { callAs, currentCaller, RunScope } from "../../../client/run-scope.ts";
 import { runTransaction, type Transaction } from "../../../client/transaction/transaction.ts";

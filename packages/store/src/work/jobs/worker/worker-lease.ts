@@ -1,4 +1,5 @@
-import { isMosaikError, onAbort, type Timer } from "@mosaik/primitives";
+import { isMosaikError, type Timer } from "@mosaik/primitives";
+import { onAbort } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { Lease } from "../../../client/leases.ts";
 import { leaseSafeShare } from "../../../config.ts";

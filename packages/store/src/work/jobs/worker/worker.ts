@@ -1,21 +1,17 @@
+import { condition, isMosaikError, MosaikError, type Timer, WatchSource } from "@mosaik/primitives";
 import {
   backoffMs,
   checkInteger,
   checkOptions,
-  condition,
   detached,
   EventStream,
   inBatches,
-  isMosaikError,
-  MosaikError,
   microtasks,
   OncePerTurn,
   onAbort,
-  type Timer,
-  WatchSource,
   waitAtMost,
   waitOptions,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { WaitOptions } from "../../../client/client.ts";
 import { currentCaller } from "../../../client/run-scope.ts";
 import { call } from "../../../engine/operation.ts";

@@ -1,14 +1,5 @@
-import {
-  backoffMs,
-  checkOptions,
-  type ErrorCode,
-  inSpan,
-  invariant,
-  isMosaikError,
-  MosaikError,
-  type Span,
-  sleep,
-} from "@mosaik/primitives";
+import { type ErrorCode, isMosaikError, MosaikError, type Span } from "@mosaik/primitives";
+import { backoffMs, checkOptions, inSpan, invariant, sleep } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";

@@ -1,4 +1,5 @@
-import { type Clock, waitAtMost } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
+import { waitAtMost } from "@mosaik/primitives/internal";
 import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
 import type { Key } from "../../../engine/table.ts";
 import { interruptedStepLosses, interruptedStepMs } from "../config.ts";

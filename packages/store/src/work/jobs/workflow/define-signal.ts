@@ -1,12 +1,10 @@
+import { MosaikError, type Schema, type SchemaOption } from "@mosaik/primitives";
 import {
   checkDefineArguments,
   checkInteger,
   checkSchemas,
   checkType,
-  MosaikError,
-  type Schema,
-  type SchemaOption,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { Values } from "../../../engine/encoding/values.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 

@@ -1,4 +1,4 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import type { Key } from "../../../engine/table.ts";
 import type { StepRecord } from "./operations/step-layout.ts";
 import type { StepPromise } from "./step-promise.ts";

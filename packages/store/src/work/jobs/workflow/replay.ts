@@ -1,10 +1,5 @@
-import {
-  type Clock,
-  ignoreRejectionsWith,
-  MosaikError,
-  OncePerTurn,
-  type Timer,
-} from "@mosaik/primitives";
+import { type Clock, MosaikError, type Timer } from "@mosaik/primitives";
+import { ignoreRejectionsWith, OncePerTurn } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import { describeFailure, firstLine, isPermanent } from "../failure.ts";
 import { queueLimits } from "../queue/operations/limits.ts";

@@ -1,11 +1,11 @@
+import type { Timer } from "@mosaik/primitives";
 import {
   backoffMs,
   ignoreRejectionsWith,
   invariant,
   OncePerTurn,
   sleep,
-  type Timer,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { RunScope } from "../../../client/run-scope.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";

@@ -1,3 +1,4 @@
+import { isMosaikError, MosaikError, type Span } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
@@ -6,11 +7,8 @@ import {
   ignoreRejectionsWith,
   inSpan,
   inspectable,
-  isMosaikError,
-  MosaikError,
   type OptionNames,
-  type Span,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { callAs, currentCaller, type RunScope } from "../../../client/run-scope.ts";
 import {

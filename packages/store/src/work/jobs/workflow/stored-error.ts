@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, summarizeValue } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8, summarizeValue } from "@mosaik/primitives/internal";
 import { storedErrorLimits } from "../config.ts";
 import { isError } from "../failure.ts";
 

@@ -1,10 +1,10 @@
+import type { Schema } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
   checkType,
   type OptionNames,
-  type Schema,
-} from "@mosaik/primitives";
+} from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import { queueLimits } from "../queue/operations/limits.ts";

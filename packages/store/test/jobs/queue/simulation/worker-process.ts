@@ -1,5 +1,6 @@
 import { inspect } from "node:util";
-import { type LogFacts, sleep } from "@mosaik/primitives";
+import type { LogFacts } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { Dice, Process, Program, Simulation } from "@mosaik/simulator";
 import { z } from "zod";
 import {

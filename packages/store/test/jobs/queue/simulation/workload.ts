@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { isMosaikError } from "@mosaik/primitives";
 import type { FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
-import { type JobOptions, jobStates, type Queue } from "../../../../src/work/jobs/index.ts";
+import { jobStates } from "../../../../src/internal.ts";
+import type { JobOptions, Queue } from "../../../../src/work/jobs/index.ts";
 import { collect } from "../../setup.ts";
 import {
   affects,

@@ -1,4 +1,5 @@
-import { type Clock, isMosaikError, type Random, randomInteger, sleep } from "@mosaik/primitives";
+import { type Clock, isMosaikError, type Random } from "@mosaik/primitives";
+import { randomInteger, sleep } from "@mosaik/primitives/internal";
 import { z } from "zod";
 import {
   defineQueue,

@@ -1,4 +1,5 @@
-import { type Random, randomInteger, sample } from "@mosaik/primitives";
+import type { Random } from "@mosaik/primitives";
+import { randomInteger, sample } from "@mosaik/primitives/internal";
 
 /**
  * What the function of a step or a compensation does. `flaky` throws on its first attempt, and `fails` on all. `broken`

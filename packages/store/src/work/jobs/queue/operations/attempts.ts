@@ -1,4 +1,4 @@
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { counterKey, type Key, type ReadonlyTable, type Table } from "../../../../engine/table.ts";
 import { counterLayout, errorTextLayout } from "./fields.ts";
 import type { JobRecord } from "./job-record.ts";

@@ -1,4 +1,4 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import type { WriteContext } from "../../../../engine/operation.ts";
 import type { Table } from "../../../../engine/table.ts";
 import { assignJobs } from "./assigning.ts";

@@ -15,7 +15,7 @@
  * @module
  */
 
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import { reserveRetryMs } from "../../../../config.ts";
 import {
   counterKey,

@@ -5,7 +5,7 @@
  * @module
  */
 import { MosaikError } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { defineRead, keyLayout, type ReadOperation } from "../../../../engine/operation.ts";
 import {
   counterKey,

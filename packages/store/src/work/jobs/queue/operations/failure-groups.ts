@@ -1,8 +1,7 @@
 // The dead letters of a queue, grouped by their error. A group is counted and indexed as its jobs come and go, so reading
 // the groups costs the same for any number of dead letters.
 
-import { hashText, invariant } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { hashText, invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import {
   counterKey,
   type Key,

@@ -1,4 +1,4 @@
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { type CollectionRef, collectionLayout, keyLayout } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
 import { counterLayout } from "./fields.ts";

@@ -1,6 +1,6 @@
 // The layouts of the fields that several records and operations of a queue share.
 
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import { keyLayout } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";

@@ -2,7 +2,7 @@
 // changed since the write before it, so that sample is exact for the start of every minute in between, and an idle queue
 // needs no timer and no write.
 
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import type { WriteContext } from "../../../../engine/operation.ts";
 import {
   counterKey,

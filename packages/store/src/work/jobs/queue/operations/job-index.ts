@@ -17,8 +17,7 @@
  * @module
  */
 
-import { inBatches, invariant } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { inBatches, invariant, layout } from "@mosaik/primitives/internal";
 import { keyLayout } from "../../../../engine/operation.ts";
 import {
   afterAllKeys,

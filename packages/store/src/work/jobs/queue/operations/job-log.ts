@@ -1,8 +1,7 @@
 // The lines that the handlers of a job have logged. They lie in a few small pages, so that a new line rewrites little, and
 // removing a job deletes few entries.
 
-import { encodeUtf8 } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { encodeUtf8, type Layout, layout } from "@mosaik/primitives/internal";
 import { counterKey, type Key, type ReadonlyTable, type Table } from "../../../../engine/table.ts";
 import { counterLayout, runFields } from "./fields.ts";
 import type { JobRecord } from "./job-record.ts";

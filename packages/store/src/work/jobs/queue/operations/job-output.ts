@@ -5,8 +5,7 @@
  *
  * @module
  */
-import { invariant } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { invariant, layout } from "@mosaik/primitives/internal";
 import type { WriteContext } from "../../../../engine/operation.ts";
 import type { Key, ReadonlyTable, Table } from "../../../../engine/table.ts";
 import { type JobRecord, jobLayout } from "./job-record.ts";

@@ -1,5 +1,4 @@
-import { invariant } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { keyLayout } from "../../../../engine/operation.ts";
 import type { Entry, Key, ReadonlyTable } from "../../../../engine/table.ts";
 import type { Change } from "../../../../engine/wire.ts";

@@ -1,4 +1,4 @@
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { keyLayout } from "../../../../engine/operation.ts";
 import { counterKey, type Key, type Range } from "../../../../engine/table.ts";
 import { counterLayout } from "./fields.ts";

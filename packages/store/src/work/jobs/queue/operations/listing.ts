@@ -1,5 +1,4 @@
-import { invariant } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { pageBytesMax } from "../../../../config.ts";
 import { defineRead, keyLayout, type ReadOperation } from "../../../../engine/operation.ts";
 import {

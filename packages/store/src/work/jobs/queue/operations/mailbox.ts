@@ -11,8 +11,7 @@
  * @module
  */
 
-import { inBatches, invariant } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { inBatches, invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import {
   counterKey,
   type Key,

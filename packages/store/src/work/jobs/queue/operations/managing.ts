@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { defineWrite, keyLayout, type WriteOperation } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
 import { checkRoom } from "./adding.ts";

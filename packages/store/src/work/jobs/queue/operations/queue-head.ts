@@ -1,4 +1,4 @@
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import type { ReadonlyTable } from "../../../../engine/table.ts";
 import { type FeedRecord, feedLayout } from "./feed-record.ts";
 import { counterLayout, durationLayout } from "./fields.ts";

@@ -1,4 +1,4 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import { counterKey, type Key, prefixRange, readCounter, take } from "../../../../engine/table.ts";
 import { queueLimits } from "./limits.ts";
 import { noValue, queueKeys } from "./queue-keys.ts";

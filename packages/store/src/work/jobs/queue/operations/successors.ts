@@ -5,8 +5,7 @@
  *
  * @module
  */
-import { invariant } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { invariant, layout } from "@mosaik/primitives/internal";
 import type { Key, ReadonlyTable, Table } from "../../../../engine/table.ts";
 import { decodeJob, hasEnded, hasStepsInEffect, type JobRecord, jobLayout } from "./job-record.ts";
 import { queueKeys, valueKey } from "./queue-keys.ts";

@@ -1,7 +1,7 @@
 // What people want to know about a worker. It never changes, so it lies outside the record that each report rewrites,
 // and it outlives the worker, so that a job has to store only the number of the worker that has run it.
 
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { counterKey, type Key, type ReadonlyTable, type Table } from "../../../../engine/table.ts";
 import { counterLayout } from "./fields.ts";
 import { queueLimits } from "./limits.ts";

@@ -1,5 +1,5 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { holderOf, leasePrefix } from "../../../../engine/lock/lease-operations.ts";
 import { keyLayout, type Payer, type WriteContext } from "../../../../engine/operation.ts";
 import {

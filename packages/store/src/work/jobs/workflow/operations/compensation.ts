@@ -4,8 +4,7 @@
  *
  * @module
  */
-import { invariant } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import type { ReadonlyTable, Table } from "../../../../engine/table.ts";
 import { counterLayout, errorTextLayout } from "../../queue/operations/fields.ts";
 import type { JobRecord } from "../../queue/operations/job-record.ts";

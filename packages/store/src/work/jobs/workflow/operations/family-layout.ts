@@ -11,7 +11,7 @@
  * @module
  */
 
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type Layout, layout } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../../engine/encoding/key-format.ts";
 import {
   type CollectionRef,

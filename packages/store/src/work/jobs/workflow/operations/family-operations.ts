@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import {
   type CollectionRef,
   defineWrite,

@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { layout } from "@mosaik/primitives/internal";
 import { defineWrite, keyLayout, type WriteOperation } from "../../../../engine/operation.ts";
 import { type Key, keyAfter, prefixRange, take } from "../../../../engine/table.ts";
 import { checkRoom } from "../../queue/operations/adding.ts";

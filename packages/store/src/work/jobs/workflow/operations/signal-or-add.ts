@@ -1,5 +1,5 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import { invariant, layout } from "@mosaik/primitives/internal";
 import { defineWrite, type WriteOperation } from "../../../../engine/operation.ts";
 import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
 import { change } from "../../queue/operations/change.ts";

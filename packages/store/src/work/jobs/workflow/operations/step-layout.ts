@@ -14,8 +14,7 @@
  * @module
  */
 
-import { invariant } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/binary";
+import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../../engine/encoding/key-format.ts";
 import { keyLayout } from "../../../../engine/operation.ts";
 import {

@@ -1,5 +1,5 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { MosaikError } from "@mosaik/primitives";
+import { invariant, layout } from "@mosaik/primitives/internal";
 import { keyLayout, type WriteContext } from "../../../../engine/operation.ts";
 import {
   counterKey,

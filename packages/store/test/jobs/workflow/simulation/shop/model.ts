@@ -1,5 +1,5 @@
 // What a shop may expect of its workflows, stated over the books of each order.
-import { isSameValue } from "@mosaik/primitives";
+import { isSameValue } from "@mosaik/primitives/internal";
 import { lossesMax } from "../model.ts";
 import type { Books } from "./books.ts";
 import { newInvoice } from "./invoices.ts";

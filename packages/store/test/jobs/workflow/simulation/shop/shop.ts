@@ -1,5 +1,6 @@
 // The application: three releases of one workflow, written as people write it.
-import { type Clock, isMosaikError, sleep } from "@mosaik/primitives";
+import { type Clock, isMosaikError } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineMap } from "../../../../../src/index.ts";
