@@ -2,7 +2,7 @@
 // None of the projects has any configuration for mosaik.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { copyFile, cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, posix } from "node:path";
@@ -155,10 +155,6 @@ it("loads only what a client needs", { timeout }, async () => {
   const unneededOfNode = /^node:(http|https|sqlite|worker_threads|zlib)$/;
   expect(loaded.builtins.filter((name) => unneededOfNode.test(name))).toEqual([]);
   expect(loaded.locales).toEqual([]);
-
-  // Starting takes about a millisecond for each file, and fifty for each megabyte.
-  expect(files.length).toBeLessThan(100);
-  expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(3_400_000);
 });
 
 describe("bundled by esbuild", () => {

@@ -27,7 +27,7 @@ export function decodeData<Value = unknown>(bytes: Uint8Array): Value {
 }
 
 /** Why an entry was removed. */
-export type Removal = "deleted" | "expired" | "evicted";
+type Removal = "deleted" | "expired" | "evicted";
 
 /** A change of a collection, as a watch receives it. */
 export type Change =
