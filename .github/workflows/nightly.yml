@@ -28,38 +28,26 @@ jobs:
             run: pnpm verify --mutants
           - name: streams
             run: pnpm sim streams --seeds 20000 --from "$FROM"
-          - name: planted bugs in streams
-            run: pnpm sim streams --planted
           - name: topics and presence
             run: pnpm sim topics --seeds 10000 --from "$FROM"
-          - name: planted bugs in topics and presence
-            run: pnpm sim topics --planted
           - name: web clients
             run: pnpm sim web-clients --seeds 2000 --from "$FROM"
-          - name: planted bugs in web clients
-            run: pnpm sim web-clients --planted
           - name: sessions and caches
-            run: pnpm sim web-stores --seeds 2000 --from "$FROM" && pnpm sim web-stores --planted
+            run: pnpm sim web-stores --seeds 2000 --from "$FROM"
           - name: outbox
-            run: pnpm sim outbox --seeds 1000 --from "$FROM" && pnpm sim outbox --planted
+            run: pnpm sim outbox --seeds 1000 --from "$FROM"
           - name: workflows
             run: pnpm sim workflows --seeds 10000 --from "$FROM"
-          - name: planted bugs in workflows
-            run: pnpm sim workflows --planted
           - name: deploys of a shop
-            run: pnpm sim shop --seeds 2000 --from "$FROM" && pnpm sim shop --planted
+            run: pnpm sim shop --seeds 2000 --from "$FROM"
           - name: event logs
-            run: pnpm sim events --seeds 2000 --from "$FROM" && pnpm sim events --planted
+            run: pnpm sim events --seeds 2000 --from "$FROM"
           - name: all workloads together
             run: pnpm sim all --seeds 1000 --from "$FROM"
-          - name: planted bugs in data, the quota, turns and budgets
-            run: pnpm sim data --planted && pnpm sim quota --planted && pnpm sim greedy --planted && pnpm sim budgets --planted
           - name: competing transactions
-            run: pnpm sim contention --seeds 200 --from "$FROM" && pnpm sim contention --planted
+            run: pnpm sim contention --seeds 200 --from "$FROM"
           - name: a restarted first node
-            run: pnpm sim first-node --seeds 500 --from "$FROM" && pnpm sim first-node --planted
-          - name: planted bugs in streams
-            run: pnpm sim streams --planted
+            run: pnpm sim first-node --seeds 500 --from "$FROM"
           - name: all workloads in processes
             run: go -C tooling/porcupine test && pnpm soak all --minutes 10 --seed "$FROM"
           - name: operations in processes

@@ -1,7 +1,7 @@
 // Runs of many seeds in one process.
 import { getEventListeners } from "node:events";
-import { type Outcome, planSeed, simulate } from "./simulate.ts";
-import type { PlantedBug, Workload } from "./workload.ts";
+import { type Outcome, simulate } from "./simulate.ts";
+import type { Workload } from "./workload.ts";
 
 /** Which seeds to run. */
 export interface Seeds {
@@ -49,40 +49,10 @@ export async function runSeeds(
 }
 
 /**
- * Looks for a planted bug in the seeds in which it can show. It is caught if a model reports a violation in a seed that
- * passes without the bug. An error is not enough, since it would not show that the model works.
- */
-export async function hunt(
-  workloads: readonly Workload[],
-  bug: PlantedBug,
-  { from, count }: Seeds,
-  note: (line: string) => void,
-): Promise<boolean> {
-  const owner = workloads.findIndex(({ plantedBugs }) => plantedBugs.includes(bug));
-  for (let seed = bug.seed ?? from, tried = 0; tried < count; seed++) {
-    const { plans, conditions } = planSeed(workloads, seed);
-    if (bug.needs?.(plans[owner], conditions) === false) continue;
-    tried++;
-    globalThis.plantedBug = bug.name;
-    const [violation] = (await simulateAndForget(workloads, seed)).violations;
-    globalThis.plantedBug = undefined;
-    if (violation === undefined) continue;
-    if (problemsOf(await simulateAndForget(workloads, seed)).length > 0) {
-      note(`seed ${seed} fails even without ${bug.name}`);
-      return false;
-    }
-    note(`caught ${bug.name} after ${tried} seeds, in seed ${seed}: ${violation.slice(0, 160)}`);
-    return true;
-  }
-  note(`MISSED ${bug.name} in ${count} seeds: ${bug.bug}`);
-  return false;
-}
-
-/**
  * A seed leaves its nodes running, and Node.js keeps a combined signal alive for as long as it has a listener. That would
  * keep every seed in memory, about a megabyte each, so this removes the listeners afterwards.
  */
-async function simulateAndForget(workloads: readonly Workload[], seed: number): Promise<Outcome> {
+export async function simulateAndForget(workloads: readonly Workload[], seed: number): Promise<Outcome> {
   const combined: AbortSignal[] = [];
   const { any } = AbortSignal;
   AbortSignal.any = (signals) => {

@@ -1,14 +1,18 @@
+import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { hunt, problemsOf, runSeeds } from "./campaign.ts";
+import { problemsOf, runSeeds } from "./campaign.ts";
+import { hunt, listBugs } from "./hunt.ts";
 import { scenarios } from "./scenarios.ts";
 import { simulate } from "./simulate.ts";
-import type { Workload } from "./workload.ts";
+import type { PlantedBug, Workload } from "./workload.ts";
 
 const usage = `usage: pnpm sim ${[...scenarios.keys()].join("|")} [options]
 
-  --seeds 200 [--from 1]              run many seeds
-  --seed 7 [--trace] [--bug NAME]     run one seed, optionally with a planted bug
-  --planted [--seeds 200] [--bug A,B] check that each planted bug is found within that many seeds`;
+  --seeds 200 [--from 1]  run many seeds
+  --seed 7 [--trace]      run one seed
+  --bug NAME              switch on a planted bug
+
+pnpm sim planted [--bug A,B] [--seeds 200] gives a new seed to each planted bug that its seed no longer shows.`;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const note = (line: string): void => void process.stderr.write(`${line}\n`);
@@ -19,6 +23,7 @@ export async function runScenario(
   args: string[],
   separate: readonly string[],
 ): Promise<number> {
+  if (name === "planted") return (await huntAll(args)) ? 0 : 1;
   const workloads = scenarios.get(name);
   if (workloads !== undefined) return (await run(workloads, args)) ? 0 : 1;
   note(usage);
@@ -35,27 +40,13 @@ async function run(workloads: readonly Workload[], args: string[]): Promise<bool
       from: { type: "string", default: "1" },
       seed: { type: "string" },
       trace: { type: "boolean", default: false },
-      planted: { type: "boolean", default: false },
       bug: { type: "string" },
     },
   });
   const seeds = { from: wholeNumber(values.from), count: wholeNumber(values.seeds) };
   const bugs = workloads.flatMap(({ plantedBugs }) => plantedBugs);
-  const chosenBugs = values.bug?.split(",").map((name) => {
-    const bug = bugs.find((one) => one.name === name);
-    if (bug !== undefined) return bug;
-    throw new RangeError(`"${name}" is none of the bugs ${bugs.map((one) => one.name).join(", ")}`);
-  });
-
-  if (values.planted) {
-    const caught: string[] = [];
-    const missed: string[] = [];
-    for (const bug of chosenBugs ?? bugs)
-      ((await hunt(workloads, bug, seeds, note)) ? caught : missed).push(bug.name);
-    say(JSON.stringify({ caught, missed }));
-    return missed.length === 0;
-  }
-  globalThis.plantedBug = chosenBugs?.[0]?.name;
+  if (values.bug !== undefined) checkBugName(values.bug, bugs);
+  globalThis.plantedBug = values.bug;
   if (values.seed === undefined) {
     const tally = await runSeeds(workloads, seeds, note);
     say(JSON.stringify(tally));
@@ -68,6 +59,31 @@ async function run(workloads: readonly Workload[], args: string[]): Promise<bool
   );
   say(JSON.stringify(outcome));
   return problemsOf(outcome).length === 0;
+}
+
+/** Returns whether every bug was caught. */
+async function huntAll(args: string[]): Promise<boolean> {
+  const { values } = parseArgs({
+    args,
+    options: { seeds: { type: "string", default: "200" }, bug: { type: "string" } },
+  });
+  const all = await listBugs(join(import.meta.dirname, "../../../packages"));
+  const bugs = all.map(({ bug }) => bug);
+  const names = values.bug?.split(",") ?? bugs.map(({ name }) => name);
+  for (const name of names) checkBugName(name, bugs);
+  const caught: string[] = [];
+  const missed: string[] = [];
+  for (const listed of all.filter(({ bug }) => names.includes(bug.name))) {
+    const isCaught = await hunt(listed, wholeNumber(values.seeds), note);
+    (isCaught ? caught : missed).push(listed.bug.name);
+  }
+  say(JSON.stringify({ caught, missed }));
+  return missed.length === 0;
+}
+
+function checkBugName(name: string, bugs: readonly PlantedBug[]): void {
+  if (bugs.some((bug) => bug.name === name)) return;
+  throw new RangeError(`"${name}" is none of the bugs ${bugs.map((bug) => bug.name).join(", ")}`);
 }
 
 function wholeNumber(text: string): number {

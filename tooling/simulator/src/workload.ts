@@ -42,8 +42,8 @@ export interface PlantedBug<Plan = unknown> {
   readonly name: string;
   /** What goes wrong, in a sentence. */
   readonly bug: string;
-  /** Chooses the seeds in which the bug can show. Default: all. */
+  /** Chooses the seeds in which the bug can show, to shorten the search for a new seed. Default: all. */
   needs?(plan: Plan, conditions: Conditions): boolean;
-  /** The first seed to try, for a bug that shows rarely. Default: 1. */
-  readonly seed?: number;
+  /** A seed in which the model catches the bug. A test runs it, and `pnpm sim planted` replaces it if it has drifted. */
+  readonly seed: number;
 }

@@ -13,7 +13,8 @@ interface Mention {
 
 /**
  * A planted bug has the one form that does nothing until the simulator asks for it, and that the build drops. Each is
- * listed in the `planted-bugs.ts` of a workload, and each listed bug is planted.
+ * listed in the `planted-bugs.ts` of a workload, and each listed bug is planted. A package with such a list has the
+ * test that runs its bugs.
  */
 export const plantedBugs: Rule = ({ modules }) => {
   const found: Violation[] = [];
@@ -24,8 +25,13 @@ export const plantedBugs: Rule = ({ modules }) => {
   const planted: Mention[] = [];
   const listed: Mention[] = [];
   for (const module of modules.values()) {
-    if (/\/simulation\/(.+\/)?planted-bugs\.ts$/.test(module.path))
+    const folder = /^(packages\/[^/]+\/test)\/(.+\/)?planted-bugs\.ts$/.exec(module.path)?.[1];
+    if (folder !== undefined) {
       listed.push(...listedIn(module));
+      const test = `${folder}/planted-bugs.integration.test.ts`;
+      if (!modules.has(test))
+        report({ module, node: module.ast }, "no test runs these bugs", `call plantedBugsSuite in ${test}`);
+    }
     if (module.kind === "test" || module.kind === "outside") continue;
     const guards = new Set<ts.Node>();
     visit(module.ast, (node) => {
