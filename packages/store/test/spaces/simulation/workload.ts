@@ -3,6 +3,7 @@ import { defineMap, type Node } from "mosaik";
 import { z } from "zod";
 import { collect } from "../../jobs/setup.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";
+import { lossesMax } from "../../jobs/workflow/simulation/model.ts";
 import { checkExclusion } from "../../simulation/checks.ts";
 import { Journal } from "../../simulation/journal.ts";
 import { checkHistories, checkTimers, checkWrites, tickEveryMs } from "./model.ts";
@@ -121,6 +122,7 @@ class Story implements WorkloadRun {
       await sim.expect(`the schedule of ${tenant.name} goes on`, () =>
         tenant.runs.some(({ id }) => Date.parse(id.slice("tick@".length)) > this.#epochMs + calmAt),
       );
+      await this.#retryLostJobs(tenant);
       const hasRun = (id: string): boolean => tenant.runs.some((run) => run.id === id);
       await sim.expect(`all jobs of ${tenant.name} have run`, () =>
         tenant.writes.jobs.every(({ outcome, value }) => outcome !== "ok" || hasRun(value)),
@@ -155,6 +157,17 @@ class Story implements WorkloadRun {
     const { process } = this.#observer;
     if (process === undefined) throw new Error("the observer of the moves does not run");
     return process.node;
+  }
+
+  /** Faults can cost a job all the runs that it may lose before any handler has seen it. Moves alone must not. */
+  async #retryLostJobs({ name, home }: Tenant): Promise<void> {
+    const { sim } = this.#stage;
+    if (sim.faults.every((fault) => fault.name === "move")) return;
+    await insist(sim, async () => {
+      const jobs = await this.#node.open(defineAll(name, home).jobs);
+      for (const { id, losses } of await collect(jobs.jobs("failed")))
+        if (losses === lossesMax && (await jobs.retry(id))) sim.count("retriedJobs");
+    });
   }
 
   /** Compares what a tenant holds with what was written, and with what its observer has seen. */
