@@ -153,6 +153,15 @@ export class Program {
     this.#stopping.abort();
   }
 
+  /** Reads a key of the book once, beside its roles. */
+  async read(key: string): Promise<void> {
+    if (this.#resting.signal.aborted) return;
+    await this.#record("get", {}, async (draft) => {
+      const book = await this.#openBook();
+      draft.reads = { [`book/${key}`]: (await book.get(key)) ?? null };
+    });
+  }
+
   async #repeat(step: () => Promise<unknown>, until: AbortSignal): Promise<void> {
     while (!until.aborted) {
       await this.#pause(2 * this.#setting.pauseMs);

@@ -20,6 +20,7 @@ import {
   isCopyOf,
   partOf,
 } from "./checks.ts";
+import type { Operation } from "./events.ts";
 import { FinalLog } from "./final-log.ts";
 import { Journal } from "./journal.ts";
 import { drawPlan, type Plan } from "./plan.ts";
@@ -196,6 +197,7 @@ class DataRun implements WorkloadRun {
           if (!process.isAlive) return; // the promises of a dead process still settle
           sim.trace(JSON.stringify(event));
           journal.take(event);
+          if (event.kind === "return") this.#readElsewhere(process, event.operation);
         },
       },
       roles,
@@ -210,6 +212,15 @@ class DataRun implements WorkloadRun {
       },
       ended: (isCrash) => journal.exited(machine.number, sim.now, isCrash),
     };
+  }
+
+  /** A stale read is most likely just after a write was acknowledged, when the followers have yet to apply it. */
+  #readElsewhere(writer: Process, { outcome, writes }: Operation): void {
+    const name = Object.keys(writes).find((one) => one.startsWith("book/register-"));
+    if (outcome !== "ok" || name === undefined) return;
+    const others = this.#playing().filter(({ process }) => process !== writer);
+    for (const { process, program } of others)
+      process.clock.after(0, () => void program.read(name.slice("book/".length)));
   }
 
   /** The players that are alive, or those of them that have a role. */

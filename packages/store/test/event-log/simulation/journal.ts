@@ -6,6 +6,7 @@ import {
   defineEventLog,
   type EventGap,
   type EventInfo,
+  type EventPosition,
   type EventStart,
 } from "../../../src/work/event-log/index.ts";
 import type { Behaviour, GroupName, Plan, Release } from "./plan.ts";
@@ -97,6 +98,8 @@ export class Journal {
   readonly events: EventFacts[] = [];
   /** The events whose offsets are known. */
   readonly log = new Map<number, EventFacts>();
+  /** Where readers have first found each event. A restore may put another event there. */
+  readonly positions = new Map<EventFacts, EventPosition>();
   readonly readings: Reading[] = [];
   /** When somebody learnt that the events before an offset were gone. */
   readonly removals: { readonly before: number; readonly seenAt: number }[] = [];

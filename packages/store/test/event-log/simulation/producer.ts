@@ -52,6 +52,11 @@ export class Producer {
     await Promise.all(calls);
   }
 
+  /** Appends one more event. */
+  appendOne(): Promise<void> {
+    return this.#insist([this.#invent(false, false)]);
+  }
+
   #invent(isInTransaction: boolean, isBulky: boolean): EventFacts {
     const { sim, journal } = this.#stage;
     const { dice } = this.#process;

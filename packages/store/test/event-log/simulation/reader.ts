@@ -2,6 +2,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
 import type { EventLog, EventPosition, EventStart } from "../../../src/work/event-log/index.ts";
+import { collect } from "../../jobs/setup.ts";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";
 import type { EventFacts, Reading, Stage, Value } from "./journal.ts";
 
@@ -61,6 +62,25 @@ export class Reader {
     return bookmark;
   }
 
+  /** Comes back like a reader that was away while a restore replaced its last event. It must be told of the loss. */
+  async resumeAfterReplaced(kept: Bookmark): Promise<void> {
+    const { sim, journal } = this.#stage;
+    const replaced = [...journal.positions].filter(
+      ([event, { offset }]) => (kept.events.get(offset) ?? event) !== event,
+    );
+    for (const [, after] of this.#process.dice.sample(replaced, 3)) {
+      try {
+        await collect(this.#log.read({ start: { after }, follow: false }));
+        sim.violation(`a reader goes on after ${after.offset}, which a restore has replaced`);
+      } catch (error) {
+        // The retention may have passed the position meanwhile.
+        if (isMosaikError(error, "EVENTS_MISSED")) continue;
+        if (!isMosaikError(error, "DATA_LOST")) throw error;
+        sim.count("replacedPositions");
+      }
+    }
+  }
+
   async #read(start: EventStart, follow: boolean, limit: number, bookmark: Bookmark) {
     const { sim, journal } = this.#stage;
     const process = this.#process;
@@ -91,9 +111,11 @@ export class Reader {
     for await (const { value, version, ...info } of events) {
       if (reading.passed === undefined && start === "first") journal.seeRemoval(info.offset);
       reading.beginsWithGap ??= false;
-      bookmark.events.set(info.offset, journal.see(value, info));
+      const event = journal.see(value, info);
+      bookmark.events.set(info.offset, event);
       pass(info.offset, info.offset + 1);
       bookmark.after = { offset: info.offset, version };
+      if (!journal.positions.has(event)) journal.positions.set(event, bookmark.after);
       if (--left === 0) return;
       if (isSlow && dice.chance(0.05)) await sleep(clock, dice.between(0, 2_000));
     }

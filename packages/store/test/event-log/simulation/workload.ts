@@ -98,11 +98,15 @@ class Story implements WorkloadRun {
     const { node } = this.#process;
     const log = await this.#open(this.#process);
     while (this.#producing.length > 0) await Promise.all(this.#producing.splice(0));
+    // Even after a late restore, a new event then has the offset of one that was taken back.
+    if (journal.isRestored) await new Producer(this.#stage, this.#process, log).appendOne();
     await this.#untilDone(log);
     // A gap adds to the lag only once a worker has a slot for it, and all slots may be taken by handlers that hang.
     await sim.sleep(settings.hangMs);
     await this.#untilDone(log);
-    const kept = await insist(sim, () => new Reader(this.#stage, this.#process, log).replay());
+    const reader = new Reader(this.#stage, this.#process, log);
+    const kept = await insist(sim, () => reader.replay());
+    await insist(sim, () => reader.resumeAfterReplaced(kept));
     await new Viewer(this.#stage, this.#process).lookOnce(kept);
     await checkRecording(this.#stage, this.#process);
     const end = await insist(sim, () => log.status());

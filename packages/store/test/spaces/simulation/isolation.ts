@@ -38,6 +38,10 @@ function define(space: string) {
   return {
     Texts: defineMap(`texts-of-${space}`, { schema: z.string(), space }),
     Jobs: defineQueue(`jobs-of-${space}`, { schema: z.number(), space }),
+    /** A client opens one of these in each round, so that it also has to find collections while the harm is fresh. */
+    archives: Array.from({ length: 20 }, (_, at) =>
+      defineMap(`archive-${at}-of-${space}`, { schema: z.string(), space }),
+    ),
   };
 }
 
@@ -64,6 +68,9 @@ class IsolationRun implements WorkloadRun {
       await (await node.open(Texts)).set("first", "");
       await (await node.open(Jobs)).add(0);
     }
+    const archivist = await started(this.#sim.addMachine({ name: "archivist" }));
+    for (const Archive of define(this.#plan.healthy).archives)
+      await (await archivist.node.open(Archive)).set("first", "");
   }
 
   async act(): Promise<void> {
@@ -128,7 +135,7 @@ class IsolationRun implements WorkloadRun {
   async #useHealthy({ node, machine, clock, dice }: Process): Promise<void> {
     const sim = this.#sim;
     const space = this.#plan.healthy;
-    const { Texts, Jobs } = define(space);
+    const { Texts, Jobs, archives } = define(space);
     const timed = async <Value>(what: string, call: () => Promise<Value>, msMax = callMsMax) => {
       const overdue = clock.after(msMax, () =>
         sim.violation(`${what} of the ${machine.name} takes more than ${msMax} ms in ${space}`),
@@ -147,6 +154,8 @@ class IsolationRun implements WorkloadRun {
       await timed("a watched write", () =>
         Promise.all([watch.next(), texts.set(machine.name, `${round}`)]),
       );
+      const Archive = archives[round];
+      if (Archive !== undefined) await timed("open", () => node.open(Archive));
       await timed("a read", () => texts.get(machine.name));
       await timed("a job", async () => jobs.waitFor(await jobs.add(round)), 3 * callMsMax);
       await timed("a transaction", () =>

@@ -124,9 +124,10 @@ const faults = [
 ] as const;
 /**
  * What is done to the processes and their network. A fault of a client hits the worker that has reached the
- * boundary, and `release` replaces all workers with the second release.
+ * boundary, and `release` replaces all workers with the second release. `late-record` holds back what the worker sends,
+ * and lets it arrive while the next run of the job is at the same boundary.
  */
-export type Fault = (typeof faults)[number];
+export type Fault = (typeof faults)[number] | "late-record";
 
 /** A fault that begins when a workflow first reaches a boundary. */
 export interface Strike {
@@ -530,6 +531,11 @@ export function planOf(random: Random, seed: number): Plan {
       sample(random, faults, 1).map((fault) => ({ ...place, fault })),
     ),
   };
+  if (kind === "random" && random.next() < 0.5) {
+    const ends = places.filter(({ boundary }) => boundary.startsWith("leaving "));
+    const late = sample(random, ends, 2).map((end): Strike => ({ ...end, fault: "late-record" }));
+    return { ...plan, strikes: [...plan.strikes, ...late] };
+  }
   if (kind !== "retries") return plan;
   const strikes = plan.strikes.map((strike) => ({
     ...strike,

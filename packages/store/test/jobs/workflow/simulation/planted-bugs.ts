@@ -6,8 +6,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "unfenced-record",
     bug: "a run that has lost its job can still record a step",
-    needs: ({ strikes }) =>
-      strikes.some(({ fault }) => fault === "deafen" || fault === "pause-client"),
+    needs: ({ strikes }) => strikes.some(({ fault }) => fault === "late-record"),
   },
   {
     name: "loser-swallows",

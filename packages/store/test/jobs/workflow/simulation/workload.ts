@@ -70,7 +70,8 @@ class Story implements WorkloadRun {
   readonly #application: Machine;
   /** The machines that have a worker for each queue. */
   readonly #machines: Machine[];
-  readonly #struck = new Set<Strike>();
+  /** The strikes that have begun, each with the end of its fault. */
+  readonly #struck = new Map<Strike, Promise<void>>();
   /** The calls and faults that are under way. */
   readonly #pending = new Set<Promise<unknown>>();
   #isDeployed = false;
@@ -402,13 +403,19 @@ class Story implements WorkloadRun {
         strike.serial === serial &&
         strike.boundary === boundary &&
         (strike.retries ?? 0) <= this.#journal.standstills.length;
-      if (!isDue || this.#struck.has(strike) || !process.isAlive) continue;
-      this.#struck.add(strike);
+      if (!isDue || !process.isAlive) continue;
+      if (this.#struck.has(strike)) {
+        if (strike.fault === "late-record") await this.#struck.get(strike);
+        continue;
+      }
       this.#sim.trace(`strike: ${strike.fault} at "${boundary}" of workflow ${serial}`);
       // A fault that comes a little later meets the write that follows the boundary, or its answer.
-      const isLate = this.#plan.kind !== "sweep" && this.#dice.chance(0.5);
+      const isLate =
+        this.#plan.kind !== "sweep" && strike.fault !== "late-record" && this.#dice.chance(0.5);
       const inflict = () => this.#inflict(strike.fault, process);
-      this.#track(isLate ? this.#sim.sleep(this.#dice.between(1, 25)).then(inflict) : inflict());
+      const over = isLate ? this.#sim.sleep(this.#dice.between(1, 25)).then(inflict) : inflict();
+      this.#struck.set(strike, over);
+      this.#track(over);
     }
     await untilAwake(process);
   }
@@ -436,6 +443,9 @@ class Story implements WorkloadRun {
       case "isolate-client":
       case "deafen":
         return sim.inflict(fault, { victim: machine, ms });
+      case "late-record":
+        await sim.inflict("isolate-client", { victim: machine, ms: 2 * leaseMs });
+        return sim.sleep(200); // the record is on its way
       case "pause-leader":
       case "isolate-leader":
         return sim.inflict(fault, { ms });
