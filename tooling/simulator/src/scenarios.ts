@@ -17,6 +17,7 @@ import { shop } from "../../../packages/store/test/jobs/workflow/simulation/shop
 import { workflows } from "../../../packages/store/test/jobs/workflow/simulation/workload.ts";
 import { data } from "../../../packages/store/test/simulation/workload.ts";
 import { isolation } from "../../../packages/store/test/spaces/simulation/isolation.ts";
+import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
 import { streams } from "../../../packages/streams/test/simulation/workload.ts";
@@ -43,6 +44,8 @@ const solitary: readonly Workload[] = [
   firstNode,
   // One of its two spaces must be free of faults.
   isolation,
+  // It times its faults and its moves itself.
+  moveRaces,
   // Their models judge only the faults that they name.
   webClients,
   webStores,

@@ -7,11 +7,6 @@ function seedsWith(...roles: readonly Role[]) {
   return (plan: Plan): boolean => plan.roles.some((role) => roles.includes(role));
 }
 
-/** Chooses those among them in which messages are held back just before a freeze. */
-function aimedSeedsWith(...roles: readonly Role[]) {
-  return (plan: Plan): boolean => plan.aimsAtFreeze && seedsWith(...roles)(plan);
-}
-
 /** Bugs that the model of moves must find. */
 export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
@@ -29,16 +24,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: seedsWith("cache"),
   },
   {
-    name: "repeated-write-referred",
-    bug: "the source does not answer a repeated write from its session, so the client forwards a write that was applied",
-    needs: aimedSeedsWith("line", "log", "count"),
-  },
-  {
-    name: "stale-frame-passes",
-    bug: "after a call-off, the source accepts a write that was sent behind one that it has refused",
-    needs: aimedSeedsWith("line", "log"),
-  },
-  {
     name: "overtakes-detour",
     bug: "a client sends new writes while earlier ones are waiting for the move",
     needs: seedsWith("line", "log"),
@@ -49,11 +34,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: seedsWith("lock"),
   },
   { name: "schedules-left-behind", bug: "the schedules of a queue are not copied" },
-  {
-    name: "gap-of-move-hidden",
-    bug: "a watch that has missed changes at the source goes on at the target without a resync",
-    needs: aimedSeedsWith("count"),
-  },
   {
     name: "trusts-definition",
     bug: "a client creates a collection in the space of its definition without asking the others",
@@ -72,5 +52,21 @@ export const isolationBugs: readonly PlantedBug[] = [
   {
     name: "asks-every-space",
     bug: "a client waits for all spaces before it opens a collection that is where its definition says",
+  },
+];
+
+/** Bugs that only show if a client hears nothing at the right moment of a move. */
+export const raceBugs: readonly PlantedBug[] = [
+  {
+    name: "repeated-write-referred",
+    bug: "the source does not answer a repeated write from its session, so the client forwards a write that was applied",
+  },
+  {
+    name: "stale-frame-passes",
+    bug: "after a call-off, the source accepts a write that was sent behind one that it has refused",
+  },
+  {
+    name: "gap-of-move-hidden",
+    bug: "a watch that has missed changes at the source goes on at the target without a resync",
   },
 ];
