@@ -52,7 +52,10 @@ export async function runSeeds(
  * A seed leaves its nodes running, and Node.js keeps a combined signal alive for as long as it has a listener. That would
  * keep every seed in memory, about a megabyte each, so this removes the listeners afterwards.
  */
-export async function simulateAndForget(workloads: readonly Workload[], seed: number): Promise<Outcome> {
+export async function simulateAndForget(
+  workloads: readonly Workload[],
+  seed: number,
+): Promise<Outcome> {
   const combined: AbortSignal[] = [];
   const { any } = AbortSignal;
   AbortSignal.any = (signals) => {

@@ -1,12 +1,6 @@
-import {
-  movedOutbox,
-  outbox,
-} from "../../../packages/adapters/test/postgres/simulation/workload.ts";
+import { outbox } from "../../../packages/adapters/test/postgres/simulation/workload.ts";
 import { webStores } from "../../../packages/adapters/test/simulation/stores-workload.ts";
-import {
-  movedWebClients,
-  webClients,
-} from "../../../packages/adapters/test/simulation/workload.ts";
+import { webClients } from "../../../packages/adapters/test/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/test/data-node/simulation/greedy.ts";
 import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
@@ -60,11 +54,7 @@ export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
   ["many-spaces", [movers({ spaceCount: 30 }), moves]],
   ["all-moved", [movers(), ...sociable]],
   // Alone, a workload runs more seeds in the same time, and each move is one of its own sets.
-  ...[data, queue, workflows, events, webStores].map(
+  ...[data, queue, workflows, events, webClients, webStores, outbox].map(
     (workload) => [`${workload.name}-moved`, [movers(), workload]] as const,
-  ),
-  // These have planted bugs that only a move shows.
-  ...[movedOutbox, movedWebClients].map(
-    (workload) => [workload.name, [movers(), workload]] as const,
   ),
 ]);

@@ -30,7 +30,11 @@ export const plantedBugs: Rule = ({ modules }) => {
       listed.push(...listedIn(module));
       const test = `${folder}/planted-bugs.integration.test.ts`;
       if (!modules.has(test))
-        report({ module, node: module.ast }, "no test runs these bugs", `call plantedBugsSuite in ${test}`);
+        report(
+          { module, node: module.ast },
+          "no test runs these bugs",
+          `call plantedBugsSuite in ${test}`,
+        );
     }
     if (module.kind === "test" || module.kind === "outside") continue;
     const guards = new Set<ts.Node>();

@@ -257,7 +257,6 @@ export class SessionStore extends expressSession.Store {
     return this.#update(id, ttlMs, (stored) => {
       PLANTED: if (globalThis.plantedBug === "revives-session" && stored === undefined) return text;
       if (stored === undefined) return undefined;
-      PLANTED: if (globalThis.plantedBug === "saves-whole-session") return text;
       firstRead ??= stored;
       // As in `#replace`, a field that was written since our first attempt counts as written after ours.
       const overwritten = changedFields(firstRead, stored);

@@ -104,13 +104,8 @@ export class Idempotency {
    * @throws `RangeError` if the name of the collection leaves no room for that of its records.
    */
   writesTo(target: CollectionRef): IdempotentWrite {
-    let records = new RequestRecords(this.#init, target);
+    const records = new RequestRecords(this.#init, target);
     return (keyed, signal, write) => {
-      PLANTED: if (globalThis.plantedBug === "keys-stay-behind")
-        records = new RequestRecords(
-          { ...this.#init, name: this.#node.data.client.spaceOf(target) },
-          target,
-        );
       return this.#node.transaction(
         async (tx) => {
           const record = keyed && (await findRecord(records, tx, keyed));

@@ -247,7 +247,6 @@ export class KeyvStore {
 
   /** Call it before a read, because the key may be deleted and its mark removed while the answer is on its way. */
   #isStale(key: EntryKey): boolean {
-    PLANTED: if (globalThis.plantedBug === "serves-stale-key") return false;
     return this.#stale.markOf(key) !== undefined;
   }
 

@@ -125,7 +125,6 @@ export class StaleKeys {
           for (const mark of marks) this.#remove(mark);
           continue;
         }
-        PLANTED: if (globalThis.plantedBug === "gives-up-deleting") return;
         await sleep(clock, backoffMs(staleRetryBackoff, ++failures, random));
       }
     }

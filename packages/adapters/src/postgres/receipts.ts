@@ -32,9 +32,7 @@ const receiptSchemas = { key: v.tuple([v.string(), v.string()]), schema: v.array
  * @throws `RangeError` if the name of the target is too long.
  */
 export function receiptMapOf(target: Pick<CollectionRef, "name" | "space">): ReceiptMap {
-  let name: string = receiptsName;
-  PLANTED: if (globalThis.plantedBug === "receipts-stay-behind") name += `.${target.space}`;
-  return defineAttachedMap(target, name, receiptSchemas);
+  return defineAttachedMap(target, receiptsName, receiptSchemas);
 }
 
 /** Whose receipts they are, and where they are kept. */
@@ -105,9 +103,8 @@ export class Receipts {
   }
 
   /** Removes receipts that are {@link spent}. */
-  async remove(spent: Key[]): Promise<void> {
+  async remove(spent: readonly Key[]): Promise<void> {
     for (const key of spent) this.#own.delete(key);
-    PLANTED: if (globalThis.plantedBug === "leaks-receipts") spent.shift();
     for (const keys of inBatches(spent, { itemsMax: pageEntriesMax })) {
       await this.#write([call(this.#init.map, deleteEntries, keys)]);
     }
@@ -115,7 +112,6 @@ export class Receipts {
 
   #write(calls: readonly Call[]): Promise<unknown> {
     const { client, signal } = this.#init;
-    PLANTED: if (globalThis.plantedBug === "unfenced-relay") return client.write(calls);
     return client.write([this.#fence, ...calls], { signal });
   }
 }

@@ -136,7 +136,6 @@ export class ElectedRelay implements OutboxRelay {
     // The lanes end with the term, whatever has ended that.
     const ending = new AbortController();
     using _aborting = { [Symbol.dispose]: () => ending.abort() };
-    PLANTED: if (globalThis.plantedBug === "unfenced-relay") term = this.#stop.signal;
     using _following = onAbort(term, (reason) => ending.abort(reason));
     const { signal } = ending;
     if ([...elections.led].some((space) => client.inSpace(space).isDurable === false))

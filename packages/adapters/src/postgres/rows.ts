@@ -110,8 +110,6 @@ export class OutboxRows {
       SELECT *, sum(length(payload)) OVER (ORDER BY ${order} ROWS UNBOUNDED PRECEDING) - length(payload) AS bytes_before
       FROM (${rows}) AS first
     ) AS counted WHERE bytes_before < ${pageLimits.bytes}`;
-    let isNew = "retry_at IS NULL";
-    PLANTED: if (globalThis.plantedBug === "high-water-mark") isNew += " AND position > last_read";
     // This jumps through the index from one target to the next, so the backlog of a target costs the others nothing.
     const firstTarget = (where: string) =>
       `(SELECT target FROM ${sql} WHERE retry_at IS NULL AND ${where} ORDER BY target LIMIT 1)`;
@@ -120,7 +118,7 @@ export class OutboxRows {
       UNION ALL SELECT ${firstTarget("target > waiting.target")} FROM waiting WHERE target IS NOT NULL
     ), free AS (SELECT target FROM waiting WHERE target IS NOT NULL AND ${isFree})`;
     const newRows = `SELECT own.*, row_number() OVER (PARTITION BY own.target ORDER BY position) AS turn FROM free, LATERAL (
-        SELECT * FROM ${sql} WHERE ${isNew} AND target = free.target AND ${isWanted} ORDER BY position
+        SELECT * FROM ${sql} WHERE retry_at IS NULL AND target = free.target AND ${isWanted} ORDER BY position
         LIMIT (SELECT greatest(1, ${pageLimits.newRows} / greatest(1, count(*))) FROM free) ${unlessLocked}
       ) AS own ORDER BY turn, position LIMIT ${pageLimits.newRows}`;
     const heldRows = `SELECT *, 0 AS turn FROM ${sql} WHERE retry_at <= now() AND ${isFree} AND ${isWanted}

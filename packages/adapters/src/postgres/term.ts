@@ -113,7 +113,6 @@ export class Term {
       const unblocking = settlements.flatMap((each) => each.unblocking);
       this.#undeleted = await this.#parts.rows.settle({ delivered, held, unblocking });
     }
-    PLANTED: if (globalThis.plantedBug === "forgets-locked-row") this.#undeleted = [];
     if (held.length > 0 && this.#countAtMs === Number.POSITIVE_INFINITY) this.#countAtMs = 0;
     for (const { target } of results) if (target !== undefined) this.#busy.delete(target);
     if (delivered.length > 0) await this.#tidy(spentReceiptsMax);

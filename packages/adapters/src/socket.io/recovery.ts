@@ -231,8 +231,7 @@ export class Recovery {
     PLANTED: if (globalThis.plantedBug === "lost-in-transit") missed.length = 0;
     const own = new Set<Room>(rooms);
     for (const message of later) {
-      let isBeforeMark = message.server === mark.server && message.number < mark.number;
-      PLANTED: if (globalThis.plantedBug === "own-events-replayed") isBeforeMark = false;
+      const isBeforeMark = message.server === mark.server && message.number < mark.number;
       if (isBeforeMark) continue;
       const effect = this.#effectOf(message, own, mark.server);
       if (effect === "invalidates") return undefined;

@@ -1,7 +1,7 @@
 import { movers, simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
 import { webStores } from "./stores-workload.ts";
-import { movedWebClients, webClients } from "./workload.ts";
+import { webClients } from "./workload.ts";
 
 it.each([1, 2, 3])(
   "web clients that move between failing servers miss nothing in silence (seed %i)",
@@ -25,7 +25,7 @@ it.each([1, 2, 3])(
 );
 
 it.each([
-  ["web clients", movedWebClients, "replays", 12],
+  ["web clients", webClients, "replays", 12],
   ["stores", webStores, "cacheHits", 4],
 ] as const)(
   "the guarantees for %s hold while their data moves",

@@ -7,7 +7,7 @@ import { createGateway } from "../../src/gateway/index.ts";
 import { createAdapter } from "../../src/socket.io/index.ts";
 import { chooseServer, EventSourceClient, SocketClient, token, type WebServer } from "./clients.ts";
 import { OrderingClient, Orders } from "./orders.ts";
-import { moveBugs, plantedBugs } from "./planted-bugs.ts";
+import { plantedBugs } from "./planted-bugs.ts";
 
 const Ticks = defineEventLog("web.ticks", { schema: z.number(), retain: { forMs: 2_000 } });
 
@@ -83,13 +83,6 @@ export const webClients: Workload<{ readonly faults: readonly FaultName[] }> = {
       check: () => [],
     };
   },
-};
-
-/** The same, for a run in which the movers move its collections. */
-export const movedWebClients: typeof webClients = {
-  ...webClients,
-  name: "web-clients-moved",
-  plantedBugs: moveBugs,
 };
 
 function serve(sim: Simulation, process: Process, servers: Set<WebServer>): Program {

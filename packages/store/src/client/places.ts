@@ -180,7 +180,6 @@ export class Places implements Disposable {
     // The other spaces may have come back during that wait.
     const { servedSpaces: seen, missingSpaces } = client.outlook;
     if (isAlone() && seen.length + missingSpaces.length === 0) return declared;
-    PLANTED: if (globalThis.plantedBug === "trusts-definition") return declared;
     PLANTED: if (globalThis.plantedBug === "asks-every-space")
       await Promise.all(served().map((space) => this.#inquiryOf(space).ask(subject)));
     const askOwn = () =>

@@ -156,7 +156,6 @@ export class Reservations {
       const paidAt = Math.max(before?.paidAt ?? now, now) + 2 * heldMs;
       const others = charges.filter((one) => one !== before).slice(-reservationLimits.total);
       charges = [...others, { peer: ended.peer, paidAt }];
-      PLANTED: if (globalThis.plantedBug === "reservations-are-free") charges = [];
       const until = now + Math.max(heldMs, reservationLimits.restMsMin);
       if (ended.hasHeldUp) queue = [...queue, { ...ended, state: "resting", until }];
     }

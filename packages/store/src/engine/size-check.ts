@@ -80,20 +80,12 @@ export class SizeCheck {
     }
     this.subject = this.#grown;
     this.#checkTicket();
-    PLANTED: if (
-      globalThis.plantedBug === "refuses-shrinking" &&
-      growth.quota < 0 &&
-      quota.exceeds(0)
-    )
-      throw quota.refusal(growth.quota);
     if (this.#lacksRoom())
       throw quota.refusal(growth.quota > 0 ? growth.quota : this.#contentGrowth);
     if (growth.reserve > 0 && quota.exceeds(scheduledReserveShare))
       throw quota.refusal(growth.reserve);
     if (growth.locks > 0 && quota.storedBytes > quota.limitBytes) {
       PLANTED: if (globalThis.plantedBug === "endless-locks") return;
-      PLANTED: if (globalThis.plantedBug === "locks-stop" && quota.exceeds(1))
-        throw tooManyLeases(quota);
       if (quota.coordinationBytes > quota.reserveBytes) throw tooManyLeases(quota);
     }
   }

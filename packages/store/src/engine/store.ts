@@ -230,12 +230,6 @@ export class Store {
     invariant(before !== undefined, "the index of a cache lists stored entries");
     const kind = hasExpired(before, now) ? "expired" : "evicted";
     this.#changes.push({ collection: cache, change: { kind, version, key }, before });
-    PLANTED: if (globalThis.plantedBug === "silent-eviction")
-      this.#changes.splice(-1, 1, {
-        collection: cache,
-        change: { kind: "deleted", version, key },
-        before,
-      });
     return true;
   }
 
@@ -397,7 +391,6 @@ export class Store {
   /** Removes an entry of a collection that was cleared or dropped. Nobody can see this, so it is never undone. */
   discard(engineKey: Key): void {
     this.#write(engineKey, undefined);
-    PLANTED: if (globalThis.plantedBug === "garbage-stays-charged") return;
     this.accounts.set(engineKey, undefined);
   }
 

@@ -129,10 +129,9 @@ export class ModelDatabase {
     const isLeftOut = (row: StoredRow) =>
       except.includes(row) || sql.includes(`'${textToHex(row.target)}'`);
     const free = all.filter((row) => !this.#isLocked(row) && !isLeftOut(row));
-    const from = sql.includes("position > last_read") ? this.#lastRead : 0;
     // The pages are often small, so that keys reach across them.
     const newRows = free
-      .filter(({ retryAt, position }) => retryAt === undefined && position > from)
+      .filter(({ retryAt }) => retryAt === undefined)
       .slice(0, this.#dice.pick([2, 5, pageLimits.newRows]));
     const dueRows = free
       .filter(({ retryAt }) => retryAt !== undefined && retryAt <= this.#sim.now)

@@ -1,6 +1,6 @@
 import { movers, simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
-import { movedOutbox, outbox } from "./workload.ts";
+import { outbox } from "./workload.ts";
 
 it.each([2, 3, 4])(
   "exactly the committed rows arrive, once and in the order of their keys (seed %i)",
@@ -14,7 +14,7 @@ it.each([2, 3, 4])(
 );
 
 it.each([4, 12])("each row is added once while its target moves (seed %i)", async (seed) => {
-  const { violations, errors, counts } = await simulate([movers(), movedOutbox], seed);
+  const { violations, errors, counts } = await simulate([movers(), outbox], seed);
   expect([...errors, ...violations]).toEqual([]);
   for (const name of ["arrivals", "moves"]) expect(counts[name], name).toBeGreaterThan(0);
 });

@@ -6,7 +6,7 @@ import { createOutbox, type Outbox } from "../../../src/postgres/index.ts";
 import { faults as webFaults } from "../../simulation/workload.ts";
 import { countReceipts } from "../receipts.ts";
 import { ModelDatabase } from "./database.ts";
-import { moveBugs, plantedBugs } from "./planted-bugs.ts";
+import { plantedBugs } from "./planted-bugs.ts";
 
 // The events have no ids, so nothing but the receipts can keep them from being appended twice.
 const Events = defineEventLog("outbox.events", { schema: z.number() });
@@ -176,11 +176,4 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[] }> = {
       check: () => [...checkArrivals("job"), ...checkArrivals("event")],
     };
   },
-};
-
-/** The same, for a run in which the movers move the queue and the log. */
-export const movedOutbox: typeof outbox = {
-  ...outbox,
-  name: "outbox-moved",
-  plantedBugs: moveBugs,
 };

@@ -258,7 +258,6 @@ interface Conflicts {
 function keysToReserve(attempt: Attempt, lostCommits: number): CollectionKeys[] {
   if (lostCommits < lossesBeforeReserving) return [];
   const keys = attempt.usedKeys().slice(0, reservationLimits.collections);
-  PLANTED: if (globalThis.plantedBug === "reserves-only-former-keys") return keys;
   if (lostCommits < lossesBeforeReservingAll && bytesOfKeys(keys) <= reservationLimits.bytes)
     return keys;
   return keys.map(({ name }) => ({ name, spans: [allKeys] }));

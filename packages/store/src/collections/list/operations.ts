@@ -192,7 +192,6 @@ export const removeListItem: WriteOperation<number, Uint8Array | undefined> = de
   output: layout.optional(layout.bytes()),
   run: (table, index) => {
     const item = locate(table, index);
-    PLANTED: if (globalThis.plantedBug === "popped-twice" && index < 0) return item?.[1].value;
     if (item !== undefined) table.delete(item[0]);
     return item?.[1].value;
   },

@@ -51,7 +51,6 @@ export class UnknownFields {
 
   /** @throws `REJECTED` if a stored value has unknown fields that `next` lacks. */
   checkKept(stored: Uint8Array, next: Uint8Array, key: CollectionKey | undefined): void {
-    PLANTED: if (globalThis.plantedBug === "set-erases") return;
     const unknown = this.#find(stored);
     if (unknown.length === 0) return;
     // A field that an instance keeps in private looks unknown too, but this release writes it.

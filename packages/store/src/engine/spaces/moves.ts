@@ -82,7 +82,6 @@ export class Moves {
 
   /** Whether nothing may change a collection, not even a timer. */
   isStill(name: string): boolean {
-    PLANTED: if (globalThis.plantedBug === "timers-while-frozen") return false;
     return this.phaseOf(name) === "frozen" || this.isHidden(name);
   }
 
@@ -121,19 +120,10 @@ export class Moves {
     if (this.past.changedAt === 0) return undefined;
     const { move } = this.#head;
     const phase = move !== null && isInSet(move.set, subject) ? move.phase : undefined;
-    PLANTED: if (globalThis.plantedBug === "writes-while-frozen" && phase === "frozen")
-      return undefined;
     const isHeldUp =
       phase === "arriving" ||
       (phase === "frozen" && use !== "read") ||
       (phase === "finishing-locks" && use === "lease");
-    PLANTED: if (
-      globalThis.plantedBug === "whole-space-frozen" &&
-      move?.phase === "frozen" &&
-      use === "write" &&
-      !subject.name.startsWith(reservedPrefix)
-    )
-      return movingError(subject);
     if (isHeldUp) return movingError(subject);
     const { movedTo, thawedAt } = this.placeOf(subject);
     if (movedTo !== undefined) return movingError(subject, movedTo);

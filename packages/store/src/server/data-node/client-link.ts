@@ -451,8 +451,6 @@ export class ClientLink implements FrameSource {
       fellBehind: this.#fellBehind,
       refused: this.#refused,
     };
-    PLANTED: if (globalThis.plantedBug === "resume-skips" && after)
-      watch.cursor = Math.max(after, version);
     this.#watches.set(id, watch);
     load.watches++;
     load.watchBytes += sizeOf(watch) + bookkeepingBytes;

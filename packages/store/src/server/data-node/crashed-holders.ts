@@ -98,7 +98,6 @@ export class CrashedHolders implements Disposable {
       } else if (hasCrashed(suspect)) {
         this.#suspects.delete(peer);
         this.#context.log.info("a worker's process has ended, so its jobs run elsewhere", { peer });
-        PLANTED: if (globalThis.plantedBug === "crash-waits") continue;
         for (const run of runs) this.#leases.cutShort(run);
         this.#found();
       } else if (!suspect.isDialling) void this.#dial(peer, suspect);

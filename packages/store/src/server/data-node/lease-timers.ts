@@ -148,8 +148,7 @@ export class LeaseTimers {
   #start(id: string, entry: Entry): void {
     const holder = readHolder(entry);
     const before = this.#timers.get(id);
-    let renewedMs = this.#clock.monotonic();
-    PLANTED: if (globalThis.plantedBug === "short-lease") renewedMs -= holder.shortestMs / 2;
+    const renewedMs = this.#clock.monotonic();
     const isCutShort = holder.createdAt < this.#epoch;
     const timer: HolderTimer =
       before?.renewedAt === holder.renewedAt

@@ -178,10 +178,8 @@ export class Watches {
     if (watch.cursor >= arrival.frozenAt) watch.cursor = Math.max(watch.cursor, arrival.movedAt);
     PLANTED: if (globalThis.plantedBug === "gap-of-move-hidden" && refusal === undefined)
       watch.cursor = Math.max(watch.cursor, arrival.movedAt);
-    const { cursor } = watch;
+    const { cursor, prefix } = watch;
     const { log } = this.#machine.store;
-    let { prefix } = watch;
-    PLANTED: if (globalThis.plantedBug === "catch-up-unfiltered") prefix = "";
     const isCovered =
       cursor >= arrival.movedAt && log.covers(cursor) && cursor <= this.#sentVersion;
     if (refusal !== undefined) {

@@ -279,8 +279,6 @@ class Mover {
     for (;;) {
       const { point } = await this.#source.read(check, this.#wait);
       const leases = await this.#leases(move);
-      PLANTED: if (globalThis.plantedBug === "holders-ignored")
-        leases.splice(0, leases.length, ...leases.filter(({ subject }) => subject.sort !== "lock"));
       this.#report({ step: "finishing-locks", waitingFor: leases.length });
       if (
         leases.length === 0 &&
@@ -372,7 +370,6 @@ class Mover {
           owner,
           after,
         });
-        PLANTED: if (globalThis.plantedBug === "schedules-left-behind") break;
         for (const schedule of page.schedules)
           await write(call(movesCollection, writeScheduleCopy, { id, schedule }));
         after = page.last;

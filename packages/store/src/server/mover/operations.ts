@@ -323,7 +323,6 @@ export const forgetSet: WriteOperation<number, void> = defineWrite({
   name: "move.forget",
   input: layout.uint64,
   run: (_table, id, context) => {
-    PLANTED: if (globalThis.plantedBug === "source-keeps-copy") return movesOf(context).set(null);
     dropSet(moveIn(context, id, "moved").set, context);
     movesOf(context).set(null);
   },

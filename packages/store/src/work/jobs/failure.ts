@@ -22,7 +22,6 @@ export class PermanentError extends Error {
 
 /** Whether a thrown value is a {@link PermanentError}, which may come from another copy of this package. */
 export function isPermanent(thrown: unknown): boolean {
-  PLANTED: if (globalThis.plantedBug === "permanent-retried") return false;
   try {
     return (
       thrown instanceof PermanentError || (isError(thrown) && thrown.name === "PermanentError")

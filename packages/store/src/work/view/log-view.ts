@@ -188,8 +188,6 @@ export class LogView<Value> extends View<Value> {
     });
     if (checkpoint === undefined) return;
     this.#progress = checkpoint.progress;
-    PLANTED: if (globalThis.plantedBug === "view-folds-twice")
-      this.#progress = { ...this.#progress, nextOffset: this.nextOffset - 1 };
     this.replace(checkpoint.entries);
   }
 

@@ -162,7 +162,6 @@ export const acknowledgeEvent: WriteOperation<{ readonly id: Key; readonly token
         const message = "this run has acknowledged its event already, so nothing was written";
         throw new MosaikError("ALREADY_EXISTS", message);
       }
-      PLANTED: if (globalThis.plantedBug === "acknowledged-runs-again") return;
       const settings = { event: { ...event, isAcknowledged: true } };
       amendGroup(table, context, (queue) => queue.change(run.id, { ...job, settings }));
     },

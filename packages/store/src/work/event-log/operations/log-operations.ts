@@ -181,8 +181,7 @@ export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite
     first: layout.optional(appendedLayout),
   }),
   run: (table, { source, sequence, events }, context, log) => {
-    let stored = table.get(logKeys.source + source)?.value;
-    PLANTED: if (globalThis.plantedBug === "recorded-twice") stored = undefined;
+    const stored = table.get(logKeys.source + source)?.value;
     const mark = stored ? layout.decode(markLayout, stored) : { next: 0, gapEnd: 0, missed: 0 };
     const gap = sequence > mark.next ? { gapEnd: sequence, missed: sequence - mark.next } : mark;
     const next = sequence + events.length;

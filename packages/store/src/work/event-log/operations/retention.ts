@@ -58,8 +58,6 @@ function findDueBlocks(
     bytes += valueLength(block[1]);
     const expiresAt = forMs === undefined ? undefined : timeOfBlock(block[1]) + forMs;
     const isKept = head.bytes - bytes < keptBytes && (expiresAt === undefined || expiresAt > now);
-    PLANTED: if (globalThis.plantedBug === "retention-too-early" && isKept && due.length > 0)
-      due.push(block);
     if (isKept) return { due, nextAt: expiresAt && Math.max(expiresAt, now + logLimits.trimMs) };
     due.push(block);
   }
@@ -73,7 +71,6 @@ function recallLoans(
   log: CollectionRef,
   end: number,
 ): boolean {
-  PLANTED: if (globalThis.plantedBug === "retention-takes-loans") return true;
   let hasRecalled = false;
   for (const name of readGroupNames(table)) {
     const group = context.table(groupRef(log, name));

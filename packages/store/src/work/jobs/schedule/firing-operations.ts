@@ -83,7 +83,6 @@ function jobIdOf(schedule: string, atMs: number): Key {
 }
 
 function hasUnfinishedJob(queue: ReadonlyTable, { name, lastMs }: ScheduleRecord): boolean {
-  PLANTED: if (globalThis.plantedBug === "schedule-piles-up") return false;
   const job = lastMs === null ? undefined : readJobRecord(queue, jobIdOf(name, lastMs));
   return job !== undefined && !hasEnded(job.state);
 }

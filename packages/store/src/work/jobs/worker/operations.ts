@@ -82,8 +82,7 @@ export const reportRuns: WriteOperation<
 function storeLines(queue: QueueWrite, worker: number, report: LogReport): void {
   const job = queue.job(report.id);
   if (job === undefined) return;
-  let isOwn = job.token === report.token && job.worker === worker;
-  PLANTED: if (globalThis.plantedBug === "log-unfenced") isOwn = true;
+  const isOwn = job.token === report.token && job.worker === worker;
   // Lines must not take the room that results need.
   if (!isOwn || !queue.context.hasSpareRoom()) return;
   const logPages = appendLines(queue.table, job, report);

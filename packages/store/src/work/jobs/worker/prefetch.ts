@@ -53,7 +53,6 @@ export class Prefetch {
   #review(): void {
     this.#timer = undefined;
     if (this.#hasMoved || this.#waiting.length === 0) return this.advance();
-    PLANTED: if (globalThis.plantedBug === "prefetch-hoards") return;
     this.#host.stalled();
     for (const start of this.#waiting.splice(0)) start();
   }

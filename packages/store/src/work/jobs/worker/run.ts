@@ -228,7 +228,6 @@ export class Run<Value> {
     const { timeoutMs } = this.#settings;
     if (timeoutMs !== undefined)
       this.#timeout = clock.after(timeoutMs, () => this.#timedOut(timeoutMs));
-    PLANTED: if (globalThis.plantedBug === "no-timeout") this.#timeout?.cancel();
     meter.histogram(queueMetrics.waitTime, queue.name).observe(waitedMs / 1_000);
     this.#listener.emit({ kind: "started", id: this.#id, attempt });
     this.#span = tracer?.resume(format.spans.process, trace ?? undefined);

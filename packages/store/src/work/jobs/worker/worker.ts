@@ -233,8 +233,6 @@ export class Worker<Value> implements JobWorker {
     const until = (ms: number, holds: () => boolean): Promise<boolean> =>
       waitAtMost(clock, ms, Promise.resolve(condition(this.#progress, holds)));
     if (this.#state === "working") this.#state = "stopping";
-    PLANTED: if (globalThis.plantedBug === "closing-interrupts")
-      this.#abortAll(new MosaikError("CLOSED", "planted"));
     for (const { run } of this.#held.values()) run?.leave();
     for (const run of [...this.#parked.values(), ...this.#lulled.values()]) run.leave();
     this.#startWaiting();
@@ -603,7 +601,6 @@ export class Worker<Value> implements JobWorker {
       };
       const { clock } = this.#init.client.context;
       const timer = clock.after(queueLimits.slotWaitMs, () => startAfter("in vain"));
-      PLANTED: if (globalThis.plantedBug === "parked-starves") timer.cancel();
       const woken = { timer, start: () => startAfter("for a slot") };
       return void this.#woken.add(woken);
     }
@@ -663,8 +660,6 @@ export class Worker<Value> implements JobWorker {
         this.#changed();
       },
       logged: (log) => {
-        PLANTED: if (globalThis.plantedBug === "log-overtaken")
-          return void this.#init.client.context.clock.after(1, () => this.#logs.set(log, worker));
         this.#logs.set(log, worker);
         this.#changed();
       },

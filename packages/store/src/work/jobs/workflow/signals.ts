@@ -308,8 +308,6 @@ export class Signals {
     try {
       this.#read(wait, signal);
     } catch (error) {
-      PLANTED: if (globalThis.plantedBug === "unreadable-signal-dropped")
-        return stepLog.store({ action: "drop", arrival, error: "planted" });
       // The schema of its sender has accepted the value, so there is a release that can read it.
       if (signal.isVerified)
         stepLog.decline(`this release cannot read the signal "${name}"`, error);

@@ -381,7 +381,6 @@ export class StepLog {
 
   /** Makes the run hand its job over at the next boundary between steps. */
   leave(): void {
-    PLANTED: if (globalThis.plantedBug === "closing-goes-on" && this.ending !== undefined) return;
     this.#isLeaving = true;
     this.#turn.schedule();
   }
@@ -467,7 +466,6 @@ export class StepLog {
     this.#init.scope.onUnlock = undefined;
     // The handler may have called a helper function that it does not await yet.
     ignoreRejectionsWith(reason);
-    PLANTED: if (globalThis.plantedBug === "no-unwinding") return;
     this.rejectSteps(reason);
     const waits = this.#outcomes.drop("wait");
     for (const reject of [...(dropsWaits ? [] : waits), ...this.#rejections]) reject(reason);

@@ -55,7 +55,6 @@ export class StepPromise<Value> extends Promise<Value> {
 
   /** Whether all of its listeners are races that another of these promises has won. A new listener changes that. */
   get isLost(): boolean {
-    PLANTED: if (globalThis.plantedBug === "loser-overtakes") return false;
     if (!this.isOnlyRaced) return false;
     this.#races = this.#races?.filter((race) => !race.some((one) => calledResolvers.has(one)));
     return this.#races?.length === 0;

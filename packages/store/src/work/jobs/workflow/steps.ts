@@ -371,7 +371,6 @@ export class Steps {
   }
 
   #hasStepsToWaitFor(): boolean {
-    PLANTED: if (globalThis.plantedBug === "unawaited-step-dropped") return false;
     for (const step of this.#open) if (step.isAttempting || this.#mustEnd(step)) return true;
     return false;
   }
@@ -512,7 +511,6 @@ export class Steps {
       const message = `the step "${step.name}" ran for longer than its timeoutMs of ${timeoutMs} ms`;
       const error = new MosaikError("TIMEOUT", message);
       step.isInDoubt = step.hasCompensation;
-      PLANTED: if (globalThis.plantedBug === "timeout-is-certain") step.isInDoubt = false;
       reject(error);
       controllerOf(attempt).abort(error);
     });

@@ -50,7 +50,6 @@ function toData(thrown: unknown, left: { errors: number }): StoredError {
 
 /** Short fields come first, so that the body of a response cannot push out its `code` and `status`. */
 function plainFields(error: object): Record<string, unknown> {
-  PLANTED: if (globalThis.plantedBug === "error-without-fields") return {};
   const encoded = Object.entries(error).flatMap(([key, value]) => {
     const json = ["name", "message", "stack", "cause"].includes(key) ? undefined : plainJson(value);
     return json === undefined ? [] : [{ key, json }];

@@ -33,12 +33,6 @@ export async function readTimeline(
       return readTimeline(client, queue, id, earlier, signal);
     }
     records.push(...page.records);
-    PLANTED: if (globalThis.plantedBug === "unreceived-unlisted")
-      records.splice(
-        0,
-        records.length,
-        ...records.filter(([, { state }]) => state !== "unreceived"),
-      );
     last = page;
   }
   const results = new StepValues(queue.name, "result of a step");

@@ -255,7 +255,6 @@ function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined)
   let dueByMs = 0;
   if (maxDelayMs !== undefined) {
     dueByMs = Math.min(context.now + maxDelayMs, pending?.dueByMs || Number.POSITIVE_INFINITY);
-    PLANTED: if (globalThis.plantedBug === "endless-debounce") dueByMs = context.now + maxDelayMs;
     delayMs = Math.min(delayMs, dueByMs - context.now);
     // An overdue job keeps its place, or steady replacements would keep it at the end of a backlog for ever. The order
     // of a job with signals cannot be used again, because it names a step log that is being deleted.
@@ -281,7 +280,6 @@ function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined)
 export function checkRoom(queue: QueueWrite, capacity: number = Number.POSITIVE_INFINITY): void {
   const { waiting, delayed, running, sleeping, declined } = queue.head.counts;
   if (waiting + delayed + running + sleeping + declined < capacity) return;
-  PLANTED: if (globalThis.plantedBug === "no-capacity" && waiting + running < capacity) return;
   const message = `the queue is full: its capacity is ${capacity} unfinished jobs; try again later, or start more workers`;
   throw new MosaikError("REJECTED", message, { data: { reason: "full", capacity } });
 }

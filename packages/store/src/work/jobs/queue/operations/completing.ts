@@ -115,7 +115,6 @@ export function applyReports(
     const job = queue.job(id);
     const ownJob = job?.token === token && job.worker === worker ? job : undefined;
     if (applyReport(queue, worker, ownJob, report)) freed.push(token);
-    PLANTED: if (globalThis.plantedBug === "stale-run-completes") continue;
     if (ownJob === undefined && (kind === "completed" || kind === "suspended")) refused.push(token);
   }
   queue.workers.freeSlots(worker, freed);
@@ -182,16 +181,14 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
       if (pausesQueue) queue.pauseUntil(atMs + delayMs);
       // A pause holds the job back like all others, so that the job is still ahead of them if the pause ends early.
       const due = queue.dueIn(pausesQueue ? 0 : delayMs);
-      const postponed = {
+      return queue.move(id, job, {
         ...job,
         ...withoutRun,
         ...due,
         error,
         postponements: job.postponements + 1,
-      };
-      PLANTED: if (globalThis.plantedBug === "postponing-counts")
-        return queue.move(id, job, postponed);
-      return queue.move(id, job, { ...postponed, isResuming: true });
+        isResuming: true,
+      });
     }
     case "declined":
       if (report.startBy !== undefined) withdrawStart(queue, report.token, report.startBy);

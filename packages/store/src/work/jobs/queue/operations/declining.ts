@@ -40,8 +40,6 @@ export function declineJob(queue: QueueWrite, id: Key, job: JobRecord, reason: s
   const { now, version } = queue.context;
   const { workers: earlier = [], sinceMs = now } = job.decline ?? {};
   const workers = [...earlier, job.worker].sort((a, b) => a - b).slice(-queueLimits.decliners);
-  let { attempt, isResuming, startedMs } = withoutAttempt(job);
-  PLANTED: if (globalThis.plantedBug === "declining-counts") attempt = job.attempt;
   queue.head.declinedIn = version;
   queue.workers.noteDecline(job.worker);
   queue.move(id, job, {
@@ -49,9 +47,7 @@ export function declineJob(queue: QueueWrite, id: Key, job: JobRecord, reason: s
     ...withoutRun,
     state: "declined",
     atMs: now,
-    attempt,
-    isResuming,
-    startedMs,
+    ...withoutAttempt(job),
     decline: { reason, sinceMs, version, workers },
   });
 }
@@ -193,9 +189,6 @@ function rangeOf({ version, start }: OfferCursor): Range {
 function hasDeclined(worker: number, { decline }: JobRecord): boolean {
   invariant(decline !== null, "a declined job knows who has declined it");
   const [oldest = 0] = decline.workers;
-  PLANTED: if (globalThis.plantedBug === "older-workers-skipped")
-    return decline.workers.some((other) => worker <= other);
-  PLANTED: if (globalThis.plantedBug === "offered-again") return decline.workers.at(-1) === worker;
   // A full list has forgotten the oldest workers. Asking them again would never end.
   const isForgotten = decline.workers.length === queueLimits.decliners && worker < oldest;
   return isForgotten || decline.workers.includes(worker);

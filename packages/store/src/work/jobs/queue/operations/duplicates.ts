@@ -59,14 +59,12 @@ export function closeWindow(table: Table, id: Key): void {
 
 /** Reads the record of an id, unless its duplicate window is over. */
 export function readWindow(table: ReadonlyTable, id: Key): WindowRecord | undefined {
-  PLANTED: if (globalThis.plantedBug === "no-window") return undefined;
   const entry = table.get(queueKeys.window + id);
   return entry && layout.decode(windowLayout, entry.value);
 }
 
 /** Lists a job that has entered its state under its `unique` name, unless the job has ended. */
 export function takeName(table: Table, name: Key, id: Key, job: JobRecord): void {
-  PLANTED: if (globalThis.plantedBug === "running-not-unique" && job.state === "running") return;
   if (!hasEnded(job.state)) table.put(nameKey(name, job), layout.encode(keyLayout, id));
 }
 

@@ -60,7 +60,6 @@ export const ranks = { parked: 0, lastRun: 1, suspect: 2, firstPriority: 3 } as 
 export function rankOf(job: JobRecord): number {
   const { losses, priority } = job;
   if (isParked(job)) return ranks.parked;
-  PLANTED: if (globalThis.plantedBug === "no-suspects") return ranks.firstPriority;
   if (losses >= queueLimits.losses - 1) return ranks.lastRun;
   if (losses >= queueLimits.suspectLosses) return ranks.suspect;
   return ranks.firstPriority + queueLimits.priority - priority;

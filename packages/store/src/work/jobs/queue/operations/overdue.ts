@@ -9,8 +9,6 @@ export function failOverdueJobs(queue: QueueWrite): void {
   const { table, context } = queue;
   for (const id of queue.dueInIndex(queueKeys.deadline, 0)) {
     const job = queue.indexedJob(id);
-    PLANTED: if (globalThis.plantedBug === "deadline-spares-runs" && job.state === "running")
-      continue;
     if (job.state === "running") postNotice(table, job, "overdue");
     else if (isParked(job)) queue.dismiss(job);
     const error = `the job did not end within its deadlineMs of ${job.deadline?.ms} ms, and was ${job.state} at the deadline`;

@@ -236,7 +236,6 @@ export class QueueWrite {
 
   /** Holds back all starts until a time, whatever the mode is. A pause that lasts longer stays as it is. */
   pauseUntil(atMs: number): void {
-    PLANTED: if (globalThis.plantedBug === "pause-ignored") return;
     this.head.pausedUntil = Math.max(this.head.pausedUntil, atMs);
   }
 

@@ -25,8 +25,6 @@ export function rescueJobs(queue: QueueWrite, lease: EndedLease): void {
 function giveBack(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease): void {
   const isLost = lease.reason !== "released";
   const returned = { ...job, ...queue.dueIn(0), output: null, leaseMs: nextLeaseMs(job, lease) };
-  PLANTED: if (globalThis.plantedBug === "closing-counts" && !isLost)
-    return queue.move(id, job, returned);
   if (!isLost) return queue.move(id, job, { ...returned, isResuming: true });
   const losses = job.losses + 1;
   const lose = (error: string): JobRecord =>
@@ -46,7 +44,6 @@ function giveBack(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease)
 
 /** A silent worker may only be blocked by the handler, which would then lose every lease of the same length. */
 function nextLeaseMs(job: JobRecord, { reason, leaseMs }: EndedLease): number {
-  PLANTED: if (globalThis.plantedBug === "same-lease") return job.leaseMs;
   if (reason !== "expired") return job.leaseMs;
   const { leaseGrowth, earnedLeaseMs } = queueLimits;
   return Math.max(job.leaseMs, Math.min(leaseGrowth * leaseMs, earnedLeaseMs));

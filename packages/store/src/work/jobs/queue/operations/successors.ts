@@ -20,7 +20,6 @@ export function isUnderWay(job: JobRecord): boolean {
   if (hasEnded(state))
     return hasStepsInEffect(job) || (flow?.isShelved === true && flow.hasChildren);
   if (flow !== null && flow.records > 0) return true;
-  PLANTED: if (globalThis.plantedBug === "replace-overlaps") return false;
   return attempt > 0 && state !== "delayed" && state !== "declined";
 }
 

@@ -84,7 +84,6 @@ function restartSome(queue: QueueWrite, restart: Restart): RestartPage | null {
       generation: generation + 1,
       movedOnAfter: kept,
     });
-    PLANTED: if (globalThis.plantedBug === "restart-keeps-keys") changeFlow({ generation });
     retryJob(queue, id, capacity);
   }
   return { discarded: discarded.map(([name, { number }]) => [number, name]), next };
@@ -102,7 +101,6 @@ function firstDiscarded(queue: QueueWrite, job: JobRecord, { fromStep }: Restart
     throw new MosaikError("REJECTED", message, { data: { reason: "compensating" } });
   }
   if (fromStep === undefined) return 0;
-  PLANTED: if (globalThis.plantedBug === "restart-ignores-step" && !hasUndone) return 0;
   if (hasUndone) {
     const message =
       "the steps of the job were undone by their compensations, so none of them can be kept; restart it without fromStep";

@@ -241,7 +241,6 @@ export class StepLogs {
 
   /** Deletes the step log of a job. What this write has no time for is left to {@link sweep}. */
   discard({ flow }: JobRecord): void {
-    PLANTED: if (globalThis.plantedBug === "journal-stays") return;
     if (flow === null || this.#deleteSome(flow.stepLog)) return;
     this.#table.put(queueKeys.discarded + counterKey(flow.stepLog), noValue);
   }
@@ -387,7 +386,6 @@ export class StepLogs {
           arrival: 0,
           isInDoubt: false,
         });
-        PLANTED: if (globalThis.plantedBug === "loser-swallows") return;
         return this.#keepSignal(id, step, true);
       case "throw":
         if (step.state === "failed") this.#replace(id, name, step, { ...step, wasThrown: true });

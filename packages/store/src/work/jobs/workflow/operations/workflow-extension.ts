@@ -35,7 +35,6 @@ export class WorkflowExtension implements QueueExtension {
   removed(job: JobRecord, how: "removed" | "replaced"): void {
     if (job.flow === null) return;
     this.stepLogs.discard(job);
-    PLANTED: if (globalThis.plantedBug === "removed-child" && how === "removed") return;
     this.family.gone(job, how);
   }
 
