@@ -1,5 +1,6 @@
 // Finds the planted bugs of the packages, and a seed for each in which a model catches it.
-import { glob, readFile, writeFile } from "node:fs/promises";
+import { globSync } from "node:fs";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { problemsOf, simulateAndForget } from "./campaign.ts";
@@ -24,7 +25,7 @@ export interface ListedBug {
  */
 export async function listBugs(folder: string): Promise<ListedBug[]> {
   const listed: ListedBug[] = [];
-  const paths = await Array.fromAsync(glob("{,*/}test/**/planted-bugs.ts", { cwd: folder }));
+  const paths = globSync("{,*/}test/**/planted-bugs.ts", { cwd: folder });
   for (const file of paths.sort().map((path) => join(folder, path))) {
     const lists: Record<string, readonly PlantedBug[]> = await import(pathToFileURL(file).href);
     for (const bug of Object.values(lists).flat()) listed.push({ bug, file, ...scenarioOf(bug) });
