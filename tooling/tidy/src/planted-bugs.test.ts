@@ -4,7 +4,7 @@ import { plantedBugs } from "./planted-bugs.ts";
 
 const source = "packages/streams/src/a.ts";
 const list = "packages/streams/test/simulation/planted-bugs.ts";
-const suite = "packages/streams/test/planted-bugs.integration.test.ts";
+const suite = "packages/streams/test/simulation/planted-bugs.integration.test.ts";
 const planted = 'PLANTED: if (globalThis.plantedBug === "lost" && a && b) c();';
 const listed = 'const bugs = [{ name: "lost" }];';
 

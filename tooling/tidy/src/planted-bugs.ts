@@ -28,7 +28,7 @@ export const plantedBugs: Rule = ({ modules }) => {
     const folder = /^(packages\/[^/]+\/test)\/(.+\/)?planted-bugs\.ts$/.exec(module.path)?.[1];
     if (folder !== undefined) {
       listed.push(...listedIn(module));
-      const test = `${folder}/planted-bugs.integration.test.ts`;
+      const test = `${folder}/simulation/planted-bugs.integration.test.ts`;
       if (!modules.has(test))
         report(
           { module, node: module.ast },

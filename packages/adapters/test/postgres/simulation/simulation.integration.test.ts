@@ -13,7 +13,7 @@ it.each([2, 3, 4])(
   },
 );
 
-it.each([4, 12])("each row is added once while its target moves (seed %i)", async (seed) => {
+it.each([8, 12])("each row is added once while its target moves (seed %i)", async (seed) => {
   const { violations, errors, counts } = await simulate([movers(), outbox], seed);
   expect([...errors, ...violations]).toEqual([]);
   for (const name of ["arrivals", "moves"]) expect(counts[name], name).toBeGreaterThan(0);

@@ -1,5 +1,5 @@
 import type { Dice, Machine, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
-import { cancelMove, moveData } from "@mosaik/store/tools";
+import { cancelMove, moveData } from "@mosaik/store/internal";
 import { defineList, defineMap, type Node, type SharedList } from "mosaik";
 import { z } from "zod";
 import { collect } from "../../jobs/setup.ts";
