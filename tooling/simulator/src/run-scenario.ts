@@ -10,6 +10,7 @@ const usage = `usage: pnpm sim ${[...scenarios.keys()].join("|")} [options]
 
   --seeds 200 [--from 1]  run many seeds
   --seed 7 [--trace]      run one seed
+  --seed 7 --stacks       give errors their stacks, which may change the course of the seed
   --bug NAME              switch on a planted bug
 
 pnpm sim planted [--bug A,B] [--seeds 200] gives a new seed to each planted bug that its seed no longer shows.`;
@@ -39,6 +40,7 @@ async function run(workloads: readonly Workload[], args: string[]): Promise<bool
       seeds: { type: "string", default: "200" },
       from: { type: "string", default: "1" },
       seed: { type: "string" },
+      stacks: { type: "boolean", default: false },
       trace: { type: "boolean", default: false },
       bug: { type: "string" },
     },
@@ -56,6 +58,7 @@ async function run(workloads: readonly Workload[], args: string[]): Promise<bool
     workloads,
     wholeNumber(values.seed),
     values.trace ? say : undefined,
+    values.stacks ? 20 : 0,
   );
   say(JSON.stringify(outcome));
   return problemsOf(outcome).length === 0;

@@ -37,12 +37,20 @@ export function planSeed(workloads: readonly Workload[], seed: number): SeedPlan
   return { plans, conditions: combineConditions(wishes, excluded, dice("conditions")) };
 }
 
-/** Runs workloads together on one cluster, under the faults of a seed. `print` gets each line of the trace. */
+/**
+ * Runs workloads together on one cluster, under the faults of a seed.
+ *
+ * @param print - gets each line of the trace.
+ * @param stackFrames - the frames in the stack of an error. A failed job stores its stack, so with any frames, a seed
+ * may take another course in another folder, or after a line of code has moved.
+ */
 export async function simulate(
   workloads: readonly Workload[],
   seed: number,
   print?: (line: string) => void,
+  stackFrames = 0,
 ): Promise<Outcome> {
+  using _stacks = limitStacks(stackFrames);
   const { plans, conditions } = planSeed(workloads, seed);
   const settings = readClusterSettings({
     seed,
@@ -76,6 +84,16 @@ export async function simulate(
     errors: sim.errors.map((error) => String(error instanceof Error ? error.stack : error)),
     counts: { ...sim.counts },
     hash: sim.hash,
+  };
+}
+
+function limitStacks(frames: number): Disposable {
+  const usual = Error.stackTraceLimit;
+  Error.stackTraceLimit = frames;
+  return {
+    [Symbol.dispose]() {
+      Error.stackTraceLimit = usual;
+    },
   };
 }
 
