@@ -232,7 +232,7 @@ describe("calls", () => {
       });
     }));
 
-  it("to all handlers report each one that this node had no room for", () =>
+  it("to all handlers report each one that this node had no room for", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { caller } = await start(cluster, 2, Where);
       const Absent = defineFunction("absent");
@@ -246,7 +246,8 @@ describe("calls", () => {
       expect(full).toMatchObject({ error: { code: "OVERLOADED" } });
       await caller.close();
       await Promise.all(pending);
-    }));
+    }),
+  );
 
   it("of two versions are answered side by side, and another codec is refused", () =>
     inCluster(async (cluster) => {

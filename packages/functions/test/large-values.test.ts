@@ -54,20 +54,24 @@ it("the bytes that a caller gave to the raw codec stay its own", () =>
     expect(bytes.byteLength).toBe(65_536);
   }));
 
-it("calls are not refused because their large answers are faster than the connection", () =>
-  inCluster(async (cluster) => {
-    const Load = defineFunction<number, Uint8Array>("load");
-    const [caller, shop] = [await cluster.node(), await cluster.node()];
-    let ran = 0;
-    shop.functions.serve(Load, (fill) => {
-      ran++;
-      return new Uint8Array(3_000_000).fill(fill);
-    });
-    const fills = Array.from({ length: 20 }, (_, fill) => fill);
-    const load = async (fill: number) => (await caller.functions.call(Load, fill))[0];
-    expect(await Promise.all(fills.map(load))).toEqual(fills);
-    expect(ran).toBe(20);
-  }));
+it(
+  "calls are not refused because their large answers are faster than the connection",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const Load = defineFunction<number, Uint8Array>("load");
+      const [caller, shop] = [await cluster.node(), await cluster.node()];
+      let ran = 0;
+      shop.functions.serve(Load, (fill) => {
+        ran++;
+        return new Uint8Array(3_000_000).fill(fill);
+      });
+      const fills = Array.from({ length: 20 }, (_, fill) => fill);
+      const load = async (fill: number) => (await caller.functions.call(Load, fill))[0];
+      expect(await Promise.all(fills.map(load))).toEqual(fills);
+      expect(ran).toBe(20);
+    }),
+);
 
 it.each([
   ["too-large", "x".repeat(5_000_000), "returned a value above the limit of 4194304 bytes"],
@@ -97,7 +101,7 @@ it.each([
   }),
 );
 
-it("the inputs of pending calls and of running calls are bounded in bytes", () =>
+it("the inputs of pending calls and of running calls are bounded in bytes", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const options = { codec: rawCodec as Codec };
     const Store = defineFunction<Uint8Array, Uint8Array>("store", options);
@@ -127,7 +131,8 @@ it("the inputs of pending calls and of running calls are bounded in bytes", () =
     await Promise.all(calls);
     for (const { functions } of [shop, other, third])
       expect(await functions.call(Store, small)).toEqual(small);
-  }));
+  }),
+);
 
 const Upload = defineFunction("upload", { input: itemsOf(File), output: z.number() });
 
@@ -172,16 +177,20 @@ it("streamed inputs get a small window once many calls are running", () =>
     expect((await Promise.all(calls)).slice(-2)).toEqual([20, 20]);
   }));
 
-it("large items that nobody reads end the calls that do not fit, and only those", () =>
-  inCluster(async (cluster) => {
-    const { served, upload, resume } = await serveUploads(cluster);
-    const data = Buffer.alloc(4 * 1024 * 1024 - 1_024);
-    const calls = Promise.allSettled(Array.from({ length: 50 }, () => upload(data, 1)));
-    await cluster.sleep(1_000);
-    expect(served.running).toBe(48);
-    resume();
-    expect((await calls).filter(({ status }) => status === "rejected")).toMatchObject(
-      Array(2).fill({ reason: { code: "HANDLER_FAILED", data: { reason: "overloaded" } } }),
-    );
-    expect(await upload(data, 2)).toBe(2);
-  }));
+it(
+  "large items that nobody reads end the calls that do not fit, and only those",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const { served, upload, resume } = await serveUploads(cluster);
+      const data = Buffer.alloc(4 * 1024 * 1024 - 1_024);
+      const calls = Promise.allSettled(Array.from({ length: 50 }, () => upload(data, 1)));
+      await cluster.sleep(1_000);
+      expect(served.running).toBe(48);
+      resume();
+      expect((await calls).filter(({ status }) => status === "rejected")).toMatchObject(
+        Array(2).fill({ reason: { code: "HANDLER_FAILED", data: { reason: "overloaded" } } }),
+      );
+      expect(await upload(data, 2)).toBe(2);
+    }),
+);

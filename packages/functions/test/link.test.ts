@@ -226,7 +226,7 @@ describe("the link between a caller and a handler", () => {
       }
     }));
 
-  it("carries values up to 4 MiB in both directions, however many wait", () =>
+  it("carries values up to 4 MiB in both directions, however many wait", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const server = await cluster.node();
       server.functions.serve(Echo, (text) => text);
@@ -236,5 +236,6 @@ describe("the link between a caller and a handler", () => {
       for (const answer of await Promise.all(calls)) expect(answer === large).toBe(true);
       const tooLarge = caller.functions.call(Echo, `${large}${"x".repeat(64)}`);
       await expect(tooLarge).rejects.toMatchObject({ code: "TOO_LARGE" });
-    }));
+    }),
+  );
 });

@@ -44,7 +44,9 @@ describe("a group key", () => {
     }
   });
 
-  it("from a passphrase depends only on passphrase and salt, and short passphrases are refused", () => {
+  it("from a passphrase depends only on passphrase and salt, and short passphrases are refused", {
+    tags: "slow",
+  }, () => {
     const key = formatGroupKey(stretchGroupKey("correct horse", "weather"));
     expect(formatGroupKey(stretchGroupKey("correct horse", "weather"))).toBe(key);
     expect(formatGroupKey(stretchGroupKey("correct horse", "traffic"))).not.toBe(key);

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { randomInteger } from "@mosaik/primitives/internal";
 import { expect, inject, it } from "vitest";
 import { lanTimings } from "../src/index.ts";

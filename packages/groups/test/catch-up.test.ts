@@ -82,6 +82,7 @@ describe("a new member, while the writes take 40 % of the network", () => {
     { isDurable: false, preference: "normal" },
   ] as const)(
     "catches up with one snapshot, and is not online before (durable: $isDurable, $preference)",
+    { tags: "slow" },
     ({ isDurable, preference }) =>
       inCluster(async (cluster) => {
         const first = await join(cluster, isDurable);
@@ -176,14 +177,15 @@ describe("a new member that applies more slowly than the group writes", () => {
     };
   }
 
-  it("catches up, because the leader slows the writes down until then", () =>
+  it("catches up, because the leader slows the writes down until then", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { first, slow, stop } = await start(cluster, 35);
       await cluster.until(() => slow.group.status.value.online, 30_000);
       expect(first.lines.filter((line) => line === throttled)).toHaveLength(1);
       await cluster.until(() => first.lines.includes(released), 10_000);
       await stop();
-    }));
+    }),
+  );
 
   it("leaves the writers a quarter of their rate, and all of it once the member has stopped", () =>
     inCluster(async (cluster) => {

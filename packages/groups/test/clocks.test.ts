@@ -3,6 +3,7 @@ import { inCluster, leaderOf } from "./cluster.ts";
 
 test.each([-3_600_000, -60_000, 60_000, 3_600_000])(
   "a member whose clock was %d ms ahead takes part within seconds after it is right",
+  { tags: "slow" },
   (skewMs) =>
     inCluster(async (cluster) => {
       const others = [await cluster.node(), await cluster.node()];

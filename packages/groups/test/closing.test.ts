@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { describe, expect, inject, it } from "vitest";
 import { groupTimings } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";

@@ -79,6 +79,7 @@ test("a member halts before an entry that keeps killing it, and tries it again a
 
 test.each([1, 2, 3])(
   "all members follow when a halted one restores its own state (seed %i)",
+  { tags: "slow" },
   (seed) =>
     inCluster(
       async (cluster) => {

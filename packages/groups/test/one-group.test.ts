@@ -93,6 +93,7 @@ describe("a group is bootstrapped once", () => {
 
   it.each(["memory", "disks"])(
     "also where a node loses the leader before it has the first entry, in %s",
+    { tags: "slow" },
     (kind) =>
       inCluster(
         async (cluster) => {
@@ -123,6 +124,7 @@ describe("a group is bootstrapped once", () => {
   // the pair that proposed first right after it agreed.
   it.each([1, 2, 3, 4].slice(0, inject("casesMax")))(
     "with three founders among five nodes, also if connections are lost (seed %i)",
+    { tags: "slow" },
     (seed) =>
       inCluster(
         async (cluster) => {
@@ -172,7 +174,7 @@ describe("a group is bootstrapped once", () => {
       ),
   );
 
-  it("with exactly the named founders, however many other nodes there are", () =>
+  it("with exactly the named founders, however many other nodes there are", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const tags = [["db-1"], ["db-2"], ["db-3"], [], [], [], []];
       const founders = ["db-1", "db-2", "db-3"];
@@ -192,7 +194,8 @@ describe("a group is bootstrapped once", () => {
           .map((node) => node.peer)
           .sort(),
       );
-    }));
+    }),
+  );
 
   it("with an explicit number of founders if it is durable", () =>
     inCluster(async (cluster) => {
@@ -301,6 +304,7 @@ describe("scaling in", () => {
   // Every change of the voters takes several round trips, and here four of them are needed.
   it.each([1, 2, 3].slice(0, inject("casesMax")))(
     "can close most members at once, including voters (seed %i)",
+    { tags: "slow" },
     (seed) =>
       inCluster(
         async (cluster) => {

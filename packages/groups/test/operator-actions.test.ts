@@ -217,6 +217,7 @@ test.each([
   ["memory", "leader", 4],
 ] as const)(
   "all members and observers follow a state that is restored under load (%s, at a %s)",
+  { tags: "slow" },
   async (kind, role, seed) => {
     const network = new InspectedNetwork(seed);
     const { world } = network;

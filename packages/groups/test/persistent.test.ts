@@ -97,21 +97,25 @@ describe("a persistent machine", () => {
       expect(member.files("log-")).not.toContain(firstSegment);
     }));
 
-  test("makes a snapshot only for a member that has fallen behind, and removes it afterwards", () =>
-    inCluster(async (cluster) => {
-      const members = await startNotes(cluster, 3, { tuning: compacting });
-      const [leader, behind] = [leaderOf(members), followerOf(members)];
-      behind.kill();
-      await write(leader, numbered(30));
-      expect(leader.calls.snapshot).toBe(0);
-      await behind.start();
-      await whenSettled(cluster, members);
-      expect(await behind.notes()).toEqual(numbered(30));
-      expect([leader.calls.snapshot, behind.calls.restore]).toEqual([1, 30]);
-      await cluster.sleep(2 * pinnedSnapshotIdleMs);
-      expect(members.flatMap((member) => member.files("snapshot-"))).toEqual([]);
-      expect(behind.files("state-")).toHaveLength(1);
-    }));
+  test(
+    "makes a snapshot only for a member that has fallen behind, and removes it afterwards",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const members = await startNotes(cluster, 3, { tuning: compacting });
+        const [leader, behind] = [leaderOf(members), followerOf(members)];
+        behind.kill();
+        await write(leader, numbered(30));
+        expect(leader.calls.snapshot).toBe(0);
+        await behind.start();
+        await whenSettled(cluster, members);
+        expect(await behind.notes()).toEqual(numbered(30));
+        expect([leader.calls.snapshot, behind.calls.restore]).toEqual([1, 30]);
+        await cluster.sleep(2 * pinnedSnapshotIdleMs);
+        expect(members.flatMap((member) => member.files("snapshot-"))).toEqual([]);
+        expect(behind.files("state-")).toHaveLength(1);
+      }),
+  );
 
   test("takes over the data of a machine in memory, but not the other way round", () =>
     inCluster(async (cluster) => {
@@ -307,7 +311,7 @@ async function notesAfter(member: NotesMember, { at, disk }: Crash): Promise<str
 }
 
 describe("a power failure at any call to the disk", () => {
-  test("loses no acknowledged command, and applies none twice", () =>
+  test("loses no acknowledged command, and applies none twice", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const options = { tuning: { snapshotEntries: 3, snapshotTrailing: 0 } };
       const member = at(await startNotes(cluster, 1, options), 0);
@@ -322,7 +326,8 @@ describe("a power failure at any call to the disk", () => {
         const count = Math.max(crash.count, found.length);
         expect({ at: crash.at, found }).toEqual({ at: crash.at, found: notes.slice(0, count) });
       }
-    }));
+    }),
+  );
 
   test("leaves the old state or the whole snapshot while that is installed", () =>
     inCluster(async (cluster) => {

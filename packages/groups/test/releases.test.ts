@@ -97,46 +97,50 @@ it("a member of a much later release, without a common protocol, is named by the
     expect(lines.filter((line) => line === refused)).toHaveLength(1);
   }));
 
-it("a group is upgraded member by member, with one step back, and keeps working", () =>
-  inCluster(async (cluster) => {
-    const storages = [1, 2, 3].map(() => memoryStorage({ disk: new MemoryDisk() }));
-    const start = async (place: number, service: ReturnType<typeof groups>) => {
-      const services = { discovery: discovery(), groups: service };
-      const secretKey = new Uint8Array(32).fill(place + 1);
-      const node = await cluster.start(services, { secretKey, seededWith: "all" });
-      return {
-        node,
-        member: await cluster.join(node, { storage: at(storages, place), founders: 3 }),
+it(
+  "a group is upgraded member by member, with one step back, and keeps working",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const storages = [1, 2, 3].map(() => memoryStorage({ disk: new MemoryDisk() }));
+      const start = async (place: number, service: ReturnType<typeof groups>) => {
+        const services = { discovery: discovery(), groups: service };
+        const secretKey = new Uint8Array(32).fill(place + 1);
+        const node = await cluster.start(services, { secretKey, seededWith: "all" });
+        return {
+          node,
+          member: await cluster.join(node, { storage: at(storages, place), founders: 3 }),
+        };
       };
-    };
-    const all: Awaited<ReturnType<typeof start>>[] = [];
-    for (const place of [0, 1, 2]) all.push(await start(place, groups()));
-    const statuses = () => all.map(({ member }) => member.status.value);
-    const settled = () => cluster.until(() => statuses().every((one) => one.settled), 20_000);
-    await settled();
-    await cluster.until(() => statuses().every(({ version }) => version === 1));
-    let total = 0;
-    const pauses = new Pauses(cluster, () => all.map(({ member }) => member));
-    const steps = [
-      [0, nextGroups],
-      [1, nextGroups],
-      [1, groups],
-      [1, nextGroups],
-      [2, nextGroups],
-    ] as const;
-    for (const [place, release] of steps) {
-      await at(all, place).node.close();
-      // A member that is away may come back with the same release, so it holds the level back too.
-      await cluster.sleep(1_000);
-      expect(statuses().map(({ version }) => version)).toEqual([1, 1, 1]);
-      all[place] = await start(place, release());
+      const all: Awaited<ReturnType<typeof start>>[] = [];
+      for (const place of [0, 1, 2]) all.push(await start(place, groups()));
+      const statuses = () => all.map(({ member }) => member.status.value);
+      const settled = () => cluster.until(() => statuses().every((one) => one.settled), 20_000);
       await settled();
-      for (const { member } of all) expect(await member.execute({ add: 1 })).toBe(++total);
-    }
-    await cluster.until(() => statuses().every(({ version }) => version === 2));
-    await cluster.sleep(1_000);
-    expect(pauses.longestMs).toBeLessThan(lanTimings.electionMaxMs);
-  }));
+      await cluster.until(() => statuses().every(({ version }) => version === 1));
+      let total = 0;
+      const pauses = new Pauses(cluster, () => all.map(({ member }) => member));
+      const steps = [
+        [0, nextGroups],
+        [1, nextGroups],
+        [1, groups],
+        [1, nextGroups],
+        [2, nextGroups],
+      ] as const;
+      for (const [place, release] of steps) {
+        await at(all, place).node.close();
+        // A member that is away may come back with the same release, so it holds the level back too.
+        await cluster.sleep(1_000);
+        expect(statuses().map(({ version }) => version)).toEqual([1, 1, 1]);
+        all[place] = await start(place, release());
+        await settled();
+        for (const { member } of all) expect(await member.execute({ add: 1 })).toBe(++total);
+      }
+      await cluster.until(() => statuses().every(({ version }) => version === 2));
+      await cluster.sleep(1_000);
+      expect(pauses.longestMs).toBeLessThan(lanTimings.electionMaxMs);
+    }),
+);
 
 it("a log at a later feature level is refused, and is complete when its release is back", () =>
   inCluster(async (cluster) => {

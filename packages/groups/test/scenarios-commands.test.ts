@@ -107,6 +107,7 @@ describe("executing", () => {
     ["three at a time", 3],
   ])(
     "applies every acknowledged command once, while leaders die and connections are lossy: %s",
+    { tags: "slow" },
     (_, atOnce) =>
       inCluster(
         async (cluster) => {

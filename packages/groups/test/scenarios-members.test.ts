@@ -119,30 +119,34 @@ describe("a member that is behind", () => {
     }),
   );
 
-  it("catches up while commands continue, also if another member dies meanwhile", () =>
-    inCluster(async (cluster) => {
-      const tuning = { appendEntriesMax: 10, inflightMessagesMax: 1 };
-      const nodes = await cluster.nodes(5);
-      const old = await Promise.all(
-        nodes.slice(0, 4).map((node) => cluster.join(node, { founders: 4, tuning })),
-      );
-      await cluster.until(() => old.every(({ status: { value } }) => value.online), 20_000);
-      const leader = leaderOf(old);
-      await Promise.all(Array.from({ length: 1_000 }, () => leader.execute({ add: 1 })));
-      let sum = 1_000;
-      let isOver = false;
-      const load = (async () => {
-        for (; !isOver; sum++) await leader.execute({ add: 1 });
-      })();
-      const joiner = await cluster.join(at(nodes, 4), { founders: 4, tuning });
-      await cluster.until(() => joiner.status.value.applied > 100, 20_000);
-      expect(joiner.status.value.lag).toBeGreaterThan(500);
-      cluster.kill(nodeOf(nodes, at(followersOf(old), 0)));
-      await cluster.until(() => joiner.status.value.applied >= 1_000, 20_000);
-      isOver = true;
-      await load;
-      expect((await joiner.query("total", { consistency: "strong" })).value).toBe(sum);
-    }));
+  it(
+    "catches up while commands continue, also if another member dies meanwhile",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const tuning = { appendEntriesMax: 10, inflightMessagesMax: 1 };
+        const nodes = await cluster.nodes(5);
+        const old = await Promise.all(
+          nodes.slice(0, 4).map((node) => cluster.join(node, { founders: 4, tuning })),
+        );
+        await cluster.until(() => old.every(({ status: { value } }) => value.online), 20_000);
+        const leader = leaderOf(old);
+        await Promise.all(Array.from({ length: 1_000 }, () => leader.execute({ add: 1 })));
+        let sum = 1_000;
+        let isOver = false;
+        const load = (async () => {
+          for (; !isOver; sum++) await leader.execute({ add: 1 });
+        })();
+        const joiner = await cluster.join(at(nodes, 4), { founders: 4, tuning });
+        await cluster.until(() => joiner.status.value.applied > 100, 20_000);
+        expect(joiner.status.value.lag).toBeGreaterThan(500);
+        cluster.kill(nodeOf(nodes, at(followersOf(old), 0)));
+        await cluster.until(() => joiner.status.value.applied >= 1_000, 20_000);
+        isOver = true;
+        await load;
+        expect((await joiner.query("total", { consistency: "strong" })).value).toBe(sum);
+      }),
+  );
 
   it("does not apply a command twice if its retry follows a snapshot", () =>
     inCluster(async (cluster) => {

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { equalBytes } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { noData } from "../src/raft/log.ts";

@@ -52,19 +52,22 @@ describe("a group in memory does not start again", () => {
     ["two spares and a voter", 2, 2, 1, 3],
     ["three spares that are a minority", 4, 3, 0, 3],
     ["three spares without the named founders", 3, 3, 0, ["a", "b", "c"]],
-  ])("with %s behind a partition", (_, spareCount, cutSpares, cutVoters, founders) =>
-    inCluster(async (cluster) => {
-      const { voters, spares, instance } = await fleet(cluster, spareCount, founders);
-      const cutOff = [...spares.slice(0, cutSpares), ...voters.slice(0, cutVoters)];
-      const cut = cluster.memory.partition(peersOf(cutOff));
-      await cluster.sleep(patienceMs);
-      expect(online(cutOff)).toBe(0);
-      cut[Symbol.dispose]();
-      expect(await expectOneGroup(cluster, [...voters, ...spares])).toBe(instance);
-    }),
+  ])(
+    "with %s behind a partition",
+    { tags: "slow" },
+    (_, spareCount, cutSpares, cutVoters, founders) =>
+      inCluster(async (cluster) => {
+        const { voters, spares, instance } = await fleet(cluster, spareCount, founders);
+        const cutOff = [...spares.slice(0, cutSpares), ...voters.slice(0, cutVoters)];
+        const cut = cluster.memory.partition(peersOf(cutOff));
+        await cluster.sleep(patienceMs);
+        expect(online(cutOff)).toBe(0);
+        cut[Symbol.dispose]();
+        expect(await expectOneGroup(cluster, [...voters, ...spares])).toBe(instance);
+      }),
   );
 
-  it("when the voter that is cut off together with two spares restarts", () =>
+  it("when the voter that is cut off together with two spares restarts", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { voters, spares } = await fleet(cluster, 2);
       const { node } = at(voters, 0);
@@ -74,7 +77,8 @@ describe("a group in memory does not start again", () => {
       await cluster.sleep(patienceMs);
       expect(online([again, ...spares])).toBe(0);
       expect(online(voters.slice(1))).toBe(2);
-    }));
+    }),
+  );
 });
 
 describe("a group in memory starts again with its state", () => {

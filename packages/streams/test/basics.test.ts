@@ -103,23 +103,27 @@ describe("a stream", () => {
       expect(producer.trySend(item)).toBe("sent");
     }));
 
-  it("accepts items up to 4 MiB, even above the window, and rejects larger ones", () =>
-    inCluster(async (cluster) => {
-      const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-      const producer = n0.streams.produce(Bytes);
-      const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 1024 } });
-      const large = new Uint8Array(4 * 1024 * 1024).fill(7);
-      await cluster.within(3_000, producer.send(large));
-      await producer.send(Uint8Array.of(1));
-      await producer.send(large);
-      expect((await consumer.receive())?.byteLength).toBe(large.byteLength);
-      expect(await consumer.receive()).toEqual(Uint8Array.of(1));
-      expect(await consumer.receive()).toEqual(large);
-      const larger = new Uint8Array(4 * 1024 * 1024 + 1);
-      expect(() => producer.trySend(larger)).toThrow(
-        expect.objectContaining({ code: "TOO_LARGE" }),
-      );
-    }));
+  it(
+    "accepts items up to 4 MiB, even above the window, and rejects larger ones",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
+        const producer = n0.streams.produce(Bytes);
+        const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 1024 } });
+        const large = new Uint8Array(4 * 1024 * 1024).fill(7);
+        await cluster.within(3_000, producer.send(large));
+        await producer.send(Uint8Array.of(1));
+        await producer.send(large);
+        expect((await consumer.receive())?.byteLength).toBe(large.byteLength);
+        expect(await consumer.receive()).toEqual(Uint8Array.of(1));
+        expect(await consumer.receive()).toEqual(large);
+        const larger = new Uint8Array(4 * 1024 * 1024 + 1);
+        expect(() => producer.trySend(larger)).toThrow(
+          expect.objectContaining({ code: "TOO_LARGE" }),
+        );
+      }),
+  );
 });
 
 describe("the figures of a subscription", () => {

@@ -350,27 +350,37 @@ describe("a consumer of the best producers", () => {
     );
   });
 
-  it("finds the least busy ones, so that consumers spread over new producers and leave dead ones", () =>
-    inCluster(async (cluster) => {
-      const [first, second] = await Promise.all([cluster.node(), cluster.node()]);
-      const producers = [first, second].map(({ streams }) => streams.produce(Text));
-      const loads = () => producers.map(({ consumers }) => consumers.length);
-      const consumers: Consumer<string>[] = [];
-      for (let count = 0; count < 6; count++) {
-        const node = await cluster.node();
-        consumers.push(node.streams.consume(Text, { best: 1, prefer: "least-busy" }));
-        await cluster.until(() => loads().reduce((sum, load) => sum + load) === count + 1, 10_000);
-      }
-      await cluster.until(() => loads().join() === "3,3", 120_000);
-      const third = await cluster.node();
-      producers.push(third.streams.produce(Text));
-      await cluster.until(() => loads().join() === "2,2,2", 120_000);
-      await cluster.sleep(60_000);
-      expect(loads()).toEqual([2, 2, 2]);
-      cluster.kill(third);
-      await cluster.until(() => loads().slice(0, 2).join() === "3,3", 120_000);
-      await cluster.until(() => consumers.every(({ producers }) => producers.length === 1), 10_000);
-    }));
+  it(
+    "finds the least busy ones, so that consumers spread over new producers and leave dead ones",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const [first, second] = await Promise.all([cluster.node(), cluster.node()]);
+        const producers = [first, second].map(({ streams }) => streams.produce(Text));
+        const loads = () => producers.map(({ consumers }) => consumers.length);
+        const consumers: Consumer<string>[] = [];
+        for (let count = 0; count < 6; count++) {
+          const node = await cluster.node();
+          consumers.push(node.streams.consume(Text, { best: 1, prefer: "least-busy" }));
+          await cluster.until(
+            () => loads().reduce((sum, load) => sum + load) === count + 1,
+            10_000,
+          );
+        }
+        await cluster.until(() => loads().join() === "3,3", 120_000);
+        const third = await cluster.node();
+        producers.push(third.streams.produce(Text));
+        await cluster.until(() => loads().join() === "2,2,2", 120_000);
+        await cluster.sleep(60_000);
+        expect(loads()).toEqual([2, 2, 2]);
+        cluster.kill(third);
+        await cluster.until(() => loads().slice(0, 2).join() === "3,3", 120_000);
+        await cluster.until(
+          () => consumers.every(({ producers }) => producers.length === 1),
+          10_000,
+        );
+      }),
+  );
 });
 
 describe("a stream whose definition says who may produce and consume", () => {

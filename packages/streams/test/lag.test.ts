@@ -455,7 +455,7 @@ describe("with default options and a producer that is faster than all consumers"
       "one of the same rate that comes later",
       [{ perSecond: 500 }, { perSecond: 500, afterMs: 30_000 }],
     ],
-  ])("no item is lost for %s", (_, readers) =>
+  ])("no item is lost for %s", { tags: "slow" }, (_, readers) =>
     inCluster(async (cluster) => {
       expect((await run(cluster, readers)).missed).toEqual(readers.map(() => 0));
     }),
@@ -463,6 +463,7 @@ describe("with default options and a producer that is faster than all consumers"
 
   it.each([undefined, "drop-oldest"] as const)(
     "slower ones (lag: %s) cost the fastest neither items nor time",
+    { tags: "slow" },
     (lag) =>
       inCluster(async (cluster) => {
         const slower = [200, 300, 400].map((perSecond) => ({ perSecond, ...(lag && { lag }) }));

@@ -292,7 +292,7 @@ describe("a subscription that was lost", () => {
       expect(consumer.stats.gaps).toBe(0);
     }));
 
-  it("is still a single subscription after a hundred losses", () =>
+  it("is still a single subscription after a hundred losses", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const consumerNode = await cluster.node();
       const secretKey = new Uint8Array(32).fill(5);
@@ -306,7 +306,8 @@ describe("a subscription that was lost", () => {
         cluster.kill(node);
         await cluster.within(10_000, consumer.when.unsubscribed());
       }
-    }));
+    }),
+  );
 });
 
 describe("an item that does not match the consumer's schema", () => {

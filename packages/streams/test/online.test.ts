@@ -162,7 +162,7 @@ describe("conditions on a producer's consumers", () => {
     }));
 });
 
-it("sends that wait for a consumer are bounded in bytes", () =>
+it("sends that wait for a consumer are bounded in bytes", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const producer = (await cluster.node()).streams.produce(Text);
     const text = "x".repeat(1_000_000);
@@ -170,7 +170,8 @@ it("sends that wait for a consumer are bounded in bytes", () =>
     expect(await sends[67]).toBe("OVERLOADED");
     await producer.close();
     expect(await sends[66]).toBe("CLOSED");
-  }));
+  }),
+);
 
 describe("closing", () => {
   const outcomeOf = (condition: PromiseLike<void>) =>

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { randomInteger } from "@mosaik/primitives/internal";
 import type { Channel, ChannelListener, Connection } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";

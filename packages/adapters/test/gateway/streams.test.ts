@@ -23,7 +23,9 @@ test("a stream sends its items, heartbeats while it is idle, and a gap after a r
   expect(await again.until(/data/)).toContain('event: gap\ndata: {"count":null}');
 });
 
-test("a client that does not read holds up no producer, and is told how much it has missed", async () => {
+test("a client that does not read holds up no producer, and is told how much it has missed", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const producer = node.streams.produce(Prices);
   const client = await follow(node, connect(node, { streams }).start("GET /streams/prices"));

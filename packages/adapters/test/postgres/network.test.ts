@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { PGlite } from "@electric-sql/pglite";
 import type { Span, Tracer } from "@mosaik/primitives";
 import { InMemoryMeter } from "@mosaik/primitives/internal";

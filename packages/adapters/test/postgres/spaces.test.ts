@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { PGlite } from "@electric-sql/pglite";
 import { silentLogger } from "@mosaik/primitives";
 import { defineEventLog, defineQueue } from "mosaik";

@@ -78,7 +78,9 @@ describe.each(Object.entries(versions))("%s", (_version, keyvOf) => {
     expect(await keyv.hasMany(keys)).toEqual([false, false, false, true, true, true]);
   });
 
-  it("clears and iterates over its own namespace only, beyond one page", async () => {
+  it("clears and iterates over its own namespace only, beyond one page", {
+    tags: "slow",
+  }, async () => {
     await using node = await createTestNode();
     const [keyv, other] = [keyvOf(new KeyvStore(node), "a"), keyvOf(new KeyvStore(node), "ab")];
     await keyv.setMany(Array.from({ length: 1_100 }, (_, at) => ({ key: `k${at}`, value: at })));
@@ -121,7 +123,7 @@ describe.each(Object.entries(versions))("%s", (_version, keyvOf) => {
     expect(await keyv.get(key)).toBeUndefined();
   });
 
-  it("leaves no earlier value on any node when a write is refused", async () => {
+  it("leaves no earlier value on any node when a write is refused", { tags: "slow" }, async () => {
     await using cluster = await createTestCluster();
     const options = { name: "cache", limit: { bytes: 10_000 } };
     const keyv = keyvOf(new KeyvStore(await cluster.addNode(), options));
@@ -164,7 +166,9 @@ it("cache-manager computes a value once for two caches", async () => {
   expect(await cacheOf().wrap("price", () => 3, hour)).toBe(3);
 });
 
-it("without a quorum each library fails or misses as the guide says, and the store logs it", async () => {
+it("without a quorum each library fails or misses as the guide says, and the store logs it", {
+  tags: "slow",
+}, async () => {
   const { log, lines } = recordWarnings();
   await using cluster = await createTestCluster({ log });
   const node = await cluster.addNode();

@@ -273,7 +273,7 @@ function edgesOf({ tree, more }: { tree: number[]; more: [number, number][] }) {
   return [...edges, ...more.filter(([left, right]) => left !== right)];
 }
 
-test("on a connected graph every entry reaches every node", () => {
+test("on a connected graph every entry reaches every node", { tags: "slow" }, () => {
   fc.assert(
     fc.property(graph, fc.array(fc.nat(), { minLength: 1, maxLength: 8 }), (shape, authors) => {
       const mesh = new Mesh(shape.seed, edgesOf(shape), shape.size);
@@ -285,7 +285,9 @@ test("on a connected graph every entry reaches every node", () => {
   );
 });
 
-test("after the first announcements an entry goes to each node hardly more than once", () => {
+test("after the first announcements an entry goes to each node hardly more than once", {
+  tags: "slow",
+}, () => {
   const size = 60;
   const random = seededRandom(5);
   const ring = Array.from({ length: size }, (_, n) => [n, (n + 1) % size] as const);

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { randomInteger, sample } from "@mosaik/primitives/internal";
 import { expect, inject, test } from "vitest";
 import { Cluster, type ClusterNode } from "../cluster.ts";

@@ -2,7 +2,9 @@ import { expect, test, vi } from "vitest";
 import { GossipProtocol } from "../../src/wire.ts";
 import { Cluster } from "../cluster.ts";
 
-test("an idle network keeps its broadcast tree, and sends fewer lists of ids than entries", async () => {
+test("an idle network keeps its broadcast tree, and sends fewer lists of ids than entries", {
+  tags: "slow",
+}, async () => {
   const cluster = new Cluster({ seed: 1, latencyMs: [1, 2] });
   await cluster.startAll(Array.from({ length: 13 }, (_, index) => `n${index}`));
   await cluster.world.run(30_000);

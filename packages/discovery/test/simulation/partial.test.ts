@@ -125,7 +125,9 @@ test("a peer that was found by its id is dropped after a minute, once", async ()
   await cluster.close();
 });
 
-test("peers that close or crash are removed from partial catalogs, and those that run stay", async () => {
+test("peers that close or crash are removed from partial catalogs, and those that run stay", {
+  tags: "slow",
+}, async () => {
   const { cluster, hub, nodes, until } = await start(4);
   const [a, b, c] = nodes;
   for (const node of [b, c]) node.discovery.offer(kind, stream(1));
@@ -301,6 +303,7 @@ test("an unknown kind of catalog is refused", () => {
 
 test.each(Array.from({ length: 200 }, (_, at) => at + 1).slice(0, inject("casesMax")))(
   "after restarts, crashes and partitions of all kinds of nodes, each has what it looks for (seed %i)",
+  { tags: "slow" },
   async (seed) => {
     const cluster = new Cluster({ seed, latencyMs: [1, 60] });
     const { world } = cluster;

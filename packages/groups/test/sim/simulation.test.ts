@@ -3,7 +3,7 @@ import { regressions } from "./regressions.ts";
 import { Simulation } from "./simulation.ts";
 
 describe("the simulation of a deployment", () => {
-  it("has no violation in a few seeds, nor in earlier regressions", async () => {
+  it("has no violation in a few seeds, nor in earlier regressions", { tags: "slow" }, async () => {
     const seeds = Array.from({ length: 6 }, (_, seed) => ({ seed }));
     for (const plan of [...regressions, ...seeds]) {
       const { violation } = await new Simulation(plan).run();

@@ -67,7 +67,9 @@ async function cutEverywhere(isLastMarked: boolean): Promise<string[]> {
 }
 
 describe("a damaged log", () => {
-  it("is read correctly or reported as corrupt after any byte was flipped", async () => {
+  it("is read correctly or reported as corrupt after any byte was flipped", {
+    tags: "slow",
+  }, async () => {
     const done = await run([...workload(60, seededRandom(11))], () => "done");
     expect(done.failure).toBeUndefined();
     const counts = { right: 0, corrupt: 0, wrong: 0 };
@@ -91,7 +93,9 @@ describe("a damaged log", () => {
     expect(found.filter((each) => each === "corrupt").length).toBeGreaterThan(600);
   });
 
-  it("loses only the last record if that was cut off before it was acknowledged", async () => {
+  it("loses only the last record if that was cut off before it was acknowledged", {
+    tags: "slow",
+  }, async () => {
     const found = await cutEverywhere(false);
     const changes = found.filter((each, at) => each !== found[at - 1]);
     expect(changes).toEqual(["corrupt", "2 entries", "4 entries"]);

@@ -40,6 +40,7 @@ function aborted(signal: AbortSignal): Promise<void> {
 
 test.each([1, 2, 3, 4, 5, 6].slice(0, inject("casesMax")))(
   "a leading data node under load stops taking work, finishes it, hands over and leaves, in silence (seed %i)",
+  { tags: "slow" },
   async (seed) => {
     const cluster = new Cluster(seed);
     const { world } = cluster;
@@ -124,43 +125,47 @@ test.each([
   { timeoutMs: 2_000, isCutOff: false },
   { timeoutMs: 2_000, isCutOff: true },
   { timeoutMs: 0, isCutOff: true },
-])("one deadline holds although every step hangs: %o", async ({ timeoutMs, isCutOff }) => {
-  const cluster = new Cluster(1);
-  const { world } = cluster;
-  const story = async (): Promise<void> => {
-    const node = (await cluster.startDataNodes()).find(leads) as Node;
-    const client = await cluster.start();
-    const started = new Set<string>();
-    const abortedAt = new Map<string, number>();
-    const hang = async (kind: string, signal: AbortSignal): Promise<void> => {
-      started.add(kind);
-      await aborted(signal);
-      abortedAt.set(kind, world.elapsedMs - closeMs);
-      await new Promise(() => {});
-    };
-    await handleAll(node, (kind, _id, signal) => hang(kind, signal));
-    node.beforeClose((signal) => hang("hook", signal));
-    client.functions.call(Work, "1", { timeoutMs: 120_000 }).catch(() => {});
-    const jobs = await client.open(Jobs);
-    const job = await jobs.add("1");
-    await client.streams.produce(Items).send("1");
-    await cluster.until(() => started.size === kinds.length);
-    if (isCutOff) cluster.network.partition([node.peer]);
+])(
+  "one deadline holds although every step hangs: %o",
+  { tags: "slow" },
+  async ({ timeoutMs, isCutOff }) => {
+    const cluster = new Cluster(1);
+    const { world } = cluster;
+    const story = async (): Promise<void> => {
+      const node = (await cluster.startDataNodes()).find(leads) as Node;
+      const client = await cluster.start();
+      const started = new Set<string>();
+      const abortedAt = new Map<string, number>();
+      const hang = async (kind: string, signal: AbortSignal): Promise<void> => {
+        started.add(kind);
+        await aborted(signal);
+        abortedAt.set(kind, world.elapsedMs - closeMs);
+        await new Promise(() => {});
+      };
+      await handleAll(node, (kind, _id, signal) => hang(kind, signal));
+      node.beforeClose((signal) => hang("hook", signal));
+      client.functions.call(Work, "1", { timeoutMs: 120_000 }).catch(() => {});
+      const jobs = await client.open(Jobs);
+      const job = await jobs.add("1");
+      await client.streams.produce(Items).send("1");
+      await cluster.until(() => started.size === kinds.length);
+      if (isCutOff) cluster.network.partition([node.peer]);
 
-    const closeMs = world.elapsedMs;
-    expect(await cluster.timeToClose(node, timeoutMs)).toBeLessThanOrEqual(timeoutMs);
-    expect(abortedAt.get("hook")).toBeCloseTo(timeoutMs / 2, -1);
-    for (const kind of kinds) expect(abortedAt.get(kind), kind).toBeCloseTo(timeoutMs * 0.8, -1);
-    expect(cluster.lines.map(({ message }) => message).join()).not.toContain("has not closed");
-    if (isCutOff) return;
-    // The job was given back, so it runs again at once and has no error.
-    const attempt = Promise.withResolvers<number>();
-    jobs.work((_, run) => attempt.resolve(run.attempt));
-    expect(await world.within(200, attempt.promise)).toBe(1);
-    expect((await jobs.attempts(job.id)).map(({ error }) => error)).toEqual([undefined]);
-  };
-  await world.settle(story(), { withinMs: 300_000 });
-});
+      const closeMs = world.elapsedMs;
+      expect(await cluster.timeToClose(node, timeoutMs)).toBeLessThanOrEqual(timeoutMs);
+      expect(abortedAt.get("hook")).toBeCloseTo(timeoutMs / 2, -1);
+      for (const kind of kinds) expect(abortedAt.get(kind), kind).toBeCloseTo(timeoutMs * 0.8, -1);
+      expect(cluster.lines.map(({ message }) => message).join()).not.toContain("has not closed");
+      if (isCutOff) return;
+      // The job was given back, so it runs again at once and has no error.
+      const attempt = Promise.withResolvers<number>();
+      jobs.work((_, run) => attempt.resolve(run.attempt));
+      expect(await world.within(200, attempt.promise)).toBe(1);
+      expect((await jobs.attempts(job.id)).map(({ error }) => error)).toEqual([undefined]);
+    };
+    await world.settle(story(), { withinMs: 300_000 });
+  },
+);
 
 test("the node works as usual for the functions of beforeClose, and closes although one fails", async () => {
   const cluster = new Cluster(1);

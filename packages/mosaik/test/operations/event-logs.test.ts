@@ -108,7 +108,9 @@ test("a slow group is warned of the retention by bytes before it misses an event
   expect(await orders.group("billing").status()).toMatchObject({ missed: 0 });
 });
 
-test("a group that a failing event has stopped in a full key space is reported", async () => {
+test("a group that a failing event has stopped in a full key space is reported", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode({ quotaBytes: 200_000 });
   await using tool = await node.diagnostics.inspect(node.peer);
   const orders = await openLog(node);

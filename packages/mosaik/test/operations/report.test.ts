@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { discovery } from "@mosaik/discovery";
 import { digest } from "@mosaik/primitives";
 import { diagnostics } from "@mosaik/transport";

@@ -45,7 +45,7 @@ describe("the quota", () => {
       ]);
     }));
 
-  test("cannot be outgrown by trading the room of a TTL for a larger value", () =>
+  test("cannot be outgrown by trading the room of a TTL for a larger value", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const node = await cluster.dataNode({ founders: "this-node", quotaBytes: 64 * KiB });
       const texts = await node.open(Texts);
@@ -59,7 +59,8 @@ describe("the quota", () => {
       await expect(grow()).rejects.toMatchObject({ code: "QUOTA_EXCEEDED", detail: "key-space" });
       await texts.set(key, (await texts.get(key)) ?? "");
       expect(await texts.expire(key, 60_000)).toBe(true);
-    }));
+    }),
+  );
 
   test("is that of a small spare until the spare has left", () =>
     inCluster(async (cluster) => {

@@ -54,16 +54,20 @@ test("empty collections count against the ticket until they are dropped", () =>
     await open(300);
   }));
 
-test("a client cannot grow a value without end by trading the room of a TTL for it", () =>
-  withTenant(async (tenant) => {
-    const map = await tenant.open(defineMap("notes", { schema: z.string() }));
-    const key = "k".repeat(900);
-    const growing = repeat(300, async (at) => {
-      await map.set(key, "x".repeat(1_200 * at));
-      await map.expire(key, 60_000);
-    });
-    await expect(growing).rejects.toMatchObject(refusal);
-  }));
+test(
+  "a client cannot grow a value without end by trading the room of a TTL for it",
+  { tags: "slow" },
+  () =>
+    withTenant(async (tenant) => {
+      const map = await tenant.open(defineMap("notes", { schema: z.string() }));
+      const key = "k".repeat(900);
+      const growing = repeat(300, async (at) => {
+        await map.set(key, "x".repeat(1_200 * at));
+        await map.expire(key, 60_000);
+      });
+      await expect(growing).rejects.toMatchObject(refusal);
+    }),
+);
 
 test("the jobs of a schedule count against its author", () =>
   withTenant(async (tenant, _db, scene) => {
@@ -94,14 +98,15 @@ test("a worker whose results have used up its quota leaves the jobs to others un
     expect(await queue.waitFor("5")).toHaveLength(100_000);
   }));
 
-test("the history of a queue does not use up the quota of its producer", () =>
+test("the history of a queue does not use up the quota of its producer", { tags: "slow" }, () =>
   withTenant(async (tenant, db, scene) => {
     const [own, theirs] = [await tenant.open(Emails), await db.open(Emails)];
     await repeat(55, async () => {
       await theirs.remove((await own.add("")).id);
       await scene.world.sleep(60_000);
     });
-  }));
+  }),
+);
 
 test("the lines of a worker leave room for its results", () =>
   withTenant(async (tenant, db, scene) => {

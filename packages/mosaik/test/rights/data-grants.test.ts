@@ -544,32 +544,38 @@ describe("one peer", () => {
     return { link, received };
   }
 
-  test("has a limit on its links, and one limit on its watches over all of them", () =>
-    withDataNode(async ({ scene, db, client }) => {
-      const greedy = await client("read:collection:prices");
-      await scene.comesTrue(() => greedy.discovery.joined.value);
-      const links = [];
-      for (let at = 0; at <= peerLimits.links; at++) links.push(await openLink(greedy, db));
-      await scene.world.sleep(100);
-      expect(links.filter(({ link }) => link.closed)).toHaveLength(1);
+  test(
+    "has a limit on its links, and one limit on its watches over all of them",
+    { tags: "slow" },
+    () =>
+      withDataNode(async ({ scene, db, client }) => {
+        const greedy = await client("read:collection:prices");
+        await scene.comesTrue(() => greedy.discovery.joined.value);
+        const links = [];
+        for (let at = 0; at <= peerLimits.links; at++) links.push(await openLink(greedy, db));
+        await scene.world.sleep(100);
+        expect(links.filter(({ link }) => link.closed)).toHaveLength(1);
 
-      const { name, kind, codec } = Prices;
-      const watch = {
-        kind: "watch",
-        collection: { name, kind, codec },
-        prefix: "k".repeat(3_000),
-      } as const;
-      for (const { link } of links) for (let id = 0; id < 340; id++) link.send({ ...watch, id });
-      await scene.world.sleep(1_000);
-      const started = links
-        .flatMap(({ received }) => received)
-        .filter(({ kind }) => kind === "changes");
-      expect(started.length).toBe(
-        Math.ceil(peerLimits.watchBytes / (3_200 + (name + kind + codec).length)),
-      );
-      using replica = await (await (await client("read:collection:prices")).open(Prices)).replica();
-      expect(replica.get("nail")).toBe(3);
-    }));
+        const { name, kind, codec } = Prices;
+        const watch = {
+          kind: "watch",
+          collection: { name, kind, codec },
+          prefix: "k".repeat(3_000),
+        } as const;
+        for (const { link } of links) for (let id = 0; id < 340; id++) link.send({ ...watch, id });
+        await scene.world.sleep(1_000);
+        const started = links
+          .flatMap(({ received }) => received)
+          .filter(({ kind }) => kind === "changes");
+        expect(started.length).toBe(
+          Math.ceil(peerLimits.watchBytes / (3_200 + (name + kind + codec).length)),
+        );
+        using replica = await (
+          await (await client("read:collection:prices")).open(Prices)
+        ).replica();
+        expect(replica.get("nail")).toBe(3);
+      }),
+  );
 
   test("that may change nothing cannot fill the log", () =>
     withDataNode(async ({ scene, db, client }) => {

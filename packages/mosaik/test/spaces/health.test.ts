@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { cancelMove, moveData } from "@mosaik/store/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";

@@ -45,7 +45,7 @@ async function interrupt(
 }
 
 describe("a move", () => {
-  test("takes the entries with their TTLs, and clients follow", async () => {
+  test("takes the entries with their TTLs, and clients follow", { tags: "slow" }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node, home } = spaces;
     const orders = await node.open(Orders);
@@ -115,7 +115,9 @@ describe("a move", () => {
     },
   );
 
-  test("tells a watch that has slept through several moves that it has missed something", async () => {
+  test("tells a watch that has slept through several moves that it has missed something", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node } = spaces;
     const orders = await node.open(Orders);
@@ -180,6 +182,7 @@ describe("a move", () => {
 
   test.each([45, 60, 75, 90, 105])(
     "keeps the order of writes that begin %i ms into its calling off",
+    { tags: "slow" },
     async (delayMs) => {
       const spaces = await twoSpaces([20, 20]);
       const { cluster, node } = spaces;
@@ -294,6 +297,7 @@ describe("a move", () => {
 
   test.each(["default", "third"])(
     "on to %s leaves nobody behind when the space between is stopped",
+    { tags: "slow" },
     async (last) => {
       const spaces = await twoSpaces();
       const { cluster, node, events } = spaces;
@@ -456,7 +460,9 @@ describe("a move refuses", () => {
     expect(await parents.waitFor(id)).toBe("sent");
   });
 
-  test("nothing because one process works on two queues, even after a job was lost", async () => {
+  test("nothing because one process works on two queues, even after a job was lost", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node } = spaces;
     const doomed = await cluster.addNode();

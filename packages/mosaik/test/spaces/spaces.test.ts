@@ -141,7 +141,9 @@ describe("a changed space", () => {
     expect(await (await opening).get("a")).toBe("1");
   });
 
-  test("finds each of a thousand collections that are opened at once", async () => {
+  test("finds each of a thousand collections that are opened at once", {
+    tags: "slow",
+  }, async () => {
     const { cluster, node } = await twoSpaces();
     const names = Array.from({ length: 1_000 }, (_, at) => `tenant-${at}`);
     await Promise.all(names.map((name) => node.open(defineMap(name, { schema }))));

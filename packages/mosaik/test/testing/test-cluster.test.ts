@@ -32,7 +32,7 @@ test("nodes call each other and receive items without any help", async () => {
   expect(await numbers.receive()).toBe(6);
 });
 
-test("a week passes without a warning, an election or a missed run", async () => {
+test("a week passes without a warning, an election or a missed run", { tags: "slow" }, async () => {
   const warnings: string[] = [];
   const log = createLogger((level, _, message) => {
     if (level === "warn" || level === "error") warnings.push(message);
@@ -112,7 +112,9 @@ test("the minority of a partition cannot write until it heals", async () => {
   expect(await here.get("a")).toBe(1);
 });
 
-test("a seed repeats its faults and everything that follows from them", async () => {
+test("a seed repeats its faults and everything that follows from them", {
+  tags: "slow",
+}, async () => {
   const play = async (seed: number) => {
     await using cluster = await createTestCluster({ seed, latencyMs: [1, 10] });
     const done: string[] = [];

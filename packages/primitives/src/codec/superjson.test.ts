@@ -12,7 +12,7 @@ const roundTrip = (value: unknown): unknown => {
 };
 
 describe("superjson", () => {
-  it("brings back any value as superjson itself does", () => {
+  it("brings back any value as superjson itself does", { tags: "slow" }, () => {
     fc.assert(
       fc.property(superValue, (value) => {
         expect(roundTrip(value)).toEqual(value);

@@ -64,24 +64,28 @@ describe("a client of the key space", () => {
       ]);
     }));
 
-  test("applies the deferred writes of a frame with large outcomes once, and before later frames", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNodes();
-      const { client } = (await cluster.client()).data;
-      const line = { name: "line", kind: "list", codec: "raw" };
-      const values = Array.from({ length: 600 }, (_, at) => new Uint8Array(20_000 + at));
-      await Promise.all(
-        values.map((value) =>
-          client.run(
-            call(line, insertListItems, { index: null, values: [value], lifetime: "forever" }),
+  test(
+    "applies the deferred writes of a frame with large outcomes once, and before later frames",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        await cluster.dataNodes();
+        const { client } = (await cluster.client()).data;
+        const line = { name: "line", kind: "list", codec: "raw" };
+        const values = Array.from({ length: 600 }, (_, at) => new Uint8Array(20_000 + at));
+        await Promise.all(
+          values.map((value) =>
+            client.run(
+              call(line, insertListItems, { index: null, values: [value], lifetime: "forever" }),
+            ),
           ),
-        ),
-      );
-      const removed = await Promise.all(
-        values.map(() => client.run(call(line, removeListItem, 0))),
-      );
-      expect(removed.map((value) => value?.length)).toEqual(values.map(({ length }) => length));
-    }));
+        );
+        const removed = await Promise.all(
+          values.map(() => client.run(call(line, removeListItem, 0))),
+        );
+        expect(removed.map((value) => value?.length)).toEqual(values.map(({ length }) => length));
+      }),
+  );
 
   test("refuses a write that only reads, and applies the next one", () =>
     inCluster(async (cluster) => {

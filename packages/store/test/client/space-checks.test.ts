@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { expect, test } from "vitest";
 import { pendingBytesMax } from "../../src/config.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";

@@ -54,19 +54,24 @@ describe("a subscription to changes", () => {
       expect(new Set(all.map((seen) => seen.flat().join()))).toEqual(new Set(["a,b"]));
     }));
 
-  test("that does not read holds up no writer, and is told that it has missed changes", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNodes(1);
-      const [writer, reader] = [await cluster.client(), await cluster.client()];
-      const seen = follow(reader);
-      await reader.data.list();
-      cluster.memory.freeze(reader.peer);
-      for (let round = 0; round < 60; round++) await writer.data.client.run(put("large", 400_000));
-      cluster.memory.thaw(reader.peer);
-      await cluster.until(() => seen.includes("resync"));
-      await writer.data.client.run(put("last"));
-      await cluster.until(() => seen.at(-1) !== "resync");
-      expect(seen.at(-1)).toEqual(["last"]);
-      expect(seen.length).toBeLessThan(20);
-    }));
+  test(
+    "that does not read holds up no writer, and is told that it has missed changes",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        await cluster.dataNodes(1);
+        const [writer, reader] = [await cluster.client(), await cluster.client()];
+        const seen = follow(reader);
+        await reader.data.list();
+        cluster.memory.freeze(reader.peer);
+        for (let round = 0; round < 60; round++)
+          await writer.data.client.run(put("large", 400_000));
+        cluster.memory.thaw(reader.peer);
+        await cluster.until(() => seen.includes("resync"));
+        await writer.data.client.run(put("last"));
+        await cluster.until(() => seen.at(-1) !== "resync");
+        expect(seen.at(-1)).toEqual(["last"]);
+        expect(seen.length).toBeLessThan(20);
+      }),
+  );
 });

@@ -112,7 +112,7 @@ describe("a watcher", () => {
       expect(() => replica.get("nail")).toThrow("the node is closed");
     }));
 
-  test("that is too slow gets a resync, and holds up no other", () =>
+  test("that is too slow gets a resync, and holds up no other", { tags: "slow" }, () =>
     withClients(async (node) => {
       const texts = await node.open(defineMap("texts", { schema: z.string() }));
       using slow = texts.watch();
@@ -125,7 +125,8 @@ describe("a watcher", () => {
       await texts.set("text", "last");
       expect(view.get("text").trim()).toBe("17");
       expect((await slow.next()).value.changes).toMatchObject([{ value: "last" }]);
-    }));
+    }),
+  );
 
   test("is told of an entry that its release cannot read, and goes on", () =>
     withClients(async (a, b) => {

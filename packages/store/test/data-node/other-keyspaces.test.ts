@@ -99,6 +99,7 @@ describe("a newcomer", () => {
     ["disk", "memory"],
   ])(
     "(%s) is refused by data nodes of the other kind (%s), and works as their client",
+    { tags: "slow" },
     (kind, running) =>
       inCluster(async (cluster) => {
         const first = await foundAlone(cluster, running, 1);

@@ -10,24 +10,27 @@ test.each([
   [1, 1],
   [2, 3],
   [3, 3],
-])("%i full disks of %i are named, and service returns within two seconds", (full, founders) =>
-  inCluster(async (cluster) => {
-    let isFull = false;
-    for (let left = founders; left > 0; left--) {
-      const disk = new MemoryDisk({
-        onCall: ({ kind }) => (isFull && left <= full && kind === "write" ? "full" : "done"),
-      });
-      await cluster.dataNode({ founders, storage: memoryStorage({ disk }) });
-    }
-    const prices = await (await cluster.client()).open(Prices);
-    await prices.set("nail", 1);
-    isFull = true;
-    await expect(prices.set("screw", 2)).rejects.toThrow(/disk is full.*Free up space/);
-    await cluster.sleep(30_000);
-    isFull = false;
-    await cluster.within(2_000, prices.set("screw", 3));
-    expect(await prices.get("nail")).toBe(1);
-  }),
+])(
+  "%i full disks of %i are named, and service returns within two seconds",
+  { tags: "slow" },
+  (full, founders) =>
+    inCluster(async (cluster) => {
+      let isFull = false;
+      for (let left = founders; left > 0; left--) {
+        const disk = new MemoryDisk({
+          onCall: ({ kind }) => (isFull && left <= full && kind === "write" ? "full" : "done"),
+        });
+        await cluster.dataNode({ founders, storage: memoryStorage({ disk }) });
+      }
+      const prices = await (await cluster.client()).open(Prices);
+      await prices.set("nail", 1);
+      isFull = true;
+      await expect(prices.set("screw", 2)).rejects.toThrow(/disk is full.*Free up space/);
+      await cluster.sleep(30_000);
+      isFull = false;
+      await cluster.within(2_000, prices.set("screw", 3));
+      expect(await prices.get("nail")).toBe(1);
+    }),
 );
 
 test("the client of a damaged data node is sent to the backup", () =>

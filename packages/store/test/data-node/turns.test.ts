@@ -16,18 +16,22 @@ async function load(client: Client, perCall: number, written = (_: number): unkn
   await Promise.all(Array.from({ length: 12_000 / perCall }, write));
 }
 
-test("busy clients share the log by the cost of their writes, not by their number", () =>
-  inCluster(async (cluster) => {
-    await cluster.dataNodes();
-    const [first, second] = [await cluster.client(), await cluster.client()];
-    for (const client of [first, second, await cluster.client()]) await client.open(Rows);
-    const leads = [0];
-    await Promise.all([
-      load(first, 1_000, (count) => leads.push((leads.at(-1) ?? 0) + count)),
-      load(second, 100, (count) => leads.push((leads.at(-1) ?? 0) - count)),
-    ]);
-    expect(Math.max(...leads.map(Math.abs))).toBeLessThan(3_000);
-  }));
+test(
+  "busy clients share the log by the cost of their writes, not by their number",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes();
+      const [first, second] = [await cluster.client(), await cluster.client()];
+      for (const client of [first, second, await cluster.client()]) await client.open(Rows);
+      const leads = [0];
+      await Promise.all([
+        load(first, 1_000, (count) => leads.push((leads.at(-1) ?? 0) + count)),
+        load(second, 100, (count) => leads.push((leads.at(-1) ?? 0) - count)),
+      ]);
+      expect(Math.max(...leads.map(Math.abs))).toBeLessThan(3_000);
+    }),
+);
 
 test("a busy client is held back only while a polite client is active", () =>
   inCluster(async (cluster) => {

@@ -204,7 +204,9 @@ describe("the disk engine on SQLite", () => {
     await engine.close();
   });
 
-  it("is filled without SQLite's log, can be read meanwhile, and has everything after the first checkpoint", async () => {
+  it("is filled without SQLite's log, can be read meanwhile, and has everything after the first checkpoint", {
+    tags: "slow",
+  }, async () => {
     const { folder, path } = newFile();
     const engine = await open(new SqliteRows(path));
     const filled = (round: number) => new Uint8Array(200_000).fill(round);

@@ -199,7 +199,9 @@ describe.each(Object.entries(engines))("the %s engine", (_, open) => {
     expect(scanned).toEqual(reverse ? keys.toReversed() : keys);
   });
 
-  it("behaves like a sorted map while checkpoints, snapshots and verifications overlap with writes", async () => {
+  it("behaves like a sorted map while checkpoints, snapshots and verifications overlap with writes", {
+    tags: "slow",
+  }, async () => {
     const subject = await open();
     const random = seededRandom(7);
     const model = new Map<Key, Entry>();

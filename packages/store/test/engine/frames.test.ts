@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { ByteReader, decodeTotal, layout } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { expect, inject, test } from "vitest";

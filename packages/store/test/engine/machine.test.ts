@@ -267,7 +267,9 @@ describe("the state machine of the key space", () => {
     expect(() => subject.read(call(prices, getEntry, "g"), point)).toThrow("too much has changed");
   });
 
-  test("never applies a frame again after 10,000 other clients have made it forget the session", () => {
+  test("never applies a frame again after 10,000 other clients have made it forget the session", {
+    tags: "slow",
+  }, () => {
     const subject = new Subject();
     const frame = subject.frame([put("nail", 1)]);
     subject.apply(frame);
@@ -389,7 +391,9 @@ describe("the state machine of the key space", () => {
     expect(input.value.buffer).toBe(bytes.buffer);
   });
 
-  test("has the same state whichever collections are in the cache of its inventory", () => {
+  test("has the same state whichever collections are in the cache of its inventory", {
+    tags: "slow",
+  }, () => {
     const count = cachedCollectionsMax + 100;
     const carts = Array.from({ length: count }, (_, at) => ({ ...prices, name: `cart ü${at}` }));
     const [warm, cold] = [new Subject(), new Subject()];

@@ -69,28 +69,32 @@ describe("a consumer group", () => {
       expect(await log.group("g").status()).toMatchObject({ lag: 1, pending: 1, nextOffset: 501 });
     }));
 
-  it("makes a dead letter of an event that crashes its workers, and of no other", () =>
-    withLog({}, async (log, cluster) => {
-      await append(log, range(0, 400));
-      const done = new Set<number>();
-      let crashes = 0;
-      while ((await log.group("g").status())?.lag !== 0) {
-        const node = await cluster.client();
-        const before = crashes;
-        (await node.open(numbers())).work("g", (value) => {
-          if (value !== 300) return done.add(value);
-          crashes++;
-          cluster.kill(node);
-          return hang();
-        });
-        await cluster.until(() => crashes > before || done.size === 399, 60_000);
-        await cluster.sleep(20_000);
-      }
-      expect([crashes, done.size]).toEqual([5, 399]);
-      expect(await collect(log.group("g").deadLetters())).toMatchObject([
-        { offset: 300, value: 300, attempts: 5 },
-      ]);
-    }));
+  it(
+    "makes a dead letter of an event that crashes its workers, and of no other",
+    { tags: "slow" },
+    () =>
+      withLog({}, async (log, cluster) => {
+        await append(log, range(0, 400));
+        const done = new Set<number>();
+        let crashes = 0;
+        while ((await log.group("g").status())?.lag !== 0) {
+          const node = await cluster.client();
+          const before = crashes;
+          (await node.open(numbers())).work("g", (value) => {
+            if (value !== 300) return done.add(value);
+            crashes++;
+            cluster.kill(node);
+            return hang();
+          });
+          await cluster.until(() => crashes > before || done.size === 399, 60_000);
+          await cluster.sleep(20_000);
+        }
+        expect([crashes, done.size]).toEqual([5, 399]);
+        expect(await collect(log.group("g").deadLetters())).toMatchObject([
+          { offset: 300, value: 300, attempts: 5 },
+        ]);
+      }),
+  );
 
   it("runs a retried dead letter only after the running event of its key, and can discard one", () =>
     withLog({ retain: { forMs: 5_000 } }, async (log, cluster) => {
@@ -138,20 +142,24 @@ describe("a consumer group", () => {
       expect(seen).toEqual(Array(1_199).fill(1));
     }));
 
-  it("repeats no event and uses up no attempt when its workers are replaced", () =>
-    withLog({}, async (log, cluster) => {
-      await append(log, range(0, 2_000), (value) => `${value % 300}`);
-      const seen: number[] = [];
-      while (seen.length < 2_000) {
-        const worker = log.work("g", (value, run) => {
-          seen.push(run.attempt === 1 ? value : -1);
-          if (seen.length % 500 === 0) void worker.close();
-        });
-        await collect(worker.events());
-      }
-      await untilDone(log, cluster);
-      expect(sorted(seen)).toEqual(range(0, 2_000));
-    }));
+  it(
+    "repeats no event and uses up no attempt when its workers are replaced",
+    { tags: "slow" },
+    () =>
+      withLog({}, async (log, cluster) => {
+        await append(log, range(0, 2_000), (value) => `${value % 300}`);
+        const seen: number[] = [];
+        while (seen.length < 2_000) {
+          const worker = log.work("g", (value, run) => {
+            seen.push(run.attempt === 1 ? value : -1);
+            if (seen.length % 500 === 0) void worker.close();
+          });
+          await collect(worker.events());
+        }
+        await untilDone(log, cluster);
+        expect(sorted(seen)).toEqual(range(0, 2_000));
+      }),
+  );
 });
 
 describe("acknowledging in a transaction", () => {
@@ -282,7 +290,7 @@ describe("managing a group", () => {
       expect(signals).toHaveLength(1);
     }));
 
-  it("deletes it only without workers, and together with its log", () =>
+  it("deletes it only without workers, and together with its log", { tags: "slow" }, () =>
     withLog({}, async (log, cluster, node) => {
       const workers = ["g", "other"].map((name) => log.work(name, () => {}));
       await cluster.sleep(500);
@@ -293,5 +301,6 @@ describe("managing a group", () => {
       expect((await log.status()).groups.map(({ name }) => name)).toEqual(["other"]);
       await node.data.drop("events");
       expect(await node.data.list()).toEqual([]);
-    }));
+    }),
+  );
 });

@@ -39,7 +39,7 @@ async function addLaterJob(node: Client): Promise<() => Promise<unknown>> {
 }
 
 describe("a group in a small key space", () => {
-  it("works off a log that has filled it", () =>
+  it("works off a log that has filled it", { tags: "slow" }, () =>
     inSmallSpace(async (log, cluster) => {
       const fill = async () => {
         for (;;) await log.append("x".repeat(20_000), { key: "k" });
@@ -47,9 +47,10 @@ describe("a group in a small key space", () => {
       await expect(fill()).rejects.toMatchObject({ code: "QUOTA_EXCEEDED" });
       log.work("g", () => {}, { concurrency: 8 });
       await cluster.within(10_000, untilDone(log, cluster));
-    }));
+    }),
+  );
 
-  it("outlasts an outage of its handler, and holds up no queue meanwhile", () =>
+  it("outlasts an outage of its handler, and holds up no queue meanwhile", { tags: "slow" }, () =>
     inSmallSpace(async (log, cluster, node) => {
       const untilJobRan = await addLaterJob(node);
       await log.appendMany(texts(300, 3_000));
@@ -59,7 +60,8 @@ describe("a group in a small key space", () => {
       await cluster.within(11_000, untilJobRan());
       isDown = false;
       await cluster.within(10_000, untilDone(log, cluster));
-    }));
+    }),
+  );
 
   it("does not spend the reserve of the queues on dead letters", () =>
     inSmallSpace(async (log, cluster, node) => {

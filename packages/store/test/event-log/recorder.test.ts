@@ -92,29 +92,33 @@ test("an item that the log does not accept is a gap, which is reported once", ()
     expect([await valuesOf(log), gaps]).toEqual([[1, 2], [1]]);
   }));
 
-test("while the data nodes are away, a recorder slows its producer down and loses nothing", () =>
-  withLog({}, async (_log, cluster, _node, server) => {
-    const [node, source] = [await viewer(cluster), await viewer(cluster)];
-    const Pages = defineStream("pages", { schema: z.string() });
-    const log = await node.open(defineEventLog("pages", { schema: z.string() }));
-    node.streams.record(Pages, log);
-    const producer = source.streams.produce(Pages, { lag: { policy: "wait", itemsMax: 4 } });
-    await server.close();
-    let sent = 0;
-    const sending = (async () => {
-      for (; sent < 100; sent++) await producer.send(`${sent}`.padEnd(100_000));
-    })();
-    await cluster.sleep(30_000);
-    expect(sent).toBeLessThan(60);
-    expect(node.status.value.problems).toContainEqual(
-      expect.objectContaining({ name: "recorder.stalled" }),
-    );
-    await cluster.restart(server);
-    await sending;
-    await cluster.sleep(20_000);
-    expect((await eventsOf(log)).map(({ value }) => Number(value))).toEqual(range(0, 100));
-    expect(node.status.value.problems).toEqual([]);
-  }));
+test(
+  "while the data nodes are away, a recorder slows its producer down and loses nothing",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (_log, cluster, _node, server) => {
+      const [node, source] = [await viewer(cluster), await viewer(cluster)];
+      const Pages = defineStream("pages", { schema: z.string() });
+      const log = await node.open(defineEventLog("pages", { schema: z.string() }));
+      node.streams.record(Pages, log);
+      const producer = source.streams.produce(Pages, { lag: { policy: "wait", itemsMax: 4 } });
+      await server.close();
+      let sent = 0;
+      const sending = (async () => {
+        for (; sent < 100; sent++) await producer.send(`${sent}`.padEnd(100_000));
+      })();
+      await cluster.sleep(30_000);
+      expect(sent).toBeLessThan(60);
+      expect(node.status.value.problems).toContainEqual(
+        expect.objectContaining({ name: "recorder.stalled" }),
+      );
+      await cluster.restart(server);
+      await sending;
+      await cluster.sleep(20_000);
+      expect((await eventsOf(log)).map(({ value }) => Number(value))).toEqual(range(0, 100));
+      expect(node.status.value.problems).toEqual([]);
+    }),
+);
 
 test("a closing node records what its own producer has sent", () =>
   withLog({}, async (log, cluster) => {

@@ -117,6 +117,7 @@ async function follow(list: SharedList<number>) {
 describe("a list", () => {
   test.each([1, 2, 3])(
     "behaves like an array, also in transactions, replicas and watchers (seed %i)",
+    { tags: "slow" },
     (seed) => checkModel(seed, { definition: Numbers, step, follow }),
   );
 

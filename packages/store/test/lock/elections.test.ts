@@ -74,25 +74,29 @@ describe("node.elect", () => {
       ),
   );
 
-  test("never runs on a node that is cut off, whose signal aborts before the next node starts", () =>
-    inCluster(async (cluster) => {
-      const servers = await cluster.dataNodes();
-      const spare = await cluster.dataNode();
-      const election = new Election(cluster);
-      election.join(spare);
-      await election.leader(10_000);
-      for (const server of servers) election.join(server);
-      const cut = cluster.memory.partition(
-        [spare.peer],
-        servers.map(({ peer }) => peer),
-      );
-      await cluster.sleep(40_000);
-      expect(election.terms[0]?.signal.reason).toMatchObject({ code: "LEASE_LOST" });
-      cut[Symbol.dispose]();
-      await cluster.sleep(5_000);
-      expect(election.terms).toHaveLength(2);
-      election.expectOrderly();
-    }));
+  test(
+    "never runs on a node that is cut off, whose signal aborts before the next node starts",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const servers = await cluster.dataNodes();
+        const spare = await cluster.dataNode();
+        const election = new Election(cluster);
+        election.join(spare);
+        await election.leader(10_000);
+        for (const server of servers) election.join(server);
+        const cut = cluster.memory.partition(
+          [spare.peer],
+          servers.map(({ peer }) => peer),
+        );
+        await cluster.sleep(40_000);
+        expect(election.terms[0]?.signal.reason).toMatchObject({ code: "LEASE_LOST" });
+        cut[Symbol.dispose]();
+        await cluster.sleep(5_000);
+        expect(election.terms).toHaveLength(2);
+        election.expectOrderly();
+      }),
+  );
 
   test("reports that it cannot take part without a data node, and starts when there is one", () =>
     inCluster(async (cluster) => {

@@ -106,7 +106,7 @@ describe("the leases of a node", () => {
       await node.lock("invoice", { waitMs: 0 });
     }));
 
-  test("run out in time while schedules fill every entry of the log", () =>
+  test("run out in time while schedules fill every entry of the log", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { entry } = budgets;
       onTestFinished(() => void Object.assign(budgets, { entry }));
@@ -119,7 +119,8 @@ describe("the leases of a node", () => {
       cluster.memory.change({ latencyMs: [25, 25] });
       cluster.kill(holder);
       await waiter.lock("invoice", { waitMs: 5_000 });
-    }));
+    }),
+  );
 
   test("are exclusive only for locks", () =>
     inCluster(async (cluster) => {

@@ -117,7 +117,7 @@ test("bad input names the collection, changes nothing, and fails no other reques
     expect(() => defineMap("prices", {} as never)).toThrow("must be a schema");
   }));
 
-test("a value of 500 KiB can be written, compared, watched and read", () =>
+test("a value of 500 KiB can be written, compared, watched and read", { tags: "slow" }, () =>
   withClients(async (a, b) => {
     const files = await a.open(Files);
     const [ones, twos] = [new Uint8Array(500 * 1_024).fill(1), new Uint8Array(500 * 1_024).fill(2)];
@@ -128,7 +128,8 @@ test("a value of 500 KiB can be written, compared, watched and read", () =>
     while (copy.get("a")?.[0] !== 2) await changes.next();
     const found = await files.getMany(["a", "b", "none", "c", "d", "e"]);
     expect(found.map((file) => file?.at(-1))).toEqual([2, 1, undefined, 1, 1, 1]);
-  }));
+  }),
+);
 
 test("many entries are written in parts and read in pages, in both directions", () =>
   withClients(async (node) => {

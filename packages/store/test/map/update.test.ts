@@ -47,20 +47,27 @@ test("a callback that throws or returns nothing writes nothing, and holds up no 
     ]);
   }));
 
-test("hundreds of concurrent updates of one key all succeed, in the order of each node's calls", () =>
-  inCluster(async (cluster) => {
-    await cluster.dataNodes(1);
-    const handles = [];
-    for (let left = 5; left > 0; left--) handles.push(await (await cluster.client()).open(Counts));
-    const results = await Promise.all(
-      handles.map((counts) =>
-        Promise.all(Array.from({ length: 100 }, () => counts.update("a", addOne, { initial: 0 }))),
-      ),
-    );
-    const sorted = (counts: number[]) => counts.toSorted((a, b) => a - b);
-    expect(results).toEqual(results.map(sorted));
-    expect(sorted(results.flat())).toEqual(Array.from({ length: 500 }, (_, index) => index + 1));
-  }));
+test(
+  "hundreds of concurrent updates of one key all succeed, in the order of each node's calls",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const handles = [];
+      for (let left = 5; left > 0; left--)
+        handles.push(await (await cluster.client()).open(Counts));
+      const results = await Promise.all(
+        handles.map((counts) =>
+          Promise.all(
+            Array.from({ length: 100 }, () => counts.update("a", addOne, { initial: 0 })),
+          ),
+        ),
+      );
+      const sorted = (counts: number[]) => counts.toSorted((a, b) => a - b);
+      expect(results).toEqual(results.map(sorted));
+      expect(sorted(results.flat())).toEqual(Array.from({ length: 500 }, (_, index) => index + 1));
+    }),
+);
 
 test("an update that waits too long for its turn fails, and is not overtaken", () =>
   withClients(async (node, _, cluster) => {

@@ -159,6 +159,7 @@ describe("a priority queue", () => {
     [3, 4],
   ])(
     "behaves like a sorted array, also in transactions, replicas and watchers (seed %i, capacity %s)",
+    { tags: "slow" },
     (seed, capacity) => checkModel(seed, { definition: defineScores(capacity), step, follow }),
   );
 

@@ -135,7 +135,7 @@ describe("ties", () => {
   });
 });
 
-test("the source can forget the largest set of queues with schedules", () => {
+test("the source can forget the largest set of queues with schedules", { tags: "slow" }, () => {
   const space = new Space();
   const names = Array.from({ length: moveLimits.names }, (_, at) => `q${at}`);
   for (const name of names) {

@@ -69,6 +69,7 @@ function reserve({ data }: Client, id: number, name: string) {
 describe("a transaction that keeps losing", () => {
   test.each(["another client", "its own client"])(
     "commits in its fourth attempt beside a counter of %s",
+    { tags: "slow" },
     (whose) =>
       inCluster(async (cluster) => {
         await cluster.dataNodes();
@@ -87,7 +88,7 @@ describe("a transaction that keeps losing", () => {
       }),
   );
 
-  test("commits within ten attempts among 200 others from five clients", () =>
+  test("commits within ten attempts among 200 others from five clients", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await cluster.dataNodes(1);
       const nodes: Client[] = [];
@@ -101,7 +102,8 @@ describe("a transaction that keeps losing", () => {
         10,
       );
       expect(await (await nodes[0]?.open(Views))?.get("home")).toBe(200);
-    }));
+    }),
+  );
 
   test.each<[string, (tx: Transaction) => Promise<unknown>]>([
     ["a range", (tx) => tx.open(Views).keys({ prefix: "page " }).next()],

@@ -81,28 +81,31 @@ async function transfer(tx: Transaction, from: string, to: string, cents: number
 }
 
 describe("a transaction", () => {
-  test.each([1, 4])("commits all of 60 concurrent transfers from %i clients", (count) =>
-    inCluster(async (cluster) => {
-      await cluster.dataNodes();
-      const nodes: Client[] = [];
-      while (nodes.length < count) nodes.push(await cluster.client());
-      const [accounts] = await Promise.all(nodes.map((node) => node.open(Accounts)));
-      for (const key of ["0", "1", "2"]) await accounts?.set(key, 1_000);
-      const transfers = nodes.flatMap((node, first) =>
-        Array.from({ length: 60 / count }, (_, round) => {
-          const at = first + round * count;
-          return node.transaction((tx) =>
-            transfer(tx, `${at % 3}`, `${(at + 1) % 3}`, 1 + (at % 3)),
-          );
-        }),
-      );
-      await cluster.within(3_000, Promise.all(transfers));
-      expect(await accounts?.page()).toEqual([
-        ["0", 1_040],
-        ["1", 980],
-        ["2", 980],
-      ]);
-    }),
+  test.each([1, 4])(
+    "commits all of 60 concurrent transfers from %i clients",
+    { tags: "slow" },
+    (count) =>
+      inCluster(async (cluster) => {
+        await cluster.dataNodes();
+        const nodes: Client[] = [];
+        while (nodes.length < count) nodes.push(await cluster.client());
+        const [accounts] = await Promise.all(nodes.map((node) => node.open(Accounts)));
+        for (const key of ["0", "1", "2"]) await accounts?.set(key, 1_000);
+        const transfers = nodes.flatMap((node, first) =>
+          Array.from({ length: 60 / count }, (_, round) => {
+            const at = first + round * count;
+            return node.transaction((tx) =>
+              transfer(tx, `${at % 3}`, `${(at + 1) % 3}`, 1 + (at % 3)),
+            );
+          }),
+        );
+        await cluster.within(3_000, Promise.all(transfers));
+        expect(await accounts?.page()).toEqual([
+          ["0", 1_040],
+          ["1", 980],
+          ["2", 980],
+        ]);
+      }),
   );
 
   test("spreads its attempts further apart if they are slow", () =>

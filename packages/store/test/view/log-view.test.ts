@@ -207,33 +207,37 @@ test.for([
   }),
 );
 
-test("a large state is saved as it was at its offset, although reduce changes values in place", () =>
-  withLog({}, async (log, cluster, writer) => {
-    const Lists = defineView("lists", {
-      from: numbers(),
-      key: (value) => `${value % 20}`,
-      initial: (key) => ({ padding: "x".repeat(key === "0" ? 700_000 : 40_000), values: [-1] }),
-      reduce: (entry, value) => {
-        entry.values.push(value);
-        return entry;
-      },
-    });
-    await append(log, range(0, 20));
-    const first = (await viewer(cluster)).views.fold(Lists);
-    await first.when.ready();
-    for (const value of range(20, 60)) await log.append(value); // during the first checkpoint
-    await first.catchUp();
-    await cluster.sleep(1_000);
-    const second = (await viewer(cluster)).views.fold(Lists);
-    await second.when.ready();
-    expect([...second.entries()]).toEqual([...first.entries()]);
+test(
+  "a large state is saved as it was at its offset, although reduce changes values in place",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster, writer) => {
+      const Lists = defineView("lists", {
+        from: numbers(),
+        key: (value) => `${value % 20}`,
+        initial: (key) => ({ padding: "x".repeat(key === "0" ? 700_000 : 40_000), values: [-1] }),
+        reduce: (entry, value) => {
+          entry.values.push(value);
+          return entry;
+        },
+      });
+      await append(log, range(0, 20));
+      const first = (await viewer(cluster)).views.fold(Lists);
+      await first.when.ready();
+      for (const value of range(20, 60)) await log.append(value); // during the first checkpoint
+      await first.catchUp();
+      await cluster.sleep(1_000);
+      const second = (await viewer(cluster)).views.fold(Lists);
+      await second.when.ready();
+      expect([...second.entries()]).toEqual([...first.entries()]);
 
-    // The next checkpoint takes the place of the first.
-    await cluster.sleep(60_000);
-    const stored = (await writer.data.list()).find(({ name }) => name === "view.lists.v1");
-    expect(stored?.bytes).toBeGreaterThan(1_400_000);
-    expect(stored?.bytes).toBeLessThan(1_600_000);
-  }));
+      // The next checkpoint takes the place of the first.
+      await cluster.sleep(60_000);
+      const stored = (await writer.data.list()).find(({ name }) => name === "view.lists.v1");
+      expect(stored?.bytes).toBeGreaterThan(1_400_000);
+      expect(stored?.bytes).toBeLessThan(1_600_000);
+    }),
+);
 
 test("a checkpoint that does not fit into the key space leaves nothing behind, and the view goes on", () =>
   inCluster(async (cluster) => {

@@ -11,7 +11,7 @@ function connectSlowly(cluster: Cluster, nodes: readonly Pick<Node, "peer" | "co
   cluster.memory.change({ latencyMs: (from, to) => (isConnected(from, to) ? 2 : 600) });
 }
 
-it("loses nothing when twelve nodes start together and connect slowly", () =>
+it("loses nothing when twelve nodes start together and connect slowly", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const all: Node[] = [];
     connectSlowly(cluster, all);
@@ -24,9 +24,10 @@ it("loses nothing when twelve nodes start together and connect slowly", () =>
       nodes.map(() => range(12)),
     );
     expect(got.flatMap(({ losses }) => losses)).toEqual([]);
-  }));
+  }),
+);
 
-it("lists every entry when twelve nodes start together and connect slowly", () =>
+it("lists every entry when twelve nodes start together and connect slowly", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const Online = definePresence("online");
     const start = () =>
@@ -38,7 +39,8 @@ it("lists every entry when twelve nodes start together and connect slowly", () =
     await Promise.all(nodes.map((node) => node.presence.track(Online, "a", "key", 1)));
     const lists = await Promise.all(nodes.map((node) => node.presence.list(Online, "a")));
     expect(lists.map(({ length }) => length)).toEqual(nodes.map(() => 12));
-  }));
+  }),
+);
 
 it("waits only two seconds for a paused registrar if most of the others have answered", () =>
   inCluster(async (cluster) => {

@@ -106,22 +106,25 @@ describe("on one node", () => {
 });
 
 describe("between nodes", () => {
-  it.each(range(8))("delivers the first publish after the first subscribe (seed %i)", (seed) =>
-    inCluster(
-      async (cluster) => {
-        const nodes = await cluster.nodes(seed % 2 === 0 ? 3 : 12);
-        const catalog = seed % 4 === 2 ? "partial" : undefined;
-        const subscriber = await cluster.node({ catalog });
-        await nodes[1]?.topics.publish(Numbers, "other", 0);
-        const got = await collect(subscriber, "a");
-        // The publisher has not joined yet, so its own catalog cannot tell it of the subscriber.
-        const publisher = await cluster.node();
-        await publisher.topics.publish(Numbers, "a", 1);
-        await cluster.until(() => got.values.length === 1, 1_500);
-        expect(got.losses).toEqual([]);
-      },
-      { seed, latencyMs: [1, 20] },
-    ),
+  it.each(range(8))(
+    "delivers the first publish after the first subscribe (seed %i)",
+    { tags: "slow" },
+    (seed) =>
+      inCluster(
+        async (cluster) => {
+          const nodes = await cluster.nodes(seed % 2 === 0 ? 3 : 12);
+          const catalog = seed % 4 === 2 ? "partial" : undefined;
+          const subscriber = await cluster.node({ catalog });
+          await nodes[1]?.topics.publish(Numbers, "other", 0);
+          const got = await collect(subscriber, "a");
+          // The publisher has not joined yet, so its own catalog cannot tell it of the subscriber.
+          const publisher = await cluster.node();
+          await publisher.topics.publish(Numbers, "a", 1);
+          await cluster.until(() => got.values.length === 1, 1_500);
+          expect(got.losses).toEqual([]);
+        },
+        { seed, latencyMs: [1, 20] },
+      ),
   );
 
   it("delivers what a running publisher publishes right after subscribe has resolved", () =>

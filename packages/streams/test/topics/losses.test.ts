@@ -51,35 +51,38 @@ it.each([
   { count: 200, bytes: 50_000, isFirst: true },
   { count: 200, bytes: 50_000, isFirst: false },
   { count: 30_000, bytes: 4, isFirst: false },
-])("loses nothing of a burst, on other nodes or on its own: %o", ({ count, bytes, isFirst }) =>
-  inCluster(async (cluster) => {
-    const publisher = await cluster.node({ topics: { queueBytes: 100_000 } });
-    const nodes = [publisher, await cluster.node(), await cluster.node()];
-    const subscriptions = await Promise.all(
-      nodes.map(({ topics }) => topics.subscribe(Blocks, "a", { bufferBytes: 100_000 })),
-    );
-    const reading = subscriptions.map(async (subscription) => {
-      const numbers: number[] = [];
-      for await (const { value } of subscription) {
-        if (numbers.push(new DataView(value.buffer, value.byteOffset).getUint32(0)) === count)
-          break;
+])(
+  "loses nothing of a burst, on other nodes or on its own: %o",
+  { tags: "slow" },
+  ({ count, bytes, isFirst }) =>
+    inCluster(async (cluster) => {
+      const publisher = await cluster.node({ topics: { queueBytes: 100_000 } });
+      const nodes = [publisher, await cluster.node(), await cluster.node()];
+      const subscriptions = await Promise.all(
+        nodes.map(({ topics }) => topics.subscribe(Blocks, "a", { bufferBytes: 100_000 })),
+      );
+      const reading = subscriptions.map(async (subscription) => {
+        const numbers: number[] = [];
+        for await (const { value } of subscription) {
+          if (numbers.push(new DataView(value.buffer, value.byteOffset).getUint32(0)) === count)
+            break;
+        }
+        return numbers;
+      });
+      if (!isFirst) {
+        await publisher.topics.publish(Blocks, "warm-up", block);
+        await cluster.sleep(500);
       }
-      return numbers;
-    });
-    if (!isFirst) {
-      await publisher.topics.publish(Blocks, "warm-up", block);
-      await cluster.sleep(500);
-    }
-    const value = new Uint8Array(bytes);
-    const publishes = range(count).map((number) => {
-      new DataView(value.buffer).setUint32(0, number);
-      return publisher.topics.publish(Blocks, "a", value);
-    });
-    // Closing must not overtake the messages that still wait.
-    await Promise.all([...publishes, publisher.topics.close()]);
-    const all = await cluster.within(1_000, Promise.all(reading));
-    expect(all).toEqual(nodes.map(() => range(count)));
-  }),
+      const value = new Uint8Array(bytes);
+      const publishes = range(count).map((number) => {
+        new DataView(value.buffer).setUint32(0, number);
+        return publisher.topics.publish(Blocks, "a", value);
+      });
+      // Closing must not overtake the messages that still wait.
+      await Promise.all([...publishes, publisher.topics.close()]);
+      const all = await cluster.within(1_000, Promise.all(reading));
+      expect(all).toEqual(nodes.map(() => range(count)));
+    }),
 );
 
 it.each(["another node", "its own loop"])(

@@ -133,7 +133,7 @@ describe("rules", () => {
     expect(gate.stillAllows(ada, { rule })).toBe(false);
   });
 
-  it("any number of strangers that are refused displaces no member", async () => {
+  it("any number of strangers that are refused displaces no member", { tags: "slow" }, async () => {
     const { world, gate } = setUp();
     const right = { rule: async ({ peer }: { peer: PeerId }) => peer === ada.peer };
     await gate.decide(ada, right);

@@ -70,7 +70,9 @@ function peerOf(number: number): PeerId {
   return (number * 7_919).toString(16).padStart(8, "0").padEnd(64, "0") as PeerId; // any 32 bytes
 }
 
-it("estimates the round trips between nodes of eight regions, of which each measures a few", () => {
+it("estimates the round trips between nodes of eight regions, of which each measures a few", {
+  tags: "slow",
+}, () => {
   const errors = simulate(1, 48, 3);
   expect(errors[errors.length >> 1]).toBeLessThan(0.2);
 });

@@ -87,7 +87,7 @@ describe("parseAddress", () => {
     expect(isBadAddress(() => parseAddress(text))).toBe(true);
   });
 
-  it("either normalises a text for good or refuses it by name", () => {
+  it("either normalises a text for good or refuses it by name", { tags: "slow" }, () => {
     fc.assert(
       fc.property(fc.oneof(fc.string(), fc.webUrl(), fc.ipV6()), (text) => {
         if (isBadAddress(() => parseAddress(text))) return;

@@ -16,7 +16,9 @@ it("frees buffers that were read and dropped, without a full collection", async 
   await expect.poll(() => megabytes(memoryUsage().arrayBuffers - before)).toBeLessThan(12);
 });
 
-it("keeps the young generation small while reading leaves objects behind, but no buffers", () => {
+it("keeps the young generation small while reading leaves objects behind, but no buffers", {
+  tags: "slow",
+}, () => {
   using _collecting = collectYoungBuffers();
   // V8 enlarges the young generation only if some objects survive, so each round's stay until the next.
   let objects: object[] = [];

@@ -88,32 +88,35 @@ describe("attempts", () => {
 });
 
 describe("pages", () => {
-  it.each([1, 7, 256])("of %i jobs list every job once, in both directions", (limit) =>
-    withQueue({}, async (queue) => {
-      await queue.addMany(
-        range(120).map((value) => ({
-          value,
-          id: `${value % 2 === 0 ? "even" : "odd"}:${value}`,
-          priority: value % 3,
-          key: value < 100 ? undefined : `key ${value % 4}`,
-        })),
-      );
-      const check = async (filter: JobFilter, expected: readonly string[]) => {
-        expect(await pagedIds(queue, filter, limit, false)).toEqual(expected);
-        expect(await pagedIds(queue, filter, limit, true)).toEqual(expected.toReversed());
-      };
-      const waiting = (await collect(queue.jobs("waiting"))).map(({ id }) => id);
-      expect(waiting).toHaveLength(120);
-      await check({ state: "waiting" }, waiting);
-      // Large results lie between the records.
-      queue.work(() => "x".repeat(queueLimits.inlineOutputBytes), { concurrency: 40 });
-      await Promise.all(waiting.map((id) => queue.waitFor(id)));
-      await check({ idPrefix: "odd:" }, waiting.filter((id) => id.startsWith("odd")).sort());
-      await check(
-        { state: "completed" },
-        (await collect(queue.jobs("completed"))).map(({ id }) => id),
-      );
-    }),
+  it.each([1, 7, 256])(
+    "of %i jobs list every job once, in both directions",
+    { tags: "slow" },
+    (limit) =>
+      withQueue({}, async (queue) => {
+        await queue.addMany(
+          range(120).map((value) => ({
+            value,
+            id: `${value % 2 === 0 ? "even" : "odd"}:${value}`,
+            priority: value % 3,
+            key: value < 100 ? undefined : `key ${value % 4}`,
+          })),
+        );
+        const check = async (filter: JobFilter, expected: readonly string[]) => {
+          expect(await pagedIds(queue, filter, limit, false)).toEqual(expected);
+          expect(await pagedIds(queue, filter, limit, true)).toEqual(expected.toReversed());
+        };
+        const waiting = (await collect(queue.jobs("waiting"))).map(({ id }) => id);
+        expect(waiting).toHaveLength(120);
+        await check({ state: "waiting" }, waiting);
+        // Large results lie between the records.
+        queue.work(() => "x".repeat(queueLimits.inlineOutputBytes), { concurrency: 40 });
+        await Promise.all(waiting.map((id) => queue.waitFor(id)));
+        await check({ idPrefix: "odd:" }, waiting.filter((id) => id.startsWith("odd")).sort());
+        await check(
+          { state: "completed" },
+          (await collect(queue.jobs("completed"))).map(({ id }) => id),
+        );
+      }),
   );
 
   it("refuse a bad filter or cursor, and take a cursor of another listing without harm", () =>
@@ -211,7 +214,7 @@ describe("failures", () => {
     }),
   );
 
-  it("of a group are retried once each, even if they fail again at once", () => {
+  it("of a group are retried once each, even if they fail again at once", { tags: "slow" }, () => {
     lowerLimits(queueLimits, { listedIds: 300 });
     return withQueue(once, async (queue, cluster) => {
       const count = queueLimits.listedIds + 100;

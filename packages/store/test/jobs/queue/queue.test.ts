@@ -410,24 +410,28 @@ it("waitFor finds the result of a job that the retention removes at once, even i
     expect(await queue.waitFor(job)).toBe(2);
   }));
 
-it("waitFor gets its result although its read is held up until the data node has forgotten the job", () =>
-  withQueue({ retain: { jobs: 0 } }, async (queue, cluster) => {
-    // A client has only so many reads under way, so that of a wait may stand behind thousands of others.
-    const turn = Promise.withResolvers<void>();
-    using read = vi.spyOn(KeyspaceClient.prototype, "read");
-    const job = await queue.add(1);
-    read.mockImplementationOnce(async function (this: KeyspaceClient, ...request) {
-      await turn.promise;
-      return this.read(...request);
-    });
-    const waiting = queue.waitFor(job);
-    // These results push the end of the first job out of the 16 MiB of changes that a data node remembers.
-    await queue.addMany(Array.from({ length: 40 }, () => ({ value: 250_000 })));
-    queue.work((length) => "x".repeat(length), { concurrency: 8 });
-    await cluster.sleep(2_000);
-    turn.resolve();
-    expect(await waiting).toBe("x");
-  }));
+it(
+  "waitFor gets its result although its read is held up until the data node has forgotten the job",
+  { tags: "slow" },
+  () =>
+    withQueue({ retain: { jobs: 0 } }, async (queue, cluster) => {
+      // A client has only so many reads under way, so that of a wait may stand behind thousands of others.
+      const turn = Promise.withResolvers<void>();
+      using read = vi.spyOn(KeyspaceClient.prototype, "read");
+      const job = await queue.add(1);
+      read.mockImplementationOnce(async function (this: KeyspaceClient, ...request) {
+        await turn.promise;
+        return this.read(...request);
+      });
+      const waiting = queue.waitFor(job);
+      // These results push the end of the first job out of the 16 MiB of changes that a data node remembers.
+      await queue.addMany(Array.from({ length: 40 }, () => ({ value: 250_000 })));
+      queue.work((length) => "x".repeat(length), { concurrency: 8 });
+      await cluster.sleep(2_000);
+      turn.resolve();
+      expect(await waiting).toBe("x");
+    }),
+);
 
 it("waitFor ends when its job is removed, its signal aborts or its node closes", () =>
   withQueue({}, async (queue, cluster) => {

@@ -30,27 +30,31 @@ async function aloneAt(cluster: Cluster, time: string, warnings: string[] = []) 
 const isoOf = (times: number[]) => times.map((time) => new Date(time).toISOString().slice(0, 19));
 
 describe("node.schedule", () => {
-  test("runs each time once through a deploy, a crash of its node and a crash of the leading data node", () =>
-    inCluster(async (cluster) => {
-      const servers = await cluster.dataNodes();
-      const times: number[] = [];
-      const nodes: Client[] = [];
-      for (let started = 0; started < 3; started++) {
-        // The clocks of the clients are wrong, which must not matter.
-        const node = await cluster.client({ skewMs: (started - 1) * 4_000 });
-        nodes.push(node);
-        void follow(node, everySecond, times);
-        await cluster.sleep(1_300);
-      }
-      await nodes[0]?.close();
-      await cluster.sleep(2_000);
-      if (nodes[1] !== undefined) cluster.kill(nodes[1]);
-      await cluster.sleep(6_000);
-      cluster.kill(leaderOf(servers));
-      await cluster.sleep(6_000);
-      expect(gaps(times)).toEqual([1]);
-      expect(cluster.world.clock().now() - (times.at(-1) ?? 0)).toBeLessThan(1_100);
-    }));
+  test(
+    "runs each time once through a deploy, a crash of its node and a crash of the leading data node",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const servers = await cluster.dataNodes();
+        const times: number[] = [];
+        const nodes: Client[] = [];
+        for (let started = 0; started < 3; started++) {
+          // The clocks of the clients are wrong, which must not matter.
+          const node = await cluster.client({ skewMs: (started - 1) * 4_000 });
+          nodes.push(node);
+          void follow(node, everySecond, times);
+          await cluster.sleep(1_300);
+        }
+        await nodes[0]?.close();
+        await cluster.sleep(2_000);
+        if (nodes[1] !== undefined) cluster.kill(nodes[1]);
+        await cluster.sleep(6_000);
+        cluster.kill(leaderOf(servers));
+        await cluster.sleep(6_000);
+        expect(gaps(times)).toEqual([1]);
+        expect(cluster.world.clock().now() - (times.at(-1) ?? 0)).toBeLessThan(1_100);
+      }),
+  );
 
   test("continues when two of three data nodes are started again", () =>
     inCluster(async (cluster) => {

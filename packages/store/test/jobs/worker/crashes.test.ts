@@ -52,21 +52,24 @@ it.each(["in its process", "in another process"])(
 it.each([
   ["listens", true],
   ["does not listen", false],
-])("a blocked worker that %s keeps its job, also through a change of leader", (_, isListening) =>
-  inCluster(async (cluster) => {
-    const leader = leaderOf(await cluster.dataNodes());
-    const node = await cluster.client({ isListening });
-    const done = Promise.withResolvers<never>();
-    const { queue, job } = await startJob(cluster, node, () => done.promise);
-    {
-      using _ = standStill(cluster, node);
-      await cluster.sleep(20_000);
-      cluster.kill(leader);
-      await cluster.sleep(20_000);
-    }
-    done.resolve("first" as never);
-    expect(await queue.waitFor(job)).toBe("first");
-  }),
+])(
+  "a blocked worker that %s keeps its job, also through a change of leader",
+  { tags: "slow" },
+  (_, isListening) =>
+    inCluster(async (cluster) => {
+      const leader = leaderOf(await cluster.dataNodes());
+      const node = await cluster.client({ isListening });
+      const done = Promise.withResolvers<never>();
+      const { queue, job } = await startJob(cluster, node, () => done.promise);
+      {
+        using _ = standStill(cluster, node);
+        await cluster.sleep(20_000);
+        cluster.kill(leader);
+        await cluster.sleep(20_000);
+      }
+      done.resolve("first" as never);
+      expect(await queue.waitFor(job)).toBe("first");
+    }),
 );
 
 it("the job of a worker that is killed after a long silence runs elsewhere within three seconds", () =>
@@ -79,15 +82,19 @@ it("the job of a worker that is killed after a long silence runs elsewhere withi
     expect(await cluster.within(3_000, queue.waitFor(job))).toBe("second");
   }));
 
-it("a worker that does not listen keeps its job when its connections are reset", () =>
-  withQueue({}, async (_queue, cluster) => {
-    const { queue, job } = await startJob(cluster, await cluster.client({ isListening: false }));
-    cluster.memory.change({ connectionLoss: 1 });
-    await cluster.sleep(500);
-    cluster.memory.change({ connectionLoss: 0 });
-    await cluster.sleep(10_000);
-    expect(await queue.get(job.id)).toMatchObject({ state: "running", attempt: 1 });
-  }));
+it(
+  "a worker that does not listen keeps its job when its connections are reset",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (_queue, cluster) => {
+      const { queue, job } = await startJob(cluster, await cluster.client({ isListening: false }));
+      cluster.memory.change({ connectionLoss: 1 });
+      await cluster.sleep(500);
+      cluster.memory.change({ connectionLoss: 0 });
+      await cluster.sleep(10_000);
+      expect(await queue.get(job.id)).toMatchObject({ state: "running", attempt: 1 });
+    }),
+);
 
 it("the lock of a killed worker still lasts its time", () =>
   withQueue({}, async (_queue, cluster) => {
@@ -120,12 +127,15 @@ async function blockingWorkers(cluster: Cluster) {
 it.each([
   [20_000, 2],
   [100_000, 3],
-])("a handler that blocks for %i ms gets longer leases, and completes in run %i", (ms, runs) =>
-  withQueue({}, async (queue, cluster) => {
-    const starts = await blockingWorkers(cluster);
-    expect(await queue.waitFor(await queue.add(ms))).toBe(runs);
-    expect(starts).toHaveLength(runs);
-  }),
+])(
+  "a handler that blocks for %i ms gets longer leases, and completes in run %i",
+  { tags: "slow" },
+  (ms, runs) =>
+    withQueue({}, async (queue, cluster) => {
+      const starts = await blockingWorkers(cluster);
+      expect(await queue.waitFor(await queue.add(ms))).toBe(runs);
+      expect(starts).toHaveLength(runs);
+    }),
 );
 
 /** Lets a job lose its first worker in one way, and start on a second worker. */

@@ -58,29 +58,33 @@ it("a job that its worker cannot read is declined at no cost, and runs on a late
     expect(await queue.attempts(job.id)).toMatchObject([{ attempt: 1, outcome: "completed" }]);
   }));
 
-it("a declined job is offered once to each worker, and then causes no writes", () =>
-  inCluster(async (cluster) => {
-    await cluster.dataNodes(1);
-    const node = await cluster.client();
-    const queue = await node.open(numbers());
-    // Every write to a queue stores its head.
-    const lastWrite = async () => {
-      const { name, kind, codec } = numbers();
-      const reading = call({ name, kind, codec }, readPage, prefixRange(queueKeys.head));
-      return (await node.data.client.read(reading)).output.entries[0]?.[1].version;
-    };
-    const workers = [await oldWorker(cluster), await oldWorker(cluster, {}, { concurrency: 50 })];
-    await queue.addMany(negatives(300));
-    await cluster.sleep(10_000);
-    workers.push(await oldWorker(cluster, {}, { concurrency: 7 }));
-    await cluster.sleep(10_000);
-    const before = await lastWrite();
-    await cluster.sleep(120_000);
-    expect(before).toBeDefined();
-    expect(await lastWrite()).toBe(before);
-    const ids = negatives(300).map(({ id }) => id);
-    for (const { declined } of workers) expect(declined.toSorted()).toEqual(ids.toSorted());
-  }));
+it(
+  "a declined job is offered once to each worker, and then causes no writes",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const node = await cluster.client();
+      const queue = await node.open(numbers());
+      // Every write to a queue stores its head.
+      const lastWrite = async () => {
+        const { name, kind, codec } = numbers();
+        const reading = call({ name, kind, codec }, readPage, prefixRange(queueKeys.head));
+        return (await node.data.client.read(reading)).output.entries[0]?.[1].version;
+      };
+      const workers = [await oldWorker(cluster), await oldWorker(cluster, {}, { concurrency: 50 })];
+      await queue.addMany(negatives(300));
+      await cluster.sleep(10_000);
+      workers.push(await oldWorker(cluster, {}, { concurrency: 7 }));
+      await cluster.sleep(10_000);
+      const before = await lastWrite();
+      await cluster.sleep(120_000);
+      expect(before).toBeDefined();
+      expect(await lastWrite()).toBe(before);
+      const ids = negatives(300).map(({ id }) => id);
+      for (const { declined } of workers) expect(declined.toSorted()).toEqual(ids.toSorted());
+    }),
+);
 
 it("a worker that is busy while others decline a job gets it afterwards", () =>
   withQueue({}, async (queue, cluster) => {
@@ -106,22 +110,26 @@ it("a declined job that a closing worker gives back goes to the next worker", ()
     expect(await cluster.within(1_000, queue.waitFor(job))).toBe(1);
   }));
 
-it("declined jobs hold up only the jobs with their key, even while a new worker goes through them", () =>
-  withQueue({}, async (queue, cluster) => {
-    const first = await oldWorker(cluster, {}, { concurrency: 100 });
-    await queue.add(-1, { key: "ann" });
-    const behind = await queue.add(1, { key: "ann" });
-    await queue.addMany(negatives(300));
-    await untilDeclined(queue, cluster, 301);
-    await first.worker.close();
-    const { declined } = await oldWorker(cluster);
-    await cluster.until(() => declined.length > 0);
-    await queue.waitFor(await queue.add(2, { key: "bob" }));
-    await queue.waitFor(await queue.add(3));
-    expect(declined.length).toBeLessThan(20);
-    await cluster.sleep(60_000);
-    expect(await queue.get(behind.id)).toMatchObject({ state: "waiting" });
-  }));
+it(
+  "declined jobs hold up only the jobs with their key, even while a new worker goes through them",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const first = await oldWorker(cluster, {}, { concurrency: 100 });
+      await queue.add(-1, { key: "ann" });
+      const behind = await queue.add(1, { key: "ann" });
+      await queue.addMany(negatives(300));
+      await untilDeclined(queue, cluster, 301);
+      await first.worker.close();
+      const { declined } = await oldWorker(cluster);
+      await cluster.until(() => declined.length > 0);
+      await queue.waitFor(await queue.add(2, { key: "bob" }));
+      await queue.waitFor(await queue.add(3));
+      expect(declined.length).toBeLessThan(20);
+      await cluster.sleep(60_000);
+      expect(await queue.get(behind.id)).toMatchObject({ state: "waiting" });
+    }),
+);
 
 it("declined jobs keep their places among each other and among the waiting jobs", () =>
   withQueue({}, async (queue, cluster) => {
@@ -199,7 +207,7 @@ async function badDeploy(queue: Queue<number>, cluster: Cluster) {
   return { effects, deploy, bad };
 }
 
-it("a workflow that wakes under a bad release continues after the rollback", () =>
+it("a workflow that wakes under a bad release continues after the rollback", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const { effects, deploy, bad } = await badDeploy(queue, cluster);
     await queue.signal("order", Paid, "payment");
@@ -209,7 +217,8 @@ it("a workflow that wakes under a bad release continues after the rollback", () 
     expect(await queue.waitFor("order")).toBe("shipped");
     expect(await queue.get("order")).toMatchObject({ attempt: 1, failures: 0 });
     expect(effects).toEqual(["reserve"]);
-  }));
+  }),
+);
 
 it("a signal that reaches a declined job is kept", () =>
   withQueue({}, async (queue, cluster) => {
@@ -221,13 +230,17 @@ it("a signal that reaches a declined job is kept", () =>
     expect(await queue.waitFor("order")).toBe("shipped");
   }));
 
-it("a job that is cancelled under a bad release is compensated after the rollback", () =>
-  withQueue({}, async (queue, cluster) => {
-    const { effects, deploy } = await badDeploy(queue, cluster);
-    await queue.cancel("order");
-    await cluster.sleep(300_000);
-    expect(await queue.get("order")).toMatchObject({ state: "declined", compensating: true });
-    deploy();
-    await expect(queue.waitFor("order")).rejects.toMatchObject({ code: "JOB_CANCELLED" });
-    expect(effects).toEqual(["reserve", "release"]);
-  }));
+it(
+  "a job that is cancelled under a bad release is compensated after the rollback",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const { effects, deploy } = await badDeploy(queue, cluster);
+      await queue.cancel("order");
+      await cluster.sleep(300_000);
+      expect(await queue.get("order")).toMatchObject({ state: "declined", compensating: true });
+      deploy();
+      await expect(queue.waitFor("order")).rejects.toMatchObject({ code: "JOB_CANCELLED" });
+      expect(effects).toEqual(["reserve", "release"]);
+    }),
+);

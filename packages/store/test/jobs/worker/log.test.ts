@@ -110,6 +110,7 @@ it("a repeated report adds no line, and a run that has lost its job adds none", 
 
 it.each([false, true])(
   "a workflow logs each line once in each attempt (replayEveryStep: %s)",
+  { tags: "slow" },
   (replayEveryStep) =>
     withQueue({ retry: { attempts: 2, backoffMs: 100 } }, async (queue, cluster) => {
       const Go = defineSignal("go", { schema: z.boolean() });

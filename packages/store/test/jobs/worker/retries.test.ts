@@ -35,16 +35,20 @@ it("a postponed job runs at the time that its handler names, in the same attempt
     expect(() => later(Number.NaN)).toThrow("delayMs must be");
   }));
 
-it("after 1,000 postponements each costs an attempt and still pauses the queue, and a retry counts anew", () =>
-  withQueue({ retry: { attempts: 2 } }, async (queue) => {
-    let runs = 0;
-    queue.work(() => Promise.reject(++runs < 1_002 ? later(0) : later(60_000, true)));
-    await expect(queue.waitFor(await queue.add(1, { id: "a" }))).rejects.toThrow("too many");
-    expect(await queue.get("a")).toMatchObject({ attempt: 2, failures: 2, postponements: 1_000 });
-    await queue.retry("a");
-    expect(await queue.get("a")).toMatchObject({ state: "waiting", postponements: 0 });
-    expect(runs).toBe(1_002);
-  }));
+it(
+  "after 1,000 postponements each costs an attempt and still pauses the queue, and a retry counts anew",
+  { tags: "slow" },
+  () =>
+    withQueue({ retry: { attempts: 2 } }, async (queue) => {
+      let runs = 0;
+      queue.work(() => Promise.reject(++runs < 1_002 ? later(0) : later(60_000, true)));
+      await expect(queue.waitFor(await queue.add(1, { id: "a" }))).rejects.toThrow("too many");
+      expect(await queue.get("a")).toMatchObject({ attempt: 2, failures: 2, postponements: 1_000 });
+      await queue.retry("a");
+      expect(await queue.get("a")).toMatchObject({ state: "waiting", postponements: 0 });
+      expect(runs).toBe(1_002);
+    }),
+);
 
 it("a postponed job goes before the jobs that were added after it", () =>
   withQueue({}, async (queue, cluster) => {

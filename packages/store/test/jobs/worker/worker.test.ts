@@ -149,19 +149,23 @@ it("a worker behind a link that is slower than its deadline for starting still r
       expect(await cluster.within(20_000, queue.waitFor(await queue.add(value)))).toBe(value);
   }));
 
-it("a worker with many slots runs large jobs, although its link cannot carry all of them within its lease", () =>
-  inCluster(async (cluster) => {
-    const [server] = await cluster.dataNodes(1);
-    const Texts = defineQueue("texts", { schema: z.string() });
-    const jobs = Array.from({ length: 16 }, () => ({ value: "x".repeat(300_000) }));
-    await (await server?.open(Texts))?.addMany(jobs);
-    const queue = await (await cluster.client()).open(Texts);
-    cluster.memory.change({ bytesPerSecond: 500_000 });
-    // The handlers never return, so only the worker's receipts can make room for more jobs.
-    const worker = queue.work(hang, { concurrency: 16, leaseMs: 6_000 });
-    await cluster.until(() => worker.running === 16, 25_000);
-    expect(await queue.counts()).toMatchObject({ running: 16 });
-  }));
+it(
+  "a worker with many slots runs large jobs, although its link cannot carry all of them within its lease",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const [server] = await cluster.dataNodes(1);
+      const Texts = defineQueue("texts", { schema: z.string() });
+      const jobs = Array.from({ length: 16 }, () => ({ value: "x".repeat(300_000) }));
+      await (await server?.open(Texts))?.addMany(jobs);
+      const queue = await (await cluster.client()).open(Texts);
+      cluster.memory.change({ bytesPerSecond: 500_000 });
+      // The handlers never return, so only the worker's receipts can make room for more jobs.
+      const worker = queue.work(hang, { concurrency: 16, leaseMs: 6_000 });
+      await cluster.until(() => worker.running === 16, 25_000);
+      expect(await queue.counts()).toMatchObject({ running: 16 });
+    }),
+);
 
 it("a job whose backoff is undefined is retried after the default delay", () =>
   withQueue({ retry: { backoffMs: undefined } }, async (queue, cluster) => {

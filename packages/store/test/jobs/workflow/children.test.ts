@@ -296,30 +296,34 @@ it.each<[string, (family: Family) => Promise<unknown>]>([
   }),
 );
 
-it("one write cancels at most 256 children, and later writes cancel the rest", () =>
-  withFamily({}, async ({ cluster, parents, children, Children, until }) => {
-    parents.work(async (count, run) => {
-      await Promise.all(
-        Array.from({ length: count }, (_, n) => run.startChild(`${n}`, Children, n)),
-      );
-      await run.sleep("long", 1e9);
-    });
-    const job = await parents.add(600);
-    await until(job.id, "sleeping");
-    await parents.cancel(job.id);
-    await cluster.sleep(1_000);
-    const cancelled: number[] = [];
-    for await (const { version } of children.jobs("cancelled")) cancelled.push(version);
-    const writes = [...Map.groupBy(cancelled, (version) => version).values()];
-    expect(writes.map(({ length }) => length)).toEqual([256, 256, 88]);
-    // The later writes leave the parent alone, so its watchers see it end once.
-    expect((await parents.get(job.id))?.version).toBe(Math.min(...cancelled));
-  }));
+it(
+  "one write cancels at most 256 children, and later writes cancel the rest",
+  { tags: "slow" },
+  () =>
+    withFamily({}, async ({ cluster, parents, children, Children, until }) => {
+      parents.work(async (count, run) => {
+        await Promise.all(
+          Array.from({ length: count }, (_, n) => run.startChild(`${n}`, Children, n)),
+        );
+        await run.sleep("long", 1e9);
+      });
+      const job = await parents.add(600);
+      await until(job.id, "sleeping");
+      await parents.cancel(job.id);
+      await cluster.sleep(1_000);
+      const cancelled: number[] = [];
+      for await (const { version } of children.jobs("cancelled")) cancelled.push(version);
+      const writes = [...Map.groupBy(cancelled, (version) => version).values()];
+      expect(writes.map(({ length }) => length)).toEqual([256, 256, 88]);
+      // The later writes leave the parent alone, so its watchers see it end once.
+      expect((await parents.get(job.id))?.version).toBe(Math.min(...cancelled));
+    }),
+);
 
 it.each<[string, (family: Family) => Promise<unknown>]>([
   ["is cancelled", ({ parents }) => parents.cancel("root")],
   ["loses its queue", ({ node }) => node.data.drop("jobs")],
-])("none of the many waiting children of a parent that %s starts", (_, end) =>
+])("none of the many waiting children of a parent that %s starts", { tags: "slow" }, (_, end) =>
   withFamily({}, async (family) => {
     const { cluster, parents, children, Children, until } = family;
     parents.work(async (count, run) => {

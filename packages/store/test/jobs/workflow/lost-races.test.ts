@@ -37,6 +37,7 @@ it("a duplicate approval does not keep a cancellation from a wait in the backgro
 
 it.each(Object.keys(entries) as Entry[])(
   "a replay that is busy between its races takes the same path, if a reused sleep enters them through %s",
+  { tags: "slow" },
   (entry) =>
     withQueue({}, async (queue, cluster) => {
       const rounds: number[] = [];
@@ -217,16 +218,19 @@ it.each<[string, (step: Promise<unknown>, wait: Promise<unknown>) => Promise<unk
 it.each([
   ["as many signals", queueLimits.keptSignals, 0],
   ["as many bytes", 64, queueLimits.stepLogBytes / 64 - 1_024],
-])("signalOrAdd succeeds after a job has left %s unreceived as it can keep", (_, count, bytes) =>
-  withQueue({}, async (queue) => {
-    const { id } = await queue.add(1, { id: "digest" });
-    const value = "x".repeat(bytes);
-    await Promise.all(Array.from({ length: count }, () => queue.signal(id, Approval, value)));
-    const worker = queue.work(() => {});
-    await queue.waitFor(id);
-    await worker.close();
-    await queue.signalOrAdd(id, Payment, value, { value: 1 });
-    const names = (await queue.steps(id)).map(({ name }) => name);
-    expect([names.length, names.at(-1)]).toEqual([count, "payment"]);
-  }),
+])(
+  "signalOrAdd succeeds after a job has left %s unreceived as it can keep",
+  { tags: "slow" },
+  (_, count, bytes) =>
+    withQueue({}, async (queue) => {
+      const { id } = await queue.add(1, { id: "digest" });
+      const value = "x".repeat(bytes);
+      await Promise.all(Array.from({ length: count }, () => queue.signal(id, Approval, value)));
+      const worker = queue.work(() => {});
+      await queue.waitFor(id);
+      await worker.close();
+      await queue.signalOrAdd(id, Payment, value, { value: 1 });
+      const names = (await queue.steps(id)).map(({ name }) => name);
+      expect([names.length, names.at(-1)]).toEqual([count, "payment"]);
+    }),
 );

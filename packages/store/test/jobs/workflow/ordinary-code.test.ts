@@ -16,7 +16,7 @@ import { Approval, createLimiter, failOnce, refuse, timeline, untilState } from 
 const Cancel = defineSignal("cancel", { schema: z.number() });
 
 describe("code around a step", () => {
-  it("keeps a lock while the step is retried, and then releases it", () =>
+  it("keeps a lock while the step is retried, and then releases it", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
       const log: string[] = [];
@@ -31,7 +31,8 @@ describe("code around a step", () => {
       expect(log).toEqual(["enter 1", "leave 1", "enter 2", "leave 2"]);
       expect(await queue.get("2")).toMatchObject({ failures: 0 });
       await node.lock("account", { waitMs: 0 });
-    }));
+    }),
+  );
 
   it("shares a limiter among jobs whose steps are retried, fail or are cancelled", () =>
     withQueue({}, async (queue, cluster) => {
@@ -70,6 +71,7 @@ describe("code around a step", () => {
 
   it.each([5_000, 600_000])(
     "is undone in reverse order although its replay has to wait for a lock (waitMs %i)",
+    { tags: "slow" },
     (waitMs) =>
       withQueue({}, async (queue, cluster) => {
         const node = await cluster.client();
@@ -189,7 +191,9 @@ describe("a step that waits for its next attempt", () => {
       expect(await queue.get(job.id)).toMatchObject({ losses: 0 });
     }));
 
-  it("keeps its worker from taking new jobs once it has too many such handlers", () => {
+  it("keeps its worker from taking new jobs once it has too many such handlers", {
+    tags: "slow",
+  }, () => {
     lowerLimits(queueLimits, { parkedHandlers: 100 });
     return withQueue({}, async (queue, cluster) => {
       const count = queueLimits.parkedHandlers + 70;
@@ -562,7 +566,7 @@ describe("a dead letter", () => {
       async (steps) =>
         (await Promise.allSettled(steps)).some(({ status }) => status === "rejected") && refuse(),
     ],
-  ])("needs one retry for a hundred failed steps behind %s", (_, gather) =>
+  ])("needs one retry for a hundred failed steps behind %s", { tags: "slow" }, (_, gather) =>
     withQueue({}, async (queue, cluster) => {
       let hasExpired = true;
       const send = () => hasExpired && refuse();
@@ -630,7 +634,7 @@ describe("a dead letter", () => {
       ]);
     }));
 
-  it("restarts with more steps and children than one write handles", () =>
+  it("restarts with more steps and children than one write handles", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       let calls = 0;
       queue.work(async (count, run) => {
@@ -646,10 +650,11 @@ describe("a dead letter", () => {
       expect((await queue.restart(job.id))?.discarded).toHaveLength(1_200);
       expect([await queue.waitFor(job.id), calls]).toEqual(["done", 1_200]);
       expect(await queue.counts()).toMatchObject({ delayed: 600, cancelled: 0 });
-    }));
+    }),
+  );
 });
 
-it("a parent is not replayed for each child that ends", () =>
+it("a parent is not replayed for each child that ends", { tags: "slow" }, () =>
   withQueue({ globalConcurrency: 1 }, async (queue, cluster) => {
     let runs = 0;
     queue.work(async (count, run) => {
@@ -663,4 +668,5 @@ it("a parent is not replayed for each child that ends", () =>
       ).length;
     });
     expect([await queue.waitFor(await queue.add(200)), runs]).toEqual([200, 1]);
-  }));
+  }),
+);

@@ -10,14 +10,18 @@ const loseRace = (run: JobRun) =>
   Promise.race([run.waitForSignal(Approval), run.sleep("limit", 200)]);
 
 describe("parking", () => {
-  it("a parked permit holder is not deadlocked by the jobs that took its slot", () =>
-    withQueue({}, async (queue, cluster) => {
-      const limit = createLimiter();
-      queue.work((_, run) => limit(() => run.step("call", failOnce)), { concurrency: 4 });
-      for (let n = 0; n < 5; n++) await queue.add(n);
-      await cluster.sleep(200_000);
-      expect(await queue.counts()).toMatchObject({ completed: 5, running: 0 });
-    }));
+  it(
+    "a parked permit holder is not deadlocked by the jobs that took its slot",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const limit = createLimiter();
+        queue.work((_, run) => limit(() => run.step("call", failOnce)), { concurrency: 4 });
+        for (let n = 0; n < 5; n++) await queue.add(n);
+        await cluster.sleep(200_000);
+        expect(await queue.counts()).toMatchObject({ completed: 5, running: 0 });
+      }),
+  );
 
   it("a parked permit holder is not deadlocked by the globalConcurrency", () =>
     withQueue({ globalConcurrency: 1 }, async (queue, cluster) => {
@@ -57,43 +61,50 @@ describe("parking", () => {
       expect(await stateOf(queue, "quick")).toBe("completed");
     }));
 
-  it("a run that fails while it is suspended reports that, and frees its slot", () =>
-    withQueue({}, async (queue, cluster) => {
-      const node = await cluster.client();
-      const worker = (await node.open(numbers())).work(async (_, run) => {
-        const child = await run.startChild("c", numbers(), 0, { delayMs: 1e9 });
-        await loseRace(run);
-        await cluster.sleep(50); // any call that is not a step
-        await using _lock = await node.lock("account");
-        await run.waitForChild(child);
-      });
-      await queue.add(1, { id: "1" });
-      await cluster.sleep(200_000);
-      expect([await stateOf(queue, "1"), worker.running]).toEqual(["failed", 0]);
-    }));
-
-  it.each(["close", "kill"])("a step that waits for a permit beside a wait survives a %s", (how) =>
-    withQueue({}, async (queue, cluster) => {
-      const handler = (limit: ReturnType<typeof createLimiter>) => (_: number, run: JobRun) =>
-        Promise.all([
-          run.waitForSignal(Approval),
-          limit(() => run.step("ask", () => queue.signal(run.id, Approval, "ann"))),
-        ]);
-      const busy = createLimiter();
-      void busy(() => cluster.sleep(3_000));
-      const node = await cluster.client();
-      const old = (await node.open(numbers())).work(handler(busy));
-      await queue.add(1, { id: "1" });
-      await cluster.sleep(1_000);
-      if (how === "close") await old.close();
-      else cluster.kill(node);
-      queue.work(handler(createLimiter()));
-      await cluster.sleep(200_000);
-      expect(await stateOf(queue, "1")).toBe("completed");
-    }),
+  it(
+    "a run that fails while it is suspended reports that, and frees its slot",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const node = await cluster.client();
+        const worker = (await node.open(numbers())).work(async (_, run) => {
+          const child = await run.startChild("c", numbers(), 0, { delayMs: 1e9 });
+          await loseRace(run);
+          await cluster.sleep(50); // any call that is not a step
+          await using _lock = await node.lock("account");
+          await run.waitForChild(child);
+        });
+        await queue.add(1, { id: "1" });
+        await cluster.sleep(200_000);
+        expect([await stateOf(queue, "1"), worker.running]).toEqual(["failed", 0]);
+      }),
   );
 
-  it("a handler that is busy for longer than the lull survives a deploy", () =>
+  it.each(["close", "kill"])(
+    "a step that waits for a permit beside a wait survives a %s",
+    { tags: "slow" },
+    (how) =>
+      withQueue({}, async (queue, cluster) => {
+        const handler = (limit: ReturnType<typeof createLimiter>) => (_: number, run: JobRun) =>
+          Promise.all([
+            run.waitForSignal(Approval),
+            limit(() => run.step("ask", () => queue.signal(run.id, Approval, "ann"))),
+          ]);
+        const busy = createLimiter();
+        void busy(() => cluster.sleep(3_000));
+        const node = await cluster.client();
+        const old = (await node.open(numbers())).work(handler(busy));
+        await queue.add(1, { id: "1" });
+        await cluster.sleep(1_000);
+        if (how === "close") await old.close();
+        else cluster.kill(node);
+        queue.work(handler(createLimiter()));
+        await cluster.sleep(200_000);
+        expect(await stateOf(queue, "1")).toBe("completed");
+      }),
+  );
+
+  it("a handler that is busy for longer than the lull survives a deploy", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const handler = async (_: number, run: JobRun) => {
         await loseRace(run);
@@ -107,7 +118,8 @@ describe("parking", () => {
       queue.work(handler);
       await cluster.sleep(400_000);
       expect(await stateOf(queue, "1")).toBe("completed");
-    }));
+    }),
+  );
 
   it("a step that nobody awaits runs, even if the run was in a lull", () =>
     withQueue({}, async (queue, cluster) => {
@@ -209,7 +221,7 @@ describe("retry", () => {
       expect(log).toEqual(["invoice"]);
     }));
 
-  it("restarts a job with large results", () =>
+  it("restarts a job with large results", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       let runs = 0;
       queue.work(async (_, run) => {
@@ -219,7 +231,8 @@ describe("retry", () => {
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "failed");
       expect((await queue.restart(job.id))?.discarded).toHaveLength(60);
-    }));
+    }),
+  );
 });
 
 describe("waits", () => {
@@ -232,6 +245,7 @@ describe("waits", () => {
 
   it.each([undefined, 8_000])(
     "a helper that is awaited later gets its signal, timeoutMs %s",
+    { tags: "slow" },
     (timeoutMs) =>
       withQueue({ timeoutMs }, async (queue, cluster) => {
         const worker = queue.work(twoApprovals(cluster));
@@ -245,7 +259,7 @@ describe("waits", () => {
       }),
   );
 
-  it("cancelling a job during a probe leaves no stuck handler", () =>
+  it("cancelling a job during a probe leaves no stuck handler", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const worker = queue.work(twoApprovals(cluster));
       await queue.add(1, { id: "1" });
@@ -255,7 +269,8 @@ describe("waits", () => {
       await queue.cancel("1");
       await cluster.sleep(200_000);
       expect(worker.stuck).toBe(0);
-    }));
+    }),
+  );
 
   it("a signal that only the loser of a race has taken is reported", () =>
     withQueue({}, async (queue, cluster) => {
@@ -272,7 +287,7 @@ describe("waits", () => {
       ]);
     }));
 
-  it("a parent that awaits its children in a loop is not replayed for each", () =>
+  it("a parent that awaits its children in a loop is not replayed for each", { tags: "slow" }, () =>
     withQueue({ globalConcurrency: 1 }, async (queue, cluster) => {
       let runs = 0;
       queue.work(async (count, run) => {
@@ -285,7 +300,8 @@ describe("waits", () => {
       });
       await queue.waitFor(await queue.add(100));
       expect(runs).toBeLessThan(10);
-    }));
+    }),
+  );
 
   it("a signal that came in time is not overtaken by its timeout while the worker closes", () =>
     withQueue({}, async (queue, cluster) => {
@@ -360,6 +376,7 @@ it.each<[string, (run: JobRun, round: number, cluster: Cluster) => Promise<unkno
   ["does other work", (_, __, cluster) => cluster.sleep(2_000)],
 ])(
   "a wait that is used in every race overtakes no signal if the handler %s in between",
+  { tags: "slow" },
   (_, pause) =>
     withQueue({}, async (queue, cluster) => {
       const Stop = defineSignal("stop", { schema: z.string() });

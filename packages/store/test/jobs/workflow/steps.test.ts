@@ -24,22 +24,26 @@ const Stop = defineSignal("stop", { schema: z.number() });
 const Booked = numbers();
 
 describe("a step", () => {
-  it("whose increment is refused at the commit has failed its attempt, and has written nothing", () =>
-    withQueue({}, async (queue, cluster) => {
-      const Stock = defineMap("stock", { schema: z.number().min(0) });
-      const stock = await (await cluster.client()).open(Stock);
-      await stock.set("tea", 1);
-      const reserve = (step: Step) =>
-        step.transaction((tx) => tx.open(Stock).incrementAtCommit("tea", -1));
-      queue.work(async (_, run) => {
-        await run.step("first", reserve);
-        return run
-          .step("second", reserve, { retry: { attempts: 2 } })
-          .catch(({ data, cause }) => [data.attempts, cause.code]);
-      });
-      expect(await queue.waitFor(await queue.add(1))).toEqual([2, "REJECTED"]);
-      expect(await stock.get("tea")).toBe(0);
-    }));
+  it(
+    "whose increment is refused at the commit has failed its attempt, and has written nothing",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const Stock = defineMap("stock", { schema: z.number().min(0) });
+        const stock = await (await cluster.client()).open(Stock);
+        await stock.set("tea", 1);
+        const reserve = (step: Step) =>
+          step.transaction((tx) => tx.open(Stock).incrementAtCommit("tea", -1));
+        queue.work(async (_, run) => {
+          await run.step("first", reserve);
+          return run
+            .step("second", reserve, { retry: { attempts: 2 } })
+            .catch(({ data, cause }) => [data.attempts, cause.code]);
+        });
+        expect(await queue.waitFor(await queue.add(1))).toEqual([2, "REJECTED"]);
+        expect(await stock.get("tea")).toBe(0);
+      }),
+  );
 
   it("runs once, gives every run a copy of its result, and resumes use up no attempt", () =>
     withQueue({ retry: { attempts: 1 } }, async (queue) => {
@@ -278,7 +282,7 @@ describe("a handler that has to be changed", () => {
         for (let at = 0; at <= 25_000; at++) void run.step(`${at}`, hang);
       },
     ],
-  ])("fails its job alone, whatever it catches: %s", (message, misuse) =>
+  ])("fails its job alone, whatever it catches: %s", { tags: "slow" }, (message, misuse) =>
     withQueue({}, async (queue) => {
       queue.work((value, run) => (value === 1 ? misuse(run).catch(() => "caught") : "fine"), {
         concurrency: 2,
