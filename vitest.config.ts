@@ -30,14 +30,22 @@ export default defineConfig({
       project({ name: "smoke", include: [smoke] }),
       // Real nodes change what a whole process shares, such as the namespaces of the default log,
       // so each of these files gets a new process.
-      project({ name: "integration", isolate: true, include: [integration], exclude: [release] }),
+      project({
+        name: "integration",
+        isolate: true,
+        include: [integration],
+        exclude: [release],
+        // They wait for leases and elections about as long as they compute.
+        maxWorkers: "200%",
+        sequence: { groupOrder: 1 },
+      }),
       // These build, pack and install the packages. Their builds use every processor and write to
       // the same `dist` folders, so they run after the other tests, and one at a time.
       project({
         name: "release",
         include: [release],
         maxWorkers: 1,
-        sequence: { groupOrder: 1 },
+        sequence: { groupOrder: 2 },
         // Under the condition "development", which Vitest sets, "@arethetypeswrong/core" leads to
         // sources that Node does not load.
         experimental: { viteModuleRunner: true },
