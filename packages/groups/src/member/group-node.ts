@@ -35,8 +35,8 @@ import { type Applied, Replica, type StateHashRecord } from "../replica/replica.
 import type { StoredMachine } from "../replica/stored-state.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
 import { Departure, type Predecessor } from "./departure.ts";
+import { FailureDomains } from "./failure-domains.ts";
 import { type Conflict, DepartedNodes, DuplicateWatch, mayBeMember } from "./instances.ts";
-import { MemberZones } from "./member-zones.ts";
 import { OperatorActions } from "./operator-actions.ts";
 import { createRaftNode, RaftDriver, type RaftNodeInit } from "./raft-driver.ts";
 import { commandTime, countStorageError, GroupStatusSource, logWriteTime } from "./status.ts";
@@ -69,7 +69,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #init: GroupNodeInit<Command, Result, Query, Answer>;
   readonly #log: Logger;
   readonly #driver: RaftDriver;
-  readonly #zones: MemberZones;
+  readonly #domains: FailureDomains;
   readonly #leaderClient: LeaderClient;
   readonly #queue: ApplyQueue<Result>;
   readonly #snapshots: SnapshotTransfer;
@@ -221,7 +221,9 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       preferred: init.preferred,
       listener: this,
     });
-    this.#zones = new MemberZones(init.discovery, (zones) => post({ kind: "zones", zones }));
+    this.#domains = new FailureDomains(init.discovery, (domains) =>
+      post({ kind: "domains", domains }),
+    );
     this.departure = new Departure({
       id: this.id,
       clock,
@@ -563,7 +565,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   #membersChanged(): void {
-    this.#zones.review(this.#statusSource.peers);
+    this.#domains.review(this.#statusSource.peers);
     const { level, settings } = this.#driver.status.configuration;
     this.bonds.setMembers(this.#statusSource.peers, level);
     this.operator.compareSettings(settings);
@@ -657,7 +659,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   /** Updates the reason why this node may not bootstrap a group, until it has a group's log. */
   #updateObstacle(): void {
-    this.#zones.review(this.#statusSource.peers);
+    this.#domains.review(this.#statusSource.peers);
     if (this.#hasStopped || this.#driver.status.lastIndex > 0) return;
     const { obstacle } = this.bonds;
     if (obstacle === this.#obstacle) return;

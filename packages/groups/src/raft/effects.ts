@@ -129,8 +129,8 @@ export type Input =
       readonly instance: InstanceId;
       readonly snapshot?: SnapshotMeta;
     }
-  /** The zones of the members that are known, by peer id, for the choice of voters. */
-  | { readonly kind: "zones"; readonly zones: ReadonlyMap<string, string> }
+  /** The failure domains of the members that are known, by peer id, for the choice of voters. */
+  | { readonly kind: "domains"; readonly domains: ReadonlyMap<string, string> }
   /** An external reason against a bootstrap here; absent if there is none. */
   | {
       readonly kind: "surroundings";

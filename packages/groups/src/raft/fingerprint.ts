@@ -23,7 +23,7 @@ export function fingerprint(core: Core, isSettled = false): string {
     core.snapshotPolicy.describe(),
     [...core.leaving],
     [...core.unreachable],
-    [...core.zones],
+    [...core.domains],
     core.bootstrap?.describe(core),
   ]);
 }

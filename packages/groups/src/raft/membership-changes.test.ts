@@ -27,7 +27,7 @@ function votersWhenSilent(silentMs: ReadonlyMap<MemberId, number>): readonly Mem
     bonds: new Map([b, c, copy].map((id) => [id, "data"])),
     level: 0,
     unreachable: new Set(),
-    zones: new Map(),
+    domains: new Map(),
     membership: { latest, latestIndex: 1, isConfirmed: true },
   };
   const progress = [b, c, copy].map((id) => {

@@ -30,12 +30,12 @@ import type { Core, Leader } from "./state.ts";
  *    keeps its vote until a spare replaces it.
  * 5. Newcomers become learners.
  * 6. Learners that are gone are removed.
- * 7. A voter too many becomes a learner, in the zone with the most voters: the group was given a lower
+ * 7. A voter too many becomes a learner, in the failure domain with the most voters: the group was given a lower
  *    number, or see 10.
  * 8. The feature level is raised once all members know a later one (R20).
  * 9. The settings become those that were asked for.
- * 10. A spare votes beside the others if another zone has two voters more than its own: that zone then
- *    has the voter too many. So the loss of a zone costs as few votes as possible. It never makes the
+ * 10. A spare votes beside the others if another domain has two voters more than its own: that domain then
+ *    has the voter too many. So the loss of a domain costs as few votes as possible. It never makes the
  *    group smaller, and each move makes the numbers more equal, so votes do not move back and forth.
  *
  * A change is rolled back if the new voters do not commit it.
@@ -57,7 +57,7 @@ export const closingVotersMin = 3;
 const replacedVotersMin = 2;
 
 /**
- * How long a spare must have been answering before it gets a vote just to balance the zones, as a
+ * How long a spare must have been answering before it gets a vote just to balance the domains, as a
  * multiple of `demoteAfterMs`. If it is too small, a flapping member moves votes each time it
  * returns.
  */
@@ -157,7 +157,7 @@ export function staysAlone(voters: number, spares: number, minVoters: number): b
   return minVoters === 1 && voters === 1 && spares < 2;
 }
 
-/** The members that can get a vote beside those that stay, first those in zones with few voters. */
+/** The members that can get a vote beside those that stay, first those in domains with few voters. */
 function sparesFor(
   core: Core,
   leader: Leader,
@@ -178,22 +178,22 @@ function sparesFor(
   return spares.sort((a, b) => neighbours(a) - neighbours(b));
 }
 
-/** The number of voters in the zone of a member. Members without a zone share one. */
-function votersBeside({ zones }: Core, voters: readonly Member[], { id }: Member): number {
-  const zone = zones.get(peerOf(id));
-  return voters.filter((voter) => zones.get(peerOf(voter.id)) === zone).length;
+/** The number of voters in the domain of a member. Members without a domain share one. */
+function votersBeside({ domains }: Core, voters: readonly Member[], { id }: Member): number {
+  const domain = domains.get(peerOf(id));
+  return voters.filter((voter) => domains.get(peerOf(voter.id)) === domain).length;
 }
 
 const spread: Plan = function* (core, leader, current) {
   const { votersMax, minVoters, demoteAfterMs } = core.limits;
   const voters = current.members.filter(({ voting }) => voting);
-  const hasZone = ({ id }: Member): boolean => core.zones.has(peerOf(id));
+  const hasDomain = ({ id }: Member): boolean => core.domains.has(peerOf(id));
   if (current.settings === undefined || voters.length !== votersMax) return;
-  if (voters.some((voter) => !hasZone(voter) || isGoing(core, leader, current, voter))) return;
+  if (voters.some((voter) => !hasDomain(voter) || isGoing(core, leader, current, voter))) return;
   const most = Math.max(...voters.map((voter) => votersBeside(core, voters, voter)));
   for (const spare of sparesFor(core, leader, current, voters)) {
     const steadyMs = core.now - (leader.progress.get(spare.id)?.steadySinceMs ?? core.now);
-    if (!hasZone(spare) || steadyMs < spreadAfterDemotions * demoteAfterMs) continue;
+    if (!hasDomain(spare) || steadyMs < spreadAfterDemotions * demoteAfterMs) continue;
     if (most - votersBeside(core, voters, spare) < 2) continue;
     yield [withMember(current, { ...spare, voting: true }), minVoters];
   }
@@ -311,7 +311,7 @@ const configured: Plan = function* (core, { wanted }, current) {
 };
 
 /**
- * Demotes a voter if there are more than the group wants. It picks from the zone with the most
+ * Demotes a voter if there are more than the group wants. It picks from the domain with the most
  * voters, and there the voter with the shortest log.
  */
 const surplus: Plan = function* (core, leader, current) {

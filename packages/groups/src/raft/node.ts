@@ -266,8 +266,8 @@ export class RaftNode {
         // (R19).
         core.follow(core.term, undefined);
         return core.suspectState();
-      case "zones":
-        core.zones = input.zones;
+      case "domains":
+        core.domains = input.domains;
         return;
       case "surroundings":
         core.obstacle = input.obstacle;

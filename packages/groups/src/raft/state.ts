@@ -77,8 +77,8 @@ export class Core {
    * would.
    */
   readonly unreachable = new Set<MemberId>();
-  /** The zones of the members that are known, by peer id. */
-  zones: ReadonlyMap<string, string> = new Map();
+  /** The failure domains of the members that are known, by peer id. */
+  domains: ReadonlyMap<string, string> = new Map();
   /** Members of other instances in sight: they regularly receive a hello. */
   readonly unmetMembers = new Set<MemberId>();
   unmetDeadlineMs = 0;
