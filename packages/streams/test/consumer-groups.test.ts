@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { warnings } from "../../discovery/test/cluster.ts";
 import { defineStream, type StreamWorker } from "../src/index.ts";
-import { type Cluster, inCluster, type Node } from "./cluster.ts";
+import { Cluster, inCluster, type Node } from "./cluster.ts";
 
 const Count = defineStream<number>("count");
 
@@ -307,6 +307,27 @@ describe("an item that always fails", () => {
       await cluster.until(() => hub.status.value.problems.length === 0, 6_000);
     }),
   );
+
+  it("keeps flush() waiting while its only worker is replaced", () =>
+    inCluster(async (cluster) => {
+      const { hub, producer, worker } = await startFailing(cluster);
+      const events: unknown[] = [];
+      const flushing = producer.flush().then(() => events.push("flushed"));
+      await worker.close();
+      await cluster.sleep(5_000);
+      hub.streams.work(ByDigit, (item) => events.push(item), { group });
+      await flushing;
+      expect(events).toEqual([0, 10, "flushed"]);
+    }));
+
+  it("keeps flush() waiting only until a group without members is given up", async () => {
+    const cluster = new Cluster();
+    const { producer, worker, atHub } = await cluster.world.settle(startFailing(cluster));
+    await cluster.world.settle(Promise.all([worker.close(), producer.flush()]), {
+      withinMs: 601_000,
+    });
+    expect(atHub.lines.at(-1)).toMatchObject({ facts: { group, items: 2 } });
+  });
 
   it.each(["producer", "node"])("is reported as lost when the sending %s closes", (closed) =>
     inCluster(async (cluster) => {

@@ -146,7 +146,7 @@ test("diagnostics count what a consumer group lost while all of its members were
     await producer.when.unsubscribed();
     const lost = async () => (await inspection.read(StreamsSection)).produced[Text.id]?.lost;
     for (let sent = 0; sent < 30; sent++) await producer.send("hello");
-    await producer.flush();
+    await pair.world.sleep(0); // the items are distributed in the next turn
     expect(await lost()).toEqual({ total: 20, lastHour: 20 });
   });
 });

@@ -110,13 +110,13 @@ export class LiveGroups {
   }
 
   /**
-   * The sequence number of the first item that a group with members has not finished.
+   * The sequence number of the first item that a group has not finished, even while its members are away.
    * It is infinite if there is no such item.
    */
   get position(): number {
     let position = Number.POSITIVE_INFINITY;
-    for (const { members, queue } of this.all) {
-      if (members.size === 0 || queue.oldest === undefined) continue;
+    for (const { queue } of this.all) {
+      if (queue.oldest === undefined) continue;
       position = Math.min(position, queue.oldest.sequence);
     }
     return position;
@@ -210,7 +210,10 @@ export class LiveGroups {
       onProgress: () => this.#progress(group),
       onLeave: (member, returned) => {
         if (this.#groups.get(name) === group && group.members.size === 0) {
-          const timer = context.clock.after(idleGroupMs, () => this.#forget(group));
+          const timer = context.clock.after(idleGroupMs, () => {
+            this.#forget(group);
+            this.#init.onProgress();
+          });
           this.#idle.set(group, timer);
         }
         stats.countReturned(member, returned);

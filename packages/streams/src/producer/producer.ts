@@ -169,9 +169,10 @@ export class Producer<Item, Input = Item> {
 
   /**
    * Waits until all items sent so far have been handed to the network, and until the consumer
-   * groups of `streams.work()` that have members have finished them. It does not wait for consumers
-   * that disconnect in the meantime. Pass a `signal` if the handler of a group may keep throwing on
-   * an item, because such an item is never finished.
+   * groups of `streams.work()` have finished them. It does not wait for consumers that disconnect in
+   * the meantime. It does wait for a group whose members are all away, as during a deploy, until
+   * the producer gives that group up after ten minutes and logs the loss. Pass a `signal` to limit
+   * the wait, because an item whose handler keeps throwing is never finished.
    *
    * @throws The reason of `signal` if it aborts.
    * @example
