@@ -89,6 +89,13 @@ describe("a conversion is refused", () => {
     expect(order).toEqual({ items: [price] });
   });
 
+  it("if it changes bytes in place, which the caller gets back as they were", () => {
+    const schema = z.array(z.instanceof(Uint8Array).transform((bytes) => bytes.reverse()));
+    const value = [Uint8Array.of(7), Uint8Array.of(1, 2)];
+    expect(() => prepareValue(schema, superjsonCodec, value)).toThrow(refusal);
+    expect(value).toEqual([Uint8Array.of(7), Uint8Array.of(1, 2)]);
+  });
+
   it("but a value that is too deep is not taken for one", () => {
     const Nested: z.ZodType = z.lazy(() => z.array(Nested));
     const deep = JSON.parse("[".repeat(65) + "]".repeat(65));

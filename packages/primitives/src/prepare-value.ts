@@ -1,8 +1,10 @@
 // The output of a schema travels, so that a default is generated once and stripped fields never leave the process. A
 // reader does not trust its peer and validates that output again, so the schema must accept it unchanged.
 
+import { BufferPool } from "./buffer-pool.ts";
+import { compareBytes } from "./bytes.ts";
 import { type Codec, throwIfBadShape } from "./codec/codec.ts";
-import { MosaikError, type Schema, validate } from "./error.ts";
+import { MosaikError, type Result, type Schema, validate } from "./error.ts";
 import {
   copyValue,
   isPlainData,
@@ -32,12 +34,11 @@ export function prepareValue<Output>(
   input: unknown,
 ): Output {
   if (schema === undefined) return input as Output;
-  // Some validators change their argument. The copy lets us see that, and protects the caller's value.
-  const result = validate(schema, copyValue(input));
+  const result = validateCopy(schema, input);
   if (!result.ok) throw result.error;
   const output = result.value;
   if (isSamePlainData(output, input)) return output;
-  const again = validate(schema, copyValue(output));
+  const again = validateCopy(schema, output);
   if (!again.ok) throw converts(`rejects its own output (${again.error.message})`);
   if (!isSameValue(again.value, output)) {
     throwIfBadShape(output); // A value that is too deep to compare is no fault of the schema.
@@ -63,6 +64,37 @@ export function encodeOutput(schema: Schema | undefined, codec: Codec, input: un
     `the schema returns an instance of a class, which the codec ${codec.id} does not restore: let the schema return plain data, and create the instance where the value is read`,
     { detail: "schema" },
   );
+}
+
+const backups = /* @__PURE__ */ new BufferPool([
+  { bytes: 4 * 1_024, freeMax: 1 },
+  { bytes: 64 * 1_024, freeMax: 1 },
+  { bytes: 1_024 * 1_024, freeMax: 1 },
+]);
+
+/**
+ * Some validators change their argument. A copy lets us see that, and protects the caller's value. New memory for bytes
+ * would be expensive, so the copy shares them, and they are compared with a backup afterwards.
+ */
+function validateCopy<Output>(schema: Schema<Output>, value: unknown): Result<Output> {
+  const shared: Uint8Array[] = [];
+  const copy = copyValue(value, shared);
+  if (shared.length === 0) return validate(schema, copy);
+
+  const backup = backups.take(shared.reduce((sum, bytes) => sum + bytes.length, 0));
+  let end = 0;
+  const saved = shared.map((bytes) => {
+    backup.bytes.set(bytes, end);
+    end += bytes.length;
+    return { bytes, before: backup.bytes.subarray(end - bytes.length, end) };
+  });
+  const result = validate(schema, copy);
+  const compare = globalThis.Buffer?.compare ?? compareBytes; // native where there is one
+  const changed = saved.filter(({ bytes, before }) => compare(bytes, before) !== 0);
+  for (const { bytes, before } of changed) bytes.set(before);
+  backup.release();
+  if (changed.length > 0) throw converts("changes bytes in place");
+  return result;
 }
 
 function converts(problem: string): MosaikError {

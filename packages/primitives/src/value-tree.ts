@@ -15,16 +15,22 @@ function isRecord(value: object): value is Fields {
 /**
  * Copies a value deeply. Bytes and instances are shared with the original. A value with a cycle is returned
  * as it is. The copy of a date, map or set of another realm belongs to this realm.
+ *
+ * @param sharedBytes - collects the bytes that the copy shares.
  */
-export function copyValue(value: unknown): unknown {
+export function copyValue(value: unknown, sharedBytes?: Uint8Array[]): unknown {
   if (typeof value !== "object" || value === null) return value;
-  return copyObject(value, codecDepthMax) ?? value;
+  return copyObject(value, codecDepthMax, sharedBytes) ?? value;
 }
 
 /** Returns `undefined` as soon as a branch is too deep, so that a cycle is followed only once. */
-function copyObject(value: object, depthLeft: number): object | undefined {
+function copyObject(
+  value: object,
+  depthLeft: number,
+  sharedBytes?: Uint8Array[],
+): object | undefined {
   if (depthLeft === 0) return undefined;
-  if (Array.isArray(value)) return copyItems(value.slice(), depthLeft);
+  if (Array.isArray(value)) return copyItems(value.slice(), depthLeft, sharedBytes);
   if (isRecord(value)) {
     const copy = { ...value };
     for (const key in value) {
@@ -32,7 +38,7 @@ function copyObject(value: object, depthLeft: number): object | undefined {
       if (!Object.prototype.hasOwnProperty.call(value, key)) return value; // the copy lacks inherited fields
       const item = value[key];
       if (typeof item !== "object" || item === null) continue;
-      const inner = copyObject(item, depthLeft - 1);
+      const inner = copyObject(item, depthLeft - 1, sharedBytes);
       if (inner === undefined) return undefined;
       copy[key] = inner;
     }
@@ -42,14 +48,15 @@ function copyObject(value: object, depthLeft: number): object | undefined {
     case "Date":
       return new Date((value as Date).getTime());
     case "Set": {
-      const items = copyItems([...(value as Set<unknown>)], depthLeft);
+      const items = copyItems([...(value as Set<unknown>)], depthLeft, sharedBytes);
       return items && new Set(items);
     }
     case "Map": {
-      const entries = copyItems([...(value as Map<unknown, unknown>)], depthLeft);
+      const entries = copyItems([...(value as Map<unknown, unknown>)], depthLeft, sharedBytes);
       return entries && new Map(entries);
     }
     default:
+      if (isBinary(value)) sharedBytes?.push(viewBytes(value));
       return value;
   }
 }
@@ -70,11 +77,15 @@ export function containedItems(value: unknown): readonly unknown[] | undefined {
   return type === "Map" || type === "Set" ? [...(value as Iterable<unknown>)] : undefined;
 }
 
-function copyItems<Item>(items: Item[], depthLeft: number): Item[] | undefined {
+function copyItems<Item>(
+  items: Item[],
+  depthLeft: number,
+  sharedBytes?: Uint8Array[],
+): Item[] | undefined {
   for (let index = 0; index < items.length; index++) {
     const item = items[index];
     if (typeof item !== "object" || item === null) continue;
-    const inner = copyObject(item, depthLeft - 1);
+    const inner = copyObject(item, depthLeft - 1, sharedBytes);
     if (inner === undefined) return undefined;
     items[index] = inner as Item;
   }
