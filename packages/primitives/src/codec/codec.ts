@@ -1,6 +1,7 @@
 import { decodeUtf8, encodeUtf8 } from "../bytes.ts";
 import { fail, isMosaikError, MosaikError, ok, type Result } from "../error.ts";
 import { binaryTypeOf, isBinary } from "./binary.ts";
+import { parseJson } from "./parse-json.ts";
 
 /**
  * Converts values to bytes and back. The default is {@link superjsonCodec}. Peers compare the ids
@@ -218,7 +219,7 @@ export const jsonCodec: Codec = {
   decode: (bytes) =>
     attemptDecode("JSON", () => {
       const text = decodeUtf8(bytes);
-      const value: unknown = JSON.parse(text);
+      const value: unknown = parseJson(text);
       if (isSuspect(text)) throwIfBadShape(value);
       return value;
     }),
@@ -233,7 +234,12 @@ function throwIfContentIsLost(value: unknown): void {
     throw new MosaikError("INVALID_VALUE", message, { detail: "unencodable" });
   }
   if (value instanceof Date && Number.isNaN(value.getTime())) throw becomesNull("an invalid date");
-  if (typeof Reflect.get(value, "toJSON") === "function") return;
+  if ("toJSON" in value && typeof value.toJSON === "function") {
+    const result: unknown = value.toJSON();
+    // JSON does not ask the result for its own `toJSON`.
+    if (isPlainObject(result)) return Object.values(result).forEach(throwIfContentIsLost);
+    if (result !== value) return throwIfContentIsLost(result);
+  }
   if (!Array.isArray(value) && !isPlainObject(value)) throwIfOpaque("JSON", value);
   for (const item of Array.isArray(value) ? value : []) {
     if (item === undefined || typeof item === "function" || typeof item === "symbol")

@@ -88,6 +88,10 @@ describe("json", () => {
     expect(decodeUtf8(jsonCodec.encode({ note: undefined }))).toBe("{}");
   });
 
+  it("refuses a result of toJSON whose content would be lost", () => {
+    expect(() => jsonCodec.encode({ toJSON: () => new Set([1]) })).toThrow("type Set");
+  });
+
   it("checks what toJSON makes of a value, not the value", () => {
     const bad = { toJSON: () => JSON.parse('{"__proto__":1}') };
     expect(() => jsonCodec.encode({ bad })).toThrow('key "__proto__"');

@@ -11,8 +11,6 @@ import {
   forbiddenKey,
   isForbiddenKey,
   isPlainObject,
-  isSuspect,
-  throwIfBadShape,
   throwIfOpaque,
   tooDeep,
 } from "./codec.ts";
@@ -65,12 +63,9 @@ const bigintDigitsMax = 16_384;
 export function annotate(value: unknown, sink: BytesSink): string {
   const dated = serializeDates(value);
   if (dated !== undefined) return envelope(JSON.stringify(dated.json), dated.values);
-  const normalizer = new Normalizer(sink);
-  const { json, meta } = library.serialize(normalizer.visit(value, codecDepthMax));
+  const { json, meta } = library.serialize(new Normalizer(sink).visit(value, codecDepthMax));
   const text: string | undefined = JSON.stringify(json);
   if (text === undefined) throw unencodable("this value");
-  // Nothing has checked what a `toJSON` method returns, so the text is checked instead.
-  if (normalizer.callsToJson && isSuspect(text)) throwIfBadShape(JSON.parse(text));
   return envelope(text, meta?.values);
 }
 
@@ -84,7 +79,6 @@ function envelope(text: string, values: unknown): string {
  * instances of classes, and does not recognize the objects of another realm, which are common under Jest.
  */
 class Normalizer {
-  callsToJson = false;
   readonly #sink: BytesSink;
 
   constructor(sink: BytesSink) {
@@ -126,9 +120,12 @@ class Normalizer {
         return new URL(String(value));
     }
     if (hasToJson(value)) {
-      this.callsToJson = true;
-      // The fields are not written, so the library must not annotate them.
-      return { toJSON: (key: string) => value.toJSON(key) };
+      const result = value.toJSON();
+      if (!isPlainObject(result) && result !== value) return this.visit(result, depthLeft);
+      // As in JSON, a result that has copied the method is not asked again.
+      const fields: Record<string, unknown> = { ...result };
+      if (typeof fields["toJSON"] === "function") delete fields["toJSON"];
+      return this.#fields(fields, depthLeft);
     }
     throwIfOpaque("superjson", value);
     return this.#fields(value, depthLeft);
@@ -155,7 +152,7 @@ class Normalizer {
   }
 }
 
-function hasToJson(value: object): value is { toJSON(key: string): unknown } {
+function hasToJson(value: object): value is { toJSON(): unknown } {
   return "toJSON" in value && typeof value.toJSON === "function";
 }
 

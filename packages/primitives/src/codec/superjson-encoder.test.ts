@@ -60,8 +60,7 @@ describe("the superjson encoder", () => {
     for (const value of [() => {}, Symbol("s"), named, numbered, 10n ** 20_000n]) {
       expect(detailOf(value)).toBe("unencodable");
     }
-    expect(detailOf([{ toJSON: () => undefined }])).toBe("ok");
-    expect(detailOf({ toJSON: () => undefined })).toBe("unencodable");
+    expect(detailOf({ toJSON: () => Promise.resolve() })).toBe("unencodable");
   });
 
   it("refuses an array with holes", () => {

@@ -83,6 +83,11 @@ describe("superjson", () => {
     expect(decoded.ok && new Set(decoded.value as unknown[]).size).toBe(2);
   });
 
+  it("keeps the types in the result of a toJSON method", () => {
+    for (const result of [undefined, new Date(5), { tags: new Set(["a"]) }, Uint8Array.of(1)])
+      expect(roundTrip({ toJSON: () => result })).toEqual(result);
+  });
+
   it("writes an object with a toJSON method as its result, whatever its fields hold", () => {
     expect(roundTrip([{ at: new Date(5), toJSON: () => "five" }])).toEqual(["five"]);
   });

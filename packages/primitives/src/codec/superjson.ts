@@ -12,6 +12,7 @@ import {
   isPlainObject,
   throwIfBadShape,
 } from "./codec.ts";
+import { parseJson } from "./parse-json.ts";
 import {
   annotate,
   type BytesSink,
@@ -27,6 +28,8 @@ import {
  * A `Uint8Array`, `Buffer`, `ArrayBuffer`, `DataView` or other typed array anywhere in a value is
  * sent as raw bytes beside the text. It arrives with the same type and in its own memory. In a
  * browser, a `Buffer` arrives as a `Uint8Array`.
+ *
+ * An error keeps only its name, its message and its cause.
  *
  * Values are copied as trees, up to 64 levels deep. An object that occurs twice arrives as two
  * objects. An instance of a class arrives as a plain object with its public fields, or as the
@@ -157,7 +160,7 @@ function parseWithoutEnvelope(text: string): unknown {
   // Our writer ends annotations with `"v":1}}`. Looking for that avoids parsing such a text twice.
   if (!text.startsWith(envelopeStart) || !text.endsWith("}") || text.endsWith('"v":1}}')) return;
   try {
-    return JSON.parse(text.slice(envelopeStart.length, -1));
+    return parseJson(text.slice(envelopeStart.length, -1));
   } catch {
     return undefined; // Another writer may order the fields differently. The caller reports real errors.
   }
@@ -169,7 +172,7 @@ function parse(text: string, attachments: AttachmentReader): unknown {
     throwIfBadShape(plain);
     return plain;
   }
-  const envelope: unknown = JSON.parse(text);
+  const envelope: unknown = parseJson(text);
   if (!isPlainObject(envelope) || !Object.hasOwn(envelope, "json")) throw missingPart("envelope");
   const { json, meta } = envelope;
   throwIfBadShape(json);
