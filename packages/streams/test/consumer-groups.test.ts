@@ -320,6 +320,15 @@ describe("an item that always fails", () => {
       expect(events).toEqual([0, 10, "flushed"]);
     }));
 
+  it("ends flush() with a warning if the producer closes while the group has no members", () =>
+    inCluster(async (cluster) => {
+      const { producer, worker, atHub } = await startFailing(cluster);
+      await worker.close();
+      await producer.when.unsubscribed();
+      await cluster.within(2_100, Promise.all([producer.flush(), producer.close()]));
+      expect(atHub.lines.at(-1)).toMatchObject({ facts: { group, items: 2 } });
+    }));
+
   it("keeps flush() waiting only until a group without members is given up", async () => {
     const cluster = new Cluster();
     const { producer, worker, atHub } = await cluster.world.settle(startFailing(cluster));

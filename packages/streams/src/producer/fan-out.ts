@@ -354,6 +354,7 @@ export class FanOut {
     if (!this.#subscribers?.all.length) empty.resolve();
     await waitAtMost(context.clock, closeDeadlineMs, empty.promise);
     this.#subscribers?.close(reason);
+    this.#resolveFlushes(); // a group without members has no subscription whose end would do that
     this.connected.close();
   }
 
