@@ -30,6 +30,7 @@ export { ClockSteps, every } from "./clock.ts";
 export { type Binary, isBinary, viewBytes } from "./codec/binary.ts";
 export { encodeBorrowed, keepBorrowed } from "./codec/borrowed.ts";
 export { codecDepthMax } from "./codec/codec.ts";
+export { parseJson } from "./codec/parse-json.ts";
 export { superjsonText, writeSuperjson } from "./codec/superjson.ts";
 export { Deadline, type DeadlineOptions, sleep, waitAtMost } from "./deadline.ts";
 export { detached } from "./detached.ts";

@@ -1,5 +1,10 @@
 import { cborCodec, type Logger } from "@mosaik/primitives";
-import { checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives/internal";
+import {
+  checkInteger,
+  checkOptions,
+  type OptionNames,
+  parseJson,
+} from "@mosaik/primitives/internal";
 import {
   type CacheLimitOptions,
   defineMap,
@@ -130,7 +135,7 @@ export class SessionStore extends expressSession.Store {
     this.#answer(callback, async () => {
       const text = await (await this.#open()).get(id);
       if (text === undefined) return null;
-      const session = JSON.parse(text);
+      const session = parseJson<Session & object>(text);
       this.#known.set(session, { id, text });
       return session;
     });
@@ -219,7 +224,7 @@ export class SessionStore extends expressSession.Store {
   override all(callback: Callback<Record<string, SessionData>>): void {
     this.#answer(callback, async () => {
       const entries: [string, SessionData][] = [];
-      for await (const [id, text] of await this.#open()) entries.push([id, JSON.parse(text)]);
+      for await (const [id, text] of await this.#open()) entries.push([id, parseJson(text)]);
       return Object.fromEntries(entries);
     });
   }

@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { hashText, isBinary, viewBytes } from "@mosaik/primitives/internal";
+import { hashText, isBinary, parseJson, viewBytes } from "@mosaik/primitives/internal";
 import type { BroadcastFlags, BroadcastOptions, Room } from "socket.io-adapter";
 
 /** The sockets that a message is about. No rooms means all sockets of the namespace. */
@@ -166,7 +166,7 @@ export function headerOf(frame: Buffer): { slot: number; sequence: number } {
 /** Binary values are copied out of the frame, because a slow client may keep them for a long time. */
 export function decodeServerMessage(frame: Buffer): ServerMessage {
   let offset = headerBytes + frame.readUInt32BE(9);
-  const [plain, attachments]: [ServerMessage | BroadcastText, Attachment[]] = JSON.parse(
+  const [plain, attachments]: [ServerMessage | BroadcastText, Attachment[]] = parseJson(
     frame.toString("utf8", headerBytes, offset),
   );
   const parts: EncodedPart[] = [];

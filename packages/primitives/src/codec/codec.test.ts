@@ -9,9 +9,11 @@ import {
   isExactText,
   isPlainJson,
   isPlainObject,
+  jsonCodec,
   rawCodec,
   throwIfBadShape,
 } from "./codec.ts";
+import { superjsonCodec } from "./superjson.ts";
 
 const boom = (): never => {
   throw new SyntaxError("boom");
@@ -139,3 +141,21 @@ describe("raw", () => {
     expect(() => rawCodec.encode("text")).toThrow(TypeError);
   });
 });
+
+it.each([jsonCodec, superjsonCodec])(
+  "$id asks toJSON once, with its key, as JSON does",
+  (codec) => {
+    class Redacted {
+      name = "secret";
+      toJSON(key: string): Redacted {
+        return Object.assign(new Redacted(), { name: key });
+      }
+    }
+    const copying = { n: 1, toJSON: (): object => ({ ...copying, n: 2 }) };
+    const value = { one: new Redacted(), list: [new Redacted()], copying };
+    expect(codec.decode(codec.encode(value))).toEqual({
+      ok: true,
+      value: JSON.parse(JSON.stringify(value)),
+    });
+  },
+);

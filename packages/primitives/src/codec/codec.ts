@@ -226,7 +226,10 @@ export const jsonCodec: Codec = {
 };
 
 /** JSON would write a map as `{}`, bytes as an object with a field for each byte, and `NaN` as `null`. */
-function throwIfContentIsLost(value: unknown): void {
+function throwIfContentIsLost(value: unknown, key: string | number = "", asksToJson = true): void {
+  const isLeftOut = value === undefined || typeof value === "function" || typeof value === "symbol";
+  if (isLeftOut && typeof key === "number")
+    throw becomesNull(`an array item of type ${typeof value}`);
   if (typeof value === "number" && !Number.isFinite(value)) throw becomesNull(String(value));
   if (typeof value !== "object" || value === null) return;
   if (isBinary(value)) {
@@ -234,18 +237,19 @@ function throwIfContentIsLost(value: unknown): void {
     throw new MosaikError("INVALID_VALUE", message, { detail: "unencodable" });
   }
   if (value instanceof Date && Number.isNaN(value.getTime())) throw becomesNull("an invalid date");
-  if ("toJSON" in value && typeof value.toJSON === "function") {
-    const result: unknown = value.toJSON();
-    // JSON does not ask the result for its own `toJSON`.
-    if (isPlainObject(result)) return Object.values(result).forEach(throwIfContentIsLost);
-    if (result !== value) return throwIfContentIsLost(result);
+  if (asksToJson && hasToJson(value))
+    return throwIfContentIsLost(value.toJSON(String(key)), key, false);
+  if (Array.isArray(value)) {
+    for (const [at, item] of value.entries()) throwIfContentIsLost(item, at);
+    return;
   }
-  if (!Array.isArray(value) && !isPlainObject(value)) throwIfOpaque("JSON", value);
-  for (const item of Array.isArray(value) ? value : []) {
-    if (item === undefined || typeof item === "function" || typeof item === "symbol")
-      throw becomesNull(`an array item of type ${typeof item}`);
-  }
-  for (const item of Object.values(value)) throwIfContentIsLost(item);
+  if (!isPlainObject(value)) throwIfOpaque("JSON", value);
+  for (const [name, item] of Object.entries(value)) throwIfContentIsLost(item, name);
+}
+
+/** True if JSON writes an object as the result of its method. It does not ask that result again. */
+export function hasToJson(value: object): value is { toJSON(key: string): unknown } {
+  return "toJSON" in value && typeof value.toJSON === "function";
 }
 
 function becomesNull(what: string): MosaikError {
@@ -257,7 +261,7 @@ function becomesNull(what: string): MosaikError {
  * A cheap test of a JSON text. It returns `false` if the text certainly has no forbidden key and is
  * not too deep.
  */
-export function isSuspect(text: string): boolean {
+function isSuspect(text: string): boolean {
   return (
     text.includes("__proto__") ||
     text.includes("constructor") ||

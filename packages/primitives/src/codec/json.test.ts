@@ -90,6 +90,8 @@ describe("json", () => {
 
   it("refuses a result of toJSON whose content would be lost", () => {
     expect(() => jsonCodec.encode({ toJSON: () => new Set([1]) })).toThrow("type Set");
+    expect(() => jsonCodec.encode({ toJSON: () => new Date(0) })).toThrow("type Date");
+    expect(() => jsonCodec.encode([{ toJSON: () => undefined }])).toThrow("arrive as null");
   });
 
   it("checks what toJSON makes of a value, not the value", () => {

@@ -7,17 +7,44 @@ const escapedKey = /\\.[^"\\]*"\s*:/;
  *
  * @throws `SyntaxError`, or `RangeError` if a text with such keys is far too deep.
  */
-export function parseJson(text: string): unknown {
-  const value: unknown = JSON.parse(text);
+export function parseJson<Value = unknown>(text: string): Value {
+  const value: Value = JSON.parse(text);
   if (!text.includes("\\") || !escapedKey.test(text)) return value;
-  // The text is valid, so this meets each string exactly once.
   const keys: string[] = [];
-  const numbered = text.replace(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g, (all, string, colon) =>
-    colon === undefined ? all : `"#${keys.push(JSON.parse(string)) - 1}":`,
+  return restoreKeys(JSON.parse(numberKeys(text, keys)), keys) as Value; // unchecked, as with `JSON.parse`
+}
+
+/** In valid JSON, replaces each key that has an escape or begins with `#` by `#` and its index in `keys`. */
+function numberKeys(text: string, keys: string[]): string {
+  const colon = /\s*:/y;
+  let numbered = "";
+  let copied = 0;
+  for (let start = text.indexOf('"'); start >= 0; ) {
+    let needsNumber = text[start + 1] === "#";
+    let end = start + 1;
+    for (; text[end] !== '"'; end++) {
+      if (text[end] !== "\\") continue;
+      needsNumber = true;
+      end++;
+    }
+    colon.lastIndex = ++end;
+    if (needsNumber && colon.test(text)) {
+      numbered += `${text.slice(copied, start)}"#${keys.length}"`;
+      keys.push(JSON.parse(text.slice(start, end)));
+      copied = end;
+    }
+    start = text.indexOf('"', end);
+  }
+  return numbered + text.slice(copied);
+}
+
+function restoreKeys(value: unknown, keys: readonly string[]): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map((item) => restoreKeys(item, keys));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, field]) => [
+      name.startsWith("#") ? keys[Number(name.slice(1))] : name,
+      restoreKeys(field, keys),
+    ]),
   );
-  return JSON.parse(numbered, (_, item: unknown) => {
-    if (typeof item !== "object" || item === null || Array.isArray(item)) return item;
-    const fields = Object.entries(item);
-    return Object.fromEntries(fields.map(([name, field]) => [keys[Number(name.slice(1))], field]));
-  });
 }

@@ -9,6 +9,7 @@ import {
   builtInTypeOf,
   codecDepthMax,
   forbiddenKey,
+  hasToJson,
   isForbiddenKey,
   isPlainObject,
   throwIfOpaque,
@@ -63,7 +64,7 @@ const bigintDigitsMax = 16_384;
 export function annotate(value: unknown, sink: BytesSink): string {
   const dated = serializeDates(value);
   if (dated !== undefined) return envelope(JSON.stringify(dated.json), dated.values);
-  const { json, meta } = library.serialize(new Normalizer(sink).visit(value, codecDepthMax));
+  const { json, meta } = library.serialize(new Normalizer(sink).visit(value, codecDepthMax, ""));
   const text: string | undefined = JSON.stringify(json);
   if (text === undefined) throw unencodable("this value");
   return envelope(text, meta?.values);
@@ -85,16 +86,17 @@ class Normalizer {
     this.#sink = sink;
   }
 
-  visit(value: unknown, depthLeft: number): unknown {
+  /** @param key - the argument for a `toJSON` method, or `undefined` if the value is the result of one. */
+  visit(value: unknown, depthLeft: number, key: string | number | undefined): unknown {
     if (typeof value === "bigint" && String(value).length > bigintDigitsMax) {
       throw unencodable(`a bigint with more than ${bigintDigitsMax} digits`);
     }
     if (typeof value !== "object" || value === null) return value;
     if (depthLeft === 0) throw tooDeep();
-    return this.#object(value, depthLeft - 1);
+    return this.#object(value, depthLeft - 1, key);
   }
 
-  #object(value: object, depthLeft: number): unknown {
+  #object(value: object, depthLeft: number, key: string | number | undefined): unknown {
     if (Array.isArray(value)) return this.#items(value, depthLeft);
     if (isPlainObject(value) && !hasToJson(value)) return this.#fields(value, depthLeft);
     if (isBinary(value)) {
@@ -119,14 +121,8 @@ class Normalizer {
       case "URL":
         return new URL(String(value));
     }
-    if (hasToJson(value)) {
-      const result = value.toJSON();
-      if (!isPlainObject(result) && result !== value) return this.visit(result, depthLeft);
-      // As in JSON, a result that has copied the method is not asked again.
-      const fields: Record<string, unknown> = { ...result };
-      if (typeof fields["toJSON"] === "function") delete fields["toJSON"];
-      return this.#fields(fields, depthLeft);
-    }
+    if (key !== undefined && hasToJson(value))
+      return this.visit(value.toJSON(String(key)), depthLeft + 1, undefined);
     throwIfOpaque("superjson", value);
     return this.#fields(value, depthLeft);
   }
@@ -135,25 +131,23 @@ class Normalizer {
     const copy: unknown[] = [];
     for (let at = 0; at < items.length; at++) {
       if (!(at in items)) throw unencodable("an array with holes");
-      copy.push(this.visit(items[at], depthLeft));
+      copy.push(this.visit(items[at], depthLeft, at));
     }
     return copy;
   }
 
   #fields(object: object, depthLeft: number): object {
     const copy: Record<string, unknown> = { ...object };
+    // The result of a `toJSON` method may have copied that method.
+    if (typeof copy["toJSON"] === "function") delete copy["toJSON"];
     for (const key of Object.keys(copy)) {
       if (isForbiddenKey(key)) throw forbiddenKey(key);
       const item = copy[key];
-      const normalized = this.visit(item, depthLeft);
+      const normalized = this.visit(item, depthLeft, key);
       if (normalized !== item) copy[key] = normalized;
     }
     return copy;
   }
-}
-
-function hasToJson(value: object): value is { toJSON(): unknown } {
-  return "toJSON" in value && typeof value.toJSON === "function";
 }
 
 function errorFields(error: Error): Record<string, unknown> {

@@ -1,6 +1,6 @@
 import { type AnyFunction, itemSchemaOf } from "@mosaik/functions/internal";
 import { MosaikError } from "@mosaik/primitives";
-import { Deadline, validate } from "@mosaik/primitives/internal";
+import { Deadline, parseJson, validate } from "@mosaik/primitives/internal";
 import { callTimeoutMs } from "../config.ts";
 import { formatEvent } from "../event-stream.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";
@@ -47,7 +47,7 @@ export function functionRoutes(context: RouteContext, definition: AnyFunction): 
   const rethrow = (error: unknown): never => {
     for (const code of Object.keys(declaredErrors)) {
       if (!definition.isError(error, code)) continue;
-      const data: unknown = JSON.parse(formatJson(error.data));
+      const data: unknown = parseJson(formatJson(error.data));
       throw new HttpProblem("DECLARED_ERROR", { members: { error: code, data } });
     }
     throw error;

@@ -1,3 +1,4 @@
+import { parseJson } from "@mosaik/primitives/internal";
 import type { EventLogDefinition } from "@mosaik/store/event-log";
 import { queueLimits } from "@mosaik/store/internal";
 import * as v from "valibot";
@@ -216,7 +217,7 @@ function formatLogEvent(name: string, json: string, next: LogPosition): string {
 }
 
 function problemAt({ kind, json, next }: LogFinding): HttpProblem {
-  const members = { ...JSON.parse(json), next: formatPosition(next) };
+  const members = { ...parseJson<object>(json), next: formatPosition(next) };
   if (kind === "gap") return new HttpProblem("EVENTS_MISSED", { members });
   const detail = "This event does not fit the schema of the gateway, or JSON cannot represent it.";
   return new HttpProblem("UNREADABLE_VALUE", { detail, members });

@@ -1,3 +1,4 @@
+import { parseJson } from "@mosaik/primitives/internal";
 import { type EntryEdit, type EntryReport, valueText } from "@mosaik/store/internal";
 import { CliError } from "../../errors.ts";
 import type { Facts } from "../../output/printer.ts";
@@ -10,7 +11,7 @@ export function factsOf({ key, value: stored, priority, expiresAt }: EntryReport
   const { value, shown } = valueText(stored);
   return {
     ...(key !== undefined && keyFacts(key)),
-    ...(value !== undefined && { value: JSON.parse(value) }),
+    ...(value !== undefined && { value: parseJson(value) }),
     ...(shown !== undefined && { shown }),
     ...(priority !== undefined && { priority }),
     ...(expiresAt !== undefined && { expiresAt }),
@@ -34,7 +35,7 @@ function keyFacts(text: string): Facts {
 export function parseLine(line: string, number: number, now: number): EntryEdit | undefined {
   let facts: unknown;
   try {
-    facts = JSON.parse(line);
+    facts = parseJson(line);
   } catch (cause) {
     throw new CliError("USAGE", `line ${number} is not JSON`, { cause });
   }

@@ -1,5 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { formatBytes } from "@mosaik/primitives/internal";
+import { formatBytes, parseJson } from "@mosaik/primitives/internal";
 import type { EventGap, LoggedEvent } from "@mosaik/store/event-log";
 import {
   type CollectionReport,
@@ -106,7 +106,7 @@ function printEvent(printer: Printer, event: LoggedEvent<unknown>): void {
   const { value = "", shown } = valueText(event.value);
   const names = { ...(id !== undefined && { id }), ...(key !== undefined && { key }) };
   printer.item(
-    { offset, atMs, ...names, ...(shown === undefined ? { value: JSON.parse(value) } : { shown }) },
+    { offset, atMs, ...names, ...(shown === undefined ? { value: parseJson(value) } : { shown }) },
     () => [
       { text: `${offset}  `, style: "cyan" },
       { text: `${new Date(atMs).toISOString()}  ${key === undefined ? "" : `${key}  `}` },

@@ -1,5 +1,5 @@
 import { superjsonCodec } from "@mosaik/primitives";
-import { encodeUtf8, superjsonText } from "@mosaik/primitives/internal";
+import { encodeUtf8, parseJson, superjsonText } from "@mosaik/primitives/internal";
 import { type CollectionKey, isCollectionKey } from "./key-format.ts";
 
 /** Formats a key for people, as JSON. A bigint is written as in JavaScript, such as `7n`. */
@@ -35,7 +35,7 @@ export function formatValue(value: unknown): string | undefined {
  * @throws SyntaxError if the text is neither.
  */
 export function parseValue(text: string): unknown {
-  const value: unknown = JSON.parse(text);
+  const value: unknown = parseJson(text);
   const decoded = superjsonCodec.decode(encodeUtf8(isEnvelope(value) ? text : `${head}${text}}`));
   if (decoded.ok) return decoded.value;
   throw new SyntaxError(decoded.error.message);
