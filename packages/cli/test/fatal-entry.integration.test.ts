@@ -134,6 +134,13 @@ test("a recovery that ends the last data node reports no success", async () => {
     async () => (await mosaik("data", "status", "--check")).exitCode === 0,
     patience,
   );
+  // After the restore, one data node votes alone for a moment, and would need no recovery.
+  await vi.waitFor(async () => {
+    const rows: { role: string }[] = JSON.parse(
+      (await mosaik("data", "status", "--json")).out,
+    ).dataNodes;
+    expect(rows.map(({ role }) => role).sort()).toEqual(["leader", "voter", "voter"]);
+  }, patience);
   isSupervised = false;
   running.get("one")?.send("die at the next epoch");
   await Promise.all(["two", "three"].map(kill));
