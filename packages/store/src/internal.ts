@@ -5,6 +5,7 @@
  * @module
  */
 
+export { followDefinitions } from "./client/bounds.ts";
 export type { Executor, KeyspaceClient } from "./client/client.ts";
 export { type ClientFlow, type ClientReport, ClientSection } from "./client/client-section.ts";
 export type { TransactionExecutor } from "./client/definition.ts";
@@ -21,6 +22,7 @@ export {
   requestTimeoutMs,
   ttlMsMax,
 } from "./config.ts";
+export type { CollectionLimit } from "./engine/bounds.ts";
 export { countEntries, getEntry, readPage } from "./engine/common-operations.ts";
 export { OpaqueValue } from "./engine/encoding/any-value.ts";
 export { encodeKey, isCollectionKey } from "./engine/encoding/key-format.ts";
@@ -29,7 +31,6 @@ export { encodeValue } from "./engine/encoding/value-format.ts";
 export { clearEntries } from "./engine/entry-operations.ts";
 export {
   type Call,
-  type CollectionLimit,
   type CollectionRef,
   call,
   type Operation,
@@ -85,6 +86,7 @@ export {
   openQueueByName,
 } from "./server/tools/open.ts";
 export type { CollectionReport } from "./server/tools/operations.ts";
+export { readSettings, type Setting } from "./server/tools/settings.ts";
 export { type ValueText, valueText } from "./server/tools/text.ts";
 export { parseGroupName } from "./work/event-log/group-names.ts";
 export type { ConsumerGroupReport } from "./work/event-log/operations/group-report.ts";

@@ -4,12 +4,10 @@ import * as functions from "../../../packages/functions/src/config.ts";
 import { raftLimits } from "../../../packages/groups/src/raft/limits.ts";
 import { watchBufferBytesMax } from "../../../packages/store/src/collections/collection/config.ts";
 import * as store from "../../../packages/store/src/config.ts";
+import { type BoundName, boundOf } from "../../../packages/store/src/engine/bounds.ts";
 import { logLimits } from "../../../packages/store/src/work/event-log/operations/limits.ts";
 import * as jobs from "../../../packages/store/src/work/jobs/config.ts";
-import {
-  defaultQueueRules,
-  queueLimits,
-} from "../../../packages/store/src/work/jobs/queue/operations/limits.ts";
+import { queueLimits } from "../../../packages/store/src/work/jobs/queue/operations/limits.ts";
 import * as streams from "../../../packages/streams/src/config.ts";
 import * as topics from "../../../packages/streams/src/topics/config.ts";
 import * as transport from "../../../packages/transport/src/config.ts";
@@ -18,16 +16,18 @@ import { table } from "./tables.ts";
 
 type Row = readonly [what: string, value: string, option?: string];
 
+const ofQueue = (name: BoundName): number => boundOf("queue", undefined, name);
+
 const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
   "Jobs and workflows": [
     ["Attempts of a job or a step", count(jobs.retryDefaults.attempts), "retry.attempts"],
     ["First backoff", time(jobs.retryDefaults.backoffMs), "retry.backoffMs"],
     ["Longest backoff", time(jobs.retryDefaults.backoffMaxMs), "retry.backoffMaxMs"],
-    ["Time for which an id deduplicates", time(jobs.duplicateWindowMsDefault), "duplicateWindowMs"],
-    ["Completed jobs that are kept", count(defaultQueueRules.retainJobs), "retain.jobs"],
-    ["Time for which they are kept", time(defaultQueueRules.retainMs), "retain.forMs"],
-    ["Dead letters that are kept", count(defaultQueueRules.retainFailedJobs), "retainFailed.jobs"],
-    ["Time for which they are kept", time(defaultQueueRules.retainFailedMs), "retainFailed.forMs"],
+    ["Time for which an id deduplicates", time(ofQueue("duplicateWindowMs")), "duplicateWindowMs"],
+    ["Completed jobs that are kept", count(ofQueue("retain.jobs")), "retain.jobs"],
+    ["Time for which they are kept", time(ofQueue("retain.forMs")), "retain.forMs"],
+    ["Dead letters that are kept", count(ofQueue("retainFailed.jobs")), "retainFailed.jobs"],
+    ["Time for which they are kept", time(ofQueue("retainFailed.forMs")), "retainFailed.forMs"],
     ["Lease of a worker", time(jobs.workerLeaseMsDefault), "leaseMs"],
     ["Lost runs that make a dead letter", count(queueLimits.losses)],
     ["Time until a declined job is a dead letter", time(queueLimits.declinedMs)],

@@ -18,7 +18,8 @@ export interface RateLimitStoreOptions extends SpaceOptions {
   /**
    * The maximum number of counters or bytes in the map, such as
    * `{ entries: 100_000, whenFull: "evict" }`. This is not the request limit, which is an option of
-   * `rateLimit()`. Default: only the quota of the key space applies.
+   * `rateLimit()`. Once the map exists, this option can only raise its limit, and anything else takes
+   * `mosaik collections configure`. Default: only the quota of the key space applies.
    */
   readonly limit?: CacheLimitOptions | undefined;
   /**

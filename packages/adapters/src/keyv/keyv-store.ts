@@ -26,8 +26,9 @@ export interface KeyvStoreOptions extends SpaceOptions {
   /**
    * The maximum number of entries or bytes. Give a cache a limit such as
    * `{ bytes: 50e6, whenFull: "evict" }`, so that it cannot fill the key space. A limit requires a
-   * `name`, and all stores with that name need the same limit. Default: only the quota of the key
-   * space applies.
+   * `name`, and all stores with that name need the same limit. Once the map exists, this option can
+   * only raise its limit, and anything else takes `mosaik collections configure`. Default: only the
+   * quota of the key space applies.
    */
   readonly limit?: CacheLimitOptions | undefined;
   /**

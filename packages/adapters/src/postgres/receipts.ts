@@ -10,6 +10,7 @@ import {
   deleteEntries,
   encodeKey,
   encodeValue,
+  followDefinitions,
   type Key,
   type KeyspaceClient,
   pageEntriesMax,
@@ -88,7 +89,13 @@ export class Receipts {
    * @throws `CONFLICT` if the claim has ended.
    */
   async add(ids: readonly string[], calls: readonly Call[]): Promise<void> {
-    const { map, outbox } = this.#init;
+    const { client, map, outbox, signal } = this.#init;
+    const following = followDefinitions(
+      client,
+      calls.map(({ collection }) => collection),
+      { signal },
+    );
+    if (following !== undefined) await following;
     const key = encodeKey([outbox, ids[0] ?? ""]);
     await this.#write([store(map, key, ids), ...calls]);
     this.#own.set(key, ids);

@@ -109,7 +109,7 @@ describe("the limit of a collection", () => {
   test("is checked where it is defined", () => {
     const schema = z.string();
     const define = (limit: unknown) => () => defineMap("cache", { schema, limit: limit as object });
-    expect(define(100)).toThrow("an object such as { entries: 10_000 }");
+    expect(define(100)).toThrow("an object such as { entries: 1_000 }");
     expect(define({ entries: 0 })).toThrow(RangeError);
     expect(define({ entrys: 1 })).toThrow('"entries"');
     expect(define({ entries: 1, whenFull: "lru" })).toThrow('"refuse" or "evict"');
@@ -118,7 +118,7 @@ describe("the limit of a collection", () => {
     expect(() => defineList("list", { schema, limit })).toThrow('no option "whenFull"');
   });
 
-  test("returns with the next write after a drop, and goes with an empty limit", () =>
+  test("returns with the next write after a drop, and goes when it is configured away", () =>
     inCluster(async (cluster) => {
       const node = await cluster.dataNode({ founders: "this-node" });
       const schema = z.number();
@@ -126,7 +126,8 @@ describe("the limit of a collection", () => {
       await node.data.drop("list");
       await list.push(1);
       await expect(list.push(2)).rejects.toMatchObject({ detail: "collection-limit" });
-      await (await node.open(defineList("list", { schema, limit: {} }))).push(2);
+      await list.configure({ limit: { entries: Number.POSITIVE_INFINITY } });
+      await list.push(2);
       expect((await node.data.list())[0]).not.toHaveProperty("limit");
     }));
 
@@ -137,7 +138,7 @@ describe("the limit of a collection", () => {
       const set = await node.open(defineSet("seen", { schema }));
       await set.addMany(numbers(6_000).reverse());
       await Promise.all([
-        node.open(defineSet("seen", { schema, limit: { entries: 1_000, whenFull: "evict" } })),
+        set.configure({ limit: { entries: 1_000, whenFull: "evict" } }),
         set.deleteMany([0, 5_999]),
         set.add(-1),
       ]);

@@ -36,7 +36,6 @@ import type { CollectionRef } from "../../../store/src/engine/operation.ts";
 import { encodeWrite } from "../../../store/src/engine/requests.ts";
 import { defaultSpace } from "../../../store/src/engine/spaces/names.ts";
 import { readCounter } from "../../../store/src/engine/table.ts";
-import { checkReads } from "../../../store/src/engine/transaction/operations.ts";
 import { reserveKeys } from "../../../store/src/engine/transaction/reservation-operations.ts";
 import { type KeyspaceMessage, keyspaceProtocol } from "../../../store/src/engine/wire.ts";
 import { checkRun } from "../../../store/src/work/jobs/queue/operations/completing.ts";
@@ -146,10 +145,9 @@ describe("a node that may only read a map", () => {
       const node = await client("read:collection:*");
       expect(await (await node.open(Orders)).size()).toBe(0);
       const Cache = defineMap("prices", { schema: z.number(), limit: { entries: 1 } });
-      await node.open(Cache);
-      const nothing = { version: 0, present: [], absent: [], ranges: [] };
-      const checking = node.data.client.run(call(Cache, checkReads, nothing));
-      expect(await missing(checking)).toBe("write:collection:prices");
+      const cache = await node.open(Cache);
+      const configuring = cache.configure({ limit: { entries: 1 } });
+      expect(await missing(configuring)).toBe("manage:collection:prices");
       expect((await db.data.list()).map(({ name, limit }) => [name, limit])).toEqual([
         ["prices", undefined],
       ]);
@@ -258,6 +256,19 @@ describe("a queue", () => {
       expect(await missing(worker.add("eve"))).toBe("add:queue:emails");
     }));
 
+  test("keeps more for a worker but not for a producer, and is configured by neither", () =>
+    withDataNode(async ({ db, client }) => {
+      const define = (jobs: number) =>
+        defineQueue("kept", { schema: z.number(), retain: { jobs } });
+      const queue = await db.open(define(1));
+      const producer = await (await client("add:queue:kept")).open(define(9));
+      const worker = await (await client("work:queue:kept")).open(define(2));
+      for (const handle of [producer, worker])
+        expect(await missing(handle.configure({ retain: { jobs: 0 } }))).toBe("manage:queue:kept");
+      for (const value of [1, 2, 3]) await queue.cancel((await queue.add(value)).id);
+      expect((await queue.status()).counts.cancelled).toBe(2);
+    }));
+
   test("does not show a job to a node that may only add one with the same id", () =>
     withDataNode(async ({ db, client }) => {
       const emails = await db.open(Emails);
@@ -332,7 +343,7 @@ describe("a queue", () => {
         call(Emails, startChild, {
           ...run,
           name: change.name,
-          queue: { name: Emails.name, codec: Emails.codec },
+          queue: Emails,
           job: { id: change.name, value: new Uint8Array(1) },
         }),
       ]) {

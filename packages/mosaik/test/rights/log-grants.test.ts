@@ -9,6 +9,7 @@ import {
 import type { Grant } from "@mosaik/transport";
 import { expect, test } from "vitest";
 import { z } from "zod";
+import { raiseBounds } from "../../../store/src/engine/bound-operations.ts";
 import { dropCollection } from "../../../store/src/engine/common-operations.ts";
 import { groupRef } from "../../../store/src/work/event-log/group-names.ts";
 import { jobIdOf } from "../../../store/src/work/event-log/operations/feed.ts";
@@ -16,7 +17,6 @@ import {
   acknowledgeEvent,
   createGroup,
 } from "../../../store/src/work/event-log/operations/group-operations.ts";
-import { setRetention } from "../../../store/src/work/event-log/operations/log-operations.ts";
 import { addJobs } from "../../../store/src/work/jobs/queue/operations/adding.ts";
 import { setQueueMode } from "../../../store/src/work/jobs/queue/operations/managing.ts";
 import { defineEventLog, defineMap, PermanentError } from "../../src/index.ts";
@@ -70,8 +70,8 @@ async function allowedCalls(node: SceneNode): Promise<string[]> {
     "billing: acknowledge": () => client.run(call(billing, acknowledgeEvent, { id, token: 1 })),
     "audit: create": () =>
       client.run(call(groupRef(Orders, "audit"), createGroup, { kind: "first" })),
-    "manage: retention": () =>
-      client.run(call(Orders, setRetention, { retain: {}, replaces: true })),
+    "manage: retention": () => orders.configure({ retain: { forMs: 86_400_000 } }),
+    "manage: keep more": () => client.run(call(Orders, raiseBounds, { "retain.bytes": 1e9 })),
     "manage: add a job": () => client.run(call(billing, addJobs, [{ id, value }])),
     "manage: pause": () => client.run(call(billing, setQueueMode, "paused")),
     "manage: retry": () => group.retry([0]),

@@ -3,7 +3,7 @@ import { checkType } from "@mosaik/primitives/internal";
 import { collectionNameMax, reservedPrefix } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
 import type { Key } from "../engine/table.ts";
-import type { Executor, KeyspaceClient, WaitOptions } from "./client.ts";
+import type { Executor, KeyspaceClient } from "./client.ts";
 
 /** What the handle of a collection uses inside a transaction. */
 export interface TransactionExecutor extends Executor {
@@ -43,8 +43,6 @@ export interface CollectionDefinition<Handle, InTransaction = unknown> extends C
     /** The schema of a queue's results, if it has one. */
     readonly result?: Schema | undefined;
   };
-  /** Does what `node.open` has to do on the data nodes, if that is more than creating the collection. */
-  prepare?(client: KeyspaceClient, options: WaitOptions | undefined): Promise<void>;
   /** Creates the handle that `node.open` returns. */
   createHandle(client: KeyspaceClient): Handle;
   /** Creates the handle that `tx.open` returns. */

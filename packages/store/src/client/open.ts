@@ -1,9 +1,11 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
-import { createCollection, exists } from "../engine/common-operations.ts";
+import { getBounds } from "../engine/bound-operations.ts";
+import { createCollection } from "../engine/common-operations.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
 import { defaultSpace } from "../engine/spaces/names.ts";
+import { followDefinition } from "./bounds.ts";
 import type { KeyspaceClient, WaitOptions } from "./client.ts";
 import { type CollectionDefinition, checkCollectionDefinition } from "./definition.ts";
 import type { Keyspace } from "./keyspace.ts";
@@ -14,6 +16,10 @@ export interface Open extends Service {
    * Opens a collection, a job queue or an event log, and creates it if it does not exist. The handle holds no
    * data and needs no closing, so you can open it once at startup. The same calls work on a data
    * node and on a client.
+   *
+   * Opening never deletes. The retention, duplicate window, limit and capacity of a definition apply
+   * if it creates the collection. After that, an omitted option changes nothing, and a stated option
+   * can only keep more. Any other difference is logged as a warning, and takes `configure` on the handle.
    *
    * @param definition - the result of `defineMap`, `defineQueue` or a similar function.
    * @throws `INCOMPATIBLE` if the name is already in use with another kind or codec. The message
@@ -47,7 +53,7 @@ export function openService(): ServiceFactory<Open, { data: Keyspace }> {
         checkOptions("open()", options, waitOptions);
         try {
           await client.locate(definition, options);
-          await (definition.prepare?.(client, options) ?? create(client, definition, options));
+          await prepare(client, definition, options);
         } catch (error) {
           // Opening again is always safe, so the caller only needs to know why there was no answer.
           if (!isMosaikError(error, "UNKNOWN_OUTCOME")) throw error;
@@ -69,18 +75,21 @@ export function openService(): ServiceFactory<Open, { data: Keyspace }> {
   };
 }
 
-async function create(
+async function prepare(
   client: KeyspaceClient,
   collection: CollectionRef,
   options: WaitOptions | undefined,
 ): Promise<void> {
   // Most collections exist already, and a read spares the log an entry for each process that starts.
-  // A limit is written in any case, because it may have changed.
-  const find = () => client.run(call(collection, exists, null), options);
-  if (collection.limit === undefined && (await find())) return;
-  await client.run(call(collection, createCollection, null), options).catch((error: unknown) => {
-    // A node that may only read sees an empty collection until a writer creates it.
-    if (isMosaikError(error, "NOT_ALLOWED")) return find();
-    throw error;
-  });
+  const find = () => client.run(call(collection, getBounds, null), options);
+  let stored = await find();
+  if (stored === undefined) {
+    await client.run(call(collection, createCollection, null), options).catch((error: unknown) => {
+      // A node that may only read sees an empty collection until a writer creates it.
+      if (!isMosaikError(error, "NOT_ALLOWED")) throw error;
+    });
+    // Another definition may have been faster.
+    if (collection.bounds !== undefined) stored = await find();
+  }
+  if (stored !== undefined) await followDefinition(client, collection, stored, options);
 }

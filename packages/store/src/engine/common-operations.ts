@@ -1,6 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { collectionNameMax, pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
+import { getBounds } from "./bound-operations.ts";
 import {
   type AnyOperation,
   type CollectionInfo,
@@ -15,7 +16,7 @@ import {
   type ReadOperation,
   type WriteOperation,
 } from "./operation.ts";
-import { need, needToRead } from "./rights.ts";
+import { need, needToOpen, needToRead } from "./rights.ts";
 import { findWhereabouts } from "./spaces/whereabouts.ts";
 import { type Entry, type Key, keyAfter, keyRange, type Range } from "./table.ts";
 import { checkReads, fetchEntries, tieCollection } from "./transaction/operations.ts";
@@ -90,21 +91,17 @@ export const countEntries: ReadOperation<null, number> = defineRead({
 /** Whether a collection is in the inventory. Like every operation, it fails if the name has another kind or codec. */
 export const exists: ReadOperation<null, boolean> = defineRead({
   name: "exists",
-  needs: (_input, { collection }) => [
-    collection.kind === "queue"
-      ? need(collection, "add", "work", "read")
-      : need(collection, "read"),
-  ],
+  needs: (_input, { collection }) => [needToOpen(collection)],
   input: noInput,
   output: layout.flag,
   run: (_table, _input, context, collection) => context.has(collection),
 });
 
-/** Adds a collection to the inventory, which fixes its kind and its codec, and stores its limit. */
+/** Adds a collection to the inventory, which fixes its kind and its codec, and stores its bounds. */
 export const createCollection: WriteOperation<null, void> = defineWrite({
   name: "create",
   needs: (_input, { collection }) => [
-    collection.kind === "queue" ? need(collection, "add", "work") : need(collection, "write"),
+    collection.kind === "queue" ? need(collection, "add", "work") : need(collection, "add"),
   ],
   allowance: "reserve",
   input: noInput,
@@ -132,6 +129,7 @@ export const commonOperations: readonly AnyOperation[] = [
   readPage,
   countEntries,
   exists,
+  getBounds,
   createCollection,
   dropCollection,
   fetchEntries,

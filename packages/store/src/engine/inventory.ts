@@ -1,9 +1,9 @@
 import { decodeUtf8, encodeUtf8, invariant, layout } from "@mosaik/primitives/internal";
 import { cachedCollectionsMax, collectionNameMax, reservedPrefix } from "../config.ts";
+import { boundsLayout, configuredLayout, limitIn } from "./bounds.ts";
 import type { Engine } from "./engine.ts";
 import { enginePrefixes, indexEntry, indexMark, lastIndexId } from "./indexes.ts";
 import { type CollectionInfo, type InventoryQuery, keyLayout } from "./operation.ts";
-import { limitLayout } from "./requests.ts";
 import {
   emptyCollection,
   isOverLimit,
@@ -46,7 +46,8 @@ const recordLayout = layout.struct({
   expiring: layout.uint(),
   records: layout.uint(),
   recordBytes: layout.uint(),
-  limit: layout.optional(limitLayout),
+  bounds: layout.optional(boundsLayout),
+  configured: configuredLayout,
   ages: layout.optional(
     layout.struct({ id: layout.uint(), missingFrom: layout.optional(keyLayout) }),
   ),
@@ -274,5 +275,7 @@ function infoOf({ name, kind, codec, entries, bytes, limit }: StoredCollection):
 function decodeRecord(name: string, bytes: Uint8Array): StoredCollection {
   const record = layout.decode(recordLayout, bytes);
   // Every record gets the same shape in this way, which keeps the code that uses them fast.
-  return Object.assign(emptyCollection({ ...record, name }, record.id), record);
+  return Object.assign(emptyCollection({ ...record, name }, record.id), record, {
+    limit: limitIn(record.bounds),
+  });
 }

@@ -298,6 +298,7 @@ export class KeyspaceMachine
         peer,
         collections: (query: InventoryQuery) => this.store.list(query, budget),
         has: (ref: CollectionRef) => this.store.has(ref) && !moves.isHidden(ref.name),
+        boundsOf: (ref: CollectionRef) => this.store.boundsOf(ref),
         table,
       };
       const output = operation.run(table(collection), input, context, collection);

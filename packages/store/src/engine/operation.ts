@@ -1,6 +1,14 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, LayoutError, layout } from "@mosaik/primitives/internal";
 import type { Grant, TicketLimits } from "@mosaik/transport";
+import {
+  areValidBounds,
+  type Bounds,
+  boundsLayout,
+  type CollectionLimit,
+  noBounds,
+  type StoredBounds,
+} from "./bounds.ts";
 import type { CollectionKeys } from "./head.ts";
 import type { Placed, Subject, Whereabouts } from "./spaces/names.ts";
 import type { Entry, Key, Range, ReadonlyTable, Table } from "./table.ts";
@@ -11,20 +19,8 @@ export interface CollectionRef extends Placed {
   readonly kind: string;
   /** The id of the codec of its values. Data nodes only compare it. */
   readonly codec: string;
-  /**
-   * The limit that a write stores with the collection. If it is absent, the collection keeps its
-   * current limit.
-   */
-  readonly limit?: CollectionLimit | undefined;
-}
-
-/** The size limit of one collection. If neither `entries` nor `bytes` is set, there is no limit. */
-export interface CollectionLimit {
-  readonly entries?: number | undefined;
-  /** The most bytes of keys and values. */
-  readonly bytes?: number | undefined;
-  /** Whether the entries that were written longest ago make room for a write. Otherwise the write is refused. */
-  readonly evicts: boolean;
+  /** The bounds that its definition states. They count only for a write that creates the collection. */
+  readonly bounds?: Bounds | undefined;
 }
 
 /**
@@ -39,7 +35,7 @@ export interface CollectionLimit {
 export type Allowance = "quota" | "reserve" | "locks" | "always";
 
 /** A collection of the key space. */
-export interface CollectionInfo extends CollectionRef {
+export interface CollectionInfo extends Omit<CollectionRef, "bounds"> {
   /**
    * The number of stored entries. It includes the indexes of its kind, and expired entries until they are removed.
    * The events of a log share entries, so `EventLog.status` has their number.
@@ -47,6 +43,8 @@ export interface CollectionInfo extends CollectionRef {
   readonly entries: number;
   /** The size of the keys and values of those entries, in bytes. */
   readonly bytes: number;
+  /** Its size limit, if it has one. */
+  readonly limit?: CollectionLimit | undefined;
 }
 
 /** The limits in a client's tickets that the state machine enforces. */
@@ -79,6 +77,8 @@ export interface ReadContext {
   collections(query: InventoryQuery): readonly CollectionInfo[];
   /** Whether a collection is in the inventory, and this request could use it. */
   has(collection: CollectionRef): boolean;
+  /** The bounds of a collection, or `undefined` if no definition has created it. */
+  boundsOf(collection: CollectionRef): StoredBounds | undefined;
   /** Where a subject is, as far as this space knows. */
   whereabouts(subject: Subject): Whereabouts;
   /**
@@ -140,6 +140,8 @@ export interface WriteContext extends ReadContext {
   table(collection: CollectionRef, use?: "glance"): Table;
   /** Adds a collection to the inventory, if it is not there yet. Storing an entry does that too. */
   create(collection: CollectionRef): void;
+  /** Replaces the bounds of a collection that exists. */
+  setBounds(collection: CollectionRef, bounds: StoredBounds): void;
   /** Removes a collection with its entries, so that its name is free again. */
   drop(collection: CollectionRef): void;
   /** A kind that the data nodes know. Through it, an operation reaches code that its module cannot import. */
@@ -331,10 +333,6 @@ export interface Kind {
   /** The grant required to hold a lease on a key. Default: the right to work on the collection. */
   needToLease?(key: Key, collection: CollectionRef): Requirement;
   /**
-   * True if the entries are independent of each other, so that a size limit may evict any of them.
-   */
-  readonly mayEvict?: boolean;
-  /**
    * True if the budget must not stop a write operation of this kind once it has begun. Such an operation handles a bounded
    * batch, and asks `isBudgetLow` before all other work. It is charged like any other.
    */
@@ -354,6 +352,8 @@ export interface Kind {
   isTimer?(key: Key): boolean;
   /** Whether its {@link ownCollections} store anything of a lock, an election or a schedule, which then lives in this space. */
   stores?(subject: Subject, context: Pick<ReadContext, "table">): boolean;
+  /** Called in the write in which `configure` has changed the bounds, which may now keep less. */
+  configured?(table: Table, context: WriteContext, collection: CollectionRef): void;
   /** Called in the write that drops a collection of this kind, while its entries are still there. */
   dropping?(table: Table, context: WriteContext, collection: CollectionRef): void;
   /** Called in the write that ends a lease which was granted for a collection of this kind. */
@@ -373,9 +373,26 @@ export const entryLayout: Layout<Entry> = layout.struct({
   expiresAt: layout.uint(),
 });
 
-/** The layout of a {@link CollectionRef} without its limit. */
+/** The layout of a {@link CollectionRef} without its bounds. */
 export const collectionLayout: Layout<CollectionRef> = layout.struct({
   name: layout.text(),
   kind: layout.text(),
   codec: layout.text(),
 });
+
+const withBoundsLayout = layout.checked(
+  layout.struct({
+    name: layout.text(),
+    kind: layout.text(),
+    codec: layout.text(),
+    bounds: boundsLayout,
+  }),
+  ({ kind, bounds }) => areValidBounds(kind, bounds),
+);
+
+/** The layout of a {@link CollectionRef} that a write may create. It is read with `bounds`, even if it states none. */
+export const definedCollectionLayout: Layout<CollectionRef> = {
+  write: (writer, { name, kind, codec, bounds = noBounds }) =>
+    withBoundsLayout.write(writer, { name, kind, codec, bounds }),
+  read: (reader) => withBoundsLayout.read(reader),
+};

@@ -36,8 +36,8 @@ export class Registry {
     return kind;
   }
 
-  /** @throws `UNSUPPORTED` for an unknown kind; `INVALID_VALUE` for a name, codec or limit that it cannot have. */
-  kindOf({ name, kind: kindName, codec, limit }: CollectionRef): Kind {
+  /** @throws `UNSUPPORTED` for an unknown kind; `INVALID_VALUE` for a name or a codec that it cannot have. */
+  kindOf({ name, kind: kindName, codec }: CollectionRef): Kind {
     const kind = this.kindNamed(kindName);
     if (name.length === 0 || Math.max(name.length, codec.length) > collectionNameMax) {
       const message = `its name must have 1 to ${collectionNameMax} characters, and its codec no more`;
@@ -55,8 +55,6 @@ export class Registry {
       const message = `only a map that is attached to another collection can have "${attachmentSeparator}" in its name`;
       throw new MosaikError("INVALID_VALUE", message);
     }
-    if (limit !== undefined && (own !== undefined || (limit.evicts && !kind.mayEvict)))
-      throw new MosaikError("INVALID_VALUE", `a ${kindName} cannot have this limit`);
     return kind;
   }
 

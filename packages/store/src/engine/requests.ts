@@ -10,8 +10,8 @@ import {
 import {
   type AnyOperation,
   type Call,
-  type CollectionLimit,
   type CollectionRef,
+  definedCollectionLayout,
   inCollection,
   invalidInput,
 } from "./operation.ts";
@@ -31,21 +31,9 @@ export interface CallTarget {
   readonly operation: string;
 }
 
-/** The layout of a {@link CollectionLimit}. */
-export const limitLayout: Layout<CollectionLimit> = layout.struct({
-  entries: layout.optional(layout.uint(1)),
-  bytes: layout.optional(layout.uint(1)),
-  evicts: layout.flag,
-});
-
 const targetLayout: Layout<CallTarget> = layout.struct({
   operation: layout.text(),
-  collection: layout.struct({
-    name: layout.text(),
-    kind: layout.text(),
-    codec: layout.text(),
-    limit: layout.optional(limitLayout),
-  }),
+  collection: definedCollectionLayout,
 });
 
 // Most calls repeat a few targets, whose four names would cost more to encode and to decode than the rest of the call.
@@ -59,9 +47,7 @@ function encodeTarget(collection: CollectionRef, operation: AnyOperation): Uint8
   const byOperation = encodedTargets.get(collection) ?? new Map<AnyOperation, Uint8Array>();
   const known = byOperation.get(operation);
   if (known !== undefined) return known;
-  // Storing a limit needs the right to write, so a read must not carry one.
-  const limit = operation.access === "write" ? collection.limit : undefined;
-  const target = { operation: operation.name, collection: { ...collection, limit } };
+  const target = { operation: operation.name, collection };
   const bytes = layout.encode(targetLayout, target).slice();
   encodedTargets.set(collection, byOperation.set(operation, bytes));
   return bytes;

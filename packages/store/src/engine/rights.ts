@@ -43,8 +43,7 @@ export function need(
   if (name.startsWith(reservedPrefix)) return first === "read" ? needToList : needToKeep;
   const attached = parseAttachedName(name);
   if (attached !== undefined) return need({ name: attached.map, kind: "map" }, first, ...others);
-  // A queue that is the companion of another collection is a consumer group of that event log.
-  const isGroup = kind === "queue" && ownerOf(name) !== name;
+  const isGroup = isConsumerGroup({ name, kind });
   if (kind === "event-log" || isGroup) {
     const log = isGroup ? ownerOf(name) : name;
     const grantsTo = (action: CollectionAction): [Grant, ...Grant[]] => {
@@ -63,6 +62,18 @@ export function need(
     return `${action === "add" || action === "work" ? "write" : action}:collection:${name}`;
   };
   return { anyOf: [grantTo(first), ...others.map(grantTo)] };
+}
+
+/** A queue that is the companion of another collection is a consumer group of that event log. */
+export function isConsumerGroup({ name, kind }: Pick<CollectionRef, "name" | "kind">): boolean {
+  return kind === "queue" && ownerOf(name) !== name;
+}
+
+/** The requirement for learning whether a collection exists. Every grant for it meets that. */
+export function needToOpen(collection: CollectionRef): Requirement {
+  return collection.kind === "queue"
+    ? need(collection, "add", "work", "read")
+    : need(collection, "read");
 }
 
 /**
@@ -100,11 +111,9 @@ export function needsOfCall(
     typeof needs === "string"
       ? [need(collection, needs)]
       : needs(input, { collection, kindOf: (other) => registry.kindOf(other) });
-  // Any call may store a limit with its collection, and a limit evicts entries or keeps others from writing.
-  const all = collection.limit === undefined ? own : [...own, need(collection, "write")];
   const owner = parseAttachedName(collection.name)?.owner;
-  if (owner === undefined || (operation.access === "read" && all === own)) return all;
+  if (owner === undefined || operation.access === "read") return own;
   // Otherwise the grant for one map would let a node create any number of maps, and burden the moves of other people's data.
   const anyOf = [`add:queue:${owner}`, `append:log:${owner}`, `write:collection:${owner}`] as const;
-  return [...all, { anyOf }];
+  return [...own, { anyOf }];
 }

@@ -1,6 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
 import { choreWorkPerWrite, reservedPrefix } from "../config.ts";
+import { limitIn } from "./bounds.ts";
 import type { Allowance, Call, CollectionRef, WriteContext } from "./operation.ts";
 import { type Quota, reserveAbove } from "./quota.ts";
 import type { Store } from "./store.ts";
@@ -50,7 +51,8 @@ export class SizeCheck {
     if (operation.access === "read") return this.#context.call(call);
     const { allowance } = operation;
     const stored = this.#store.find(collection);
-    const hasLimit = (collection.limit ?? stored?.limit) !== undefined;
+    const hasLimit =
+      (stored === undefined ? limitIn(collection.bounds) : stored.limit) !== undefined;
     if (hasLimit && allowance === "quota" && !this.#limited?.has(collection.name)) {
       const before = { entries: stored?.entries ?? 0, bytes: stored?.bytes ?? 0 };
       this.#limited ??= new Map();
@@ -154,7 +156,7 @@ function checkLimit(collection: StoredCollection, before: Size): void {
     const text = (count: number) => (measure === "bytes" ? formatBytes(count) : `${count} entries`);
     const message =
       `it is full, so nothing was written: its limit is ${text(limit)}, and the write would make it ${text(size)}. ` +
-      'Delete entries, or raise "limit" in its definition';
+      'Delete entries, or raise "limit" in its definition, or with configure()';
     const data = { measure, limit, size: before[measure] };
     throw new MosaikError("QUOTA_EXCEEDED", message, { detail: "collection-limit", data });
   }

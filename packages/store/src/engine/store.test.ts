@@ -8,7 +8,7 @@ import { WritableTable } from "./tables.ts";
 test("a rollback restores the entries, the indexes and the inventory, whatever the write has done", () => {
   const random = seededRandom(1);
   const upTo = (most: number) => randomInteger(random, 0, most);
-  const limits = [undefined, { evicts: false }, { entries: 2, evicts: true }];
+  const someBounds = () => [{}, { "limit.entries": 2, "limit.whenFull": 0 }][upTo(2)];
   const engine = memoryEngine();
   const store = new Store(engine);
   const state = () => ({
@@ -19,7 +19,7 @@ test("a rollback restores the entries, the indexes and the inventory, whatever t
     logged: store.log.latest,
   });
   const change = (version: number): unknown => {
-    const ref = { name: `${upTo(1)}`, kind: "map", codec: "bytes", limit: limits[upTo(2)] };
+    const ref = { name: `${upTo(1)}`, kind: "map", codec: "bytes", bounds: someBounds() };
     const table = new WritableTable(store, ref, version, 0);
     switch (upTo(11)) {
       case 0:
@@ -30,6 +30,11 @@ test("a rollback restores the entries, the indexes and the inventory, whatever t
         return store.evictOldest(store.create(ref), { version, now: 0, sparesOwn: false });
       case 3:
         return table.delete(`${upTo(4)}`);
+      case 4:
+        return store.setBounds(store.create(ref), {
+          bounds: someBounds() ?? {},
+          configured: ["limit.entries"],
+        });
       default:
         return table.put(`${upTo(4)}`, random.bytes(upTo(3)), upTo(3));
     }

@@ -2,17 +2,13 @@ import { MosaikError } from "@mosaik/primitives";
 import { formatBytes, invariant } from "@mosaik/primitives/internal";
 import { choreUnitBytes, costs, largeValueBytes, replacedBytesMax } from "../config.ts";
 import { Accounts, type Charge, chargeValueBytes } from "./accounts.ts";
+import { type BoundName, type Bounds, limitIn, type StoredBounds } from "./bounds.ts";
 import { Budget, costOfBytes } from "./budget.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
 import { enginePrefixes, indexMark } from "./indexes.ts";
 import { CollectionInventory } from "./inventory.ts";
-import type {
-  CollectionInfo,
-  CollectionLimit,
-  CollectionRef,
-  InventoryQuery,
-} from "./operation.ts";
+import type { CollectionInfo, CollectionRef, InventoryQuery } from "./operation.ts";
 import {
   type AgeIndex,
   emptyCollection,
@@ -36,13 +32,14 @@ import {
   valueLength,
 } from "./table.ts";
 
-/** A change of the inventory that watchers do not see. `limit` and `ages` are what the collection had before. */
+/** A change of the inventory that watchers do not see. The other fields are what the collection had before. */
 type InventoryChange =
   | { readonly kind: "created"; readonly collection: StoredCollection }
   | {
-      readonly kind: "limited";
+      readonly kind: "bounded";
       readonly collection: StoredCollection;
-      readonly limit: CollectionLimit | undefined;
+      readonly bounds: Bounds | undefined;
+      readonly configured: readonly BoundName[];
       readonly ages: AgeIndex | undefined;
     };
 
@@ -168,11 +165,41 @@ export class Store {
     return checkMatch(ref, this.inventory.peek(ref.name));
   }
 
-  /** The collection with a name, which is created if it does not exist. It takes over the limit of `ref`, if any. */
+  /** The bounds of a collection, or `undefined` if no definition has created it. */
+  boundsOf(ref: CollectionRef): StoredBounds | undefined {
+    const { bounds, configured = [] } = this.peek(ref) ?? {};
+    return bounds && { bounds, configured };
+  }
+
+  /** The collection with a name, which is created if it does not exist. It gets the bounds of `ref` only if it has none yet. */
   create(ref: CollectionRef): StoredCollection {
     const collection = this.find(ref) ?? this.#add(ref);
-    if (ref.limit !== undefined) this.#setLimit(collection, ref.limit);
+    if (collection.bounds === undefined && ref.bounds !== undefined)
+      this.setBounds(collection, { bounds: ref.bounds, configured: [] });
     return collection;
+  }
+
+  /** Creates a collection that continues another: one that was cleared, or that is moved here from another space. */
+  recreate(
+    former: CollectionRef & Pick<StoredCollection, "configured" | "ties">,
+  ): StoredCollection {
+    const { configured, ties } = former;
+    return Object.assign(this.create(former), { configured, ties });
+  }
+
+  /** Replaces the bounds of a collection. If a cache is too large for them, the chores evict its surplus. */
+  setBounds(collection: StoredCollection, next: StoredBounds): void {
+    const { bounds, configured, ages } = collection;
+    this.#changes.push({ kind: "bounded", collection, bounds, configured, ages });
+    collection.bounds = next.bounds;
+    collection.configured = next.configured;
+    collection.limit = limitIn(next.bounds);
+    // A collection that stops evicting keeps its index until it is cleared, which avoids a second
+    // kind of garbage.
+    if (collection.limit?.evicts && ages === undefined) {
+      const missingFrom = collection.entries > 0 ? "" : undefined;
+      collection.ages = { id: ++this.inventory.totals.lastId, missingFrom };
+    }
   }
 
   #add(ref: CollectionRef): StoredCollection {
@@ -334,9 +361,11 @@ export class Store {
       case "created":
         this.inventory.totals.lastId--;
         return this.inventory.remove(collection);
-      case "limited":
+      case "bounded":
         if (collection.ages !== change.ages) this.inventory.totals.lastId--; // the new index has taken an id
-        collection.limit = change.limit;
+        collection.bounds = change.bounds;
+        collection.configured = change.configured;
+        collection.limit = limitIn(change.bounds);
         collection.ages = change.ages;
     }
   }
@@ -417,24 +446,6 @@ export class Store {
   load(entries: Iterable<readonly [Key, Entry]>): void {
     for (const [key, entry] of entries) this.#engine.set(key, entry);
     this.#nextExpiry = undefined;
-  }
-
-  #setLimit(collection: StoredCollection, wanted: CollectionLimit): void {
-    const limit = (wanted.entries ?? wanted.bytes) === undefined ? undefined : wanted;
-    const { limit: former, ages: formerAges } = collection;
-    const isSame =
-      limit?.entries === former?.entries &&
-      limit?.bytes === former?.bytes &&
-      limit?.evicts === former?.evicts;
-    if (isSame) return;
-    this.#changes.push({ kind: "limited", collection, limit: former, ages: formerAges });
-    collection.limit = limit;
-    // A collection that stops evicting keeps its index until it is cleared, which avoids a second
-    // kind of garbage.
-    if (limit?.evicts && formerAges === undefined) {
-      const missingFrom = collection.entries > 0 ? "" : undefined;
-      collection.ages = { id: ++this.inventory.totals.lastId, missingFrom };
-    }
   }
 
   /**
@@ -570,7 +581,7 @@ function checkFitsCache({ limit, bytes: size }: StoredCollection, bytes: number)
   if (limit?.bytes === undefined || bytes <= limit.bytes) return;
   const message =
     `an entry of ${formatBytes(bytes)} is larger than its limit of ${formatBytes(limit.bytes)}, so nothing was ` +
-    'written; raise "limit" in its definition';
+    'written; raise "limit" in its definition, or with configure()';
   const data = { measure: "bytes", limit: limit.bytes, size };
   throw new MosaikError("QUOTA_EXCEEDED", message, { detail: "collection-limit", data });
 }

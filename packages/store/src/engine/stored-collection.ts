@@ -1,4 +1,5 @@
-import type { CollectionLimit, CollectionRef } from "./operation.ts";
+import type { BoundName, Bounds, CollectionLimit } from "./bounds.ts";
+import type { CollectionRef } from "./operation.ts";
 import { counterKey, type Key } from "./table.ts";
 
 /**
@@ -16,6 +17,13 @@ export interface StoredCollection extends CollectionRef {
   /** The number and the size of its records in the engine: its entries, and their places in the store's indexes. */
   records: number;
   recordBytes: number;
+  /**
+   * It is absent while no definition has reached the collection. That is true only of an event log that a consumer group
+   * has created, and ends with the first append at the latest.
+   */
+  bounds?: Bounds | undefined;
+  configured: readonly BoundName[];
+  /** The size limit among its bounds, which every write looks at. */
   limit?: CollectionLimit | undefined;
   /** Present if it evicts entries. */
   ages?: AgeIndex | undefined;
@@ -50,9 +58,9 @@ export function inventoryFootprint({ name, kind, codec }: CollectionRef): Footpr
   return { records, recordBytes: records * name.length + codec.length };
 }
 
-const noTies: readonly string[] = [];
+const nothing: readonly never[] = [];
 
-/** The record of a new collection without a limit. */
+/** The record of a new collection without bounds. */
 export function emptyCollection(ref: CollectionRef, id: number): StoredCollection {
   const { name, kind, codec } = ref;
   const { records, recordBytes } = inventoryFootprint(ref);
@@ -67,10 +75,12 @@ export function emptyCollection(ref: CollectionRef, id: number): StoredCollectio
     expiring: 0,
     records,
     recordBytes,
+    bounds: undefined,
+    configured: nothing,
     limit: undefined,
     ages: undefined,
     isUntidy: false,
-    ties: noTies,
+    ties: nothing,
   };
 }
 

@@ -1,6 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { ByteReader, encodeUtf8 } from "@mosaik/primitives/internal";
 import { encodedKeyBytesMax, writeBytesMax } from "../config.ts";
+import type { BoundName } from "./bounds.ts";
 
 /**
  * A key of the key space: a sequence of bytes, held as a string with one character from U+0000 to U+00FF for each
@@ -82,6 +83,8 @@ export interface ReadonlyTable {
   scan(range: Range): Iterable<readonly [Key, Entry]>;
   /** The number of entries. */
   count(): number;
+  /** A bound of the collection, or `Infinity` if it has none. */
+  bound(name: BoundName): number;
 }
 
 /** The entries of one collection, as a write sees them. */

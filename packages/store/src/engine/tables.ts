@@ -1,6 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
 import { costs, expiredStepsMax } from "../config.ts";
+import { type BoundName, boundOf } from "./bounds.ts";
 import { Budget, costOfBytes } from "./budget.ts";
 import { outdated } from "./change-log.ts";
 import type { CollectionRef } from "./operation.ts";
@@ -35,6 +36,7 @@ export class TableView implements ReadonlyTable {
   readonly #now: number;
   readonly #readAt: number;
   readonly #name: string;
+  readonly #kind: string;
   readonly #version: number;
   #earlier: Map<Key, Entry | undefined> | undefined;
 
@@ -51,6 +53,7 @@ export class TableView implements ReadonlyTable {
     this.#now = committedAt;
     this.#readAt = readAt;
     this.#name = ref.name;
+    this.#kind = ref.kind;
     this.#version = version;
     if (!store.log.covers(version)) throw outdated();
   }
@@ -104,6 +107,10 @@ export class TableView implements ReadonlyTable {
       if (earlier !== undefined && this.#isVisible(earlier)) count++;
     }
     return count;
+  }
+
+  bound(name: BoundName): number {
+    return boundOf(this.#kind, this.#collection?.bounds, name);
   }
 
   /** For each key that has changed since the version, the entry that it had then. */
@@ -179,6 +186,12 @@ export class WritableTable implements Table {
     return collection === undefined ? 0 : countLive(this.#store, collection, this.#now);
   }
 
+  bound(name: BoundName): number {
+    const ref = this.#ref;
+    // If the collection is new, this write is about to create it with the bounds of its definition.
+    return boundOf(ref.kind, this.#store.find(ref)?.bounds ?? ref.bounds, name);
+  }
+
   put(key: Key, value: Uint8Array, expiresAt = 0): void {
     invariant(Number.isSafeInteger(expiresAt) && expiresAt >= 0, "an expiry is a whole time");
     this.#store.budget.charge(costs.lookup + costOfBytes(key.length + value.length));
@@ -197,8 +210,7 @@ export class WritableTable implements Table {
     const collection = this.#store.find(this.#ref);
     if (collection === undefined || collection.entries === 0) return;
     this.#store.drop(collection, this.#version);
-    this.#store.create({ ...this.#ref, limit: this.#ref.limit ?? collection.limit }).ties =
-      collection.ties;
+    this.#store.recreate(collection);
   }
 }
 

@@ -1,4 +1,5 @@
 import { spareBytes, spareTicketShare } from "../config.ts";
+import type { StoredBounds } from "./bounds.ts";
 import type { Head } from "./head.ts";
 import type {
   Call,
@@ -92,6 +93,10 @@ export class Write implements WriteContext, WithMoves {
     return this.#target.store.has(ref) && !this.#target.moves.isStill(ref.name);
   }
 
+  boundsOf(ref: CollectionRef): StoredBounds | undefined {
+    return this.#target.store.boundsOf(ref);
+  }
+
   get moves(): Moves {
     return this.#target.moves;
   }
@@ -153,6 +158,11 @@ export class Write implements WriteContext, WithMoves {
 
   create(ref: CollectionRef): void {
     this.#target.store.create(ref);
+  }
+
+  setBounds(ref: CollectionRef, bounds: StoredBounds): void {
+    const { store } = this.#target;
+    store.setBounds(store.create(ref), bounds);
   }
 
   drop(ref: CollectionRef): void {

@@ -1,3 +1,4 @@
+import { boundWrites } from "../engine/bound-operations.ts";
 import { need } from "../engine/rights.ts";
 import { isWithin, prefixRange } from "../engine/table.ts";
 import { GroupExtension } from "./event-log/operations/group-extension.ts";
@@ -84,6 +85,7 @@ export const queueKind: QueueKind = {
     listSteps,
     startChild,
     ...groupOperations,
+    ...boundWrites,
   ],
   // A worker follows its mailbox. It may see those of other workers too, whose jobs it could have been given.
   needToRead: (range, queue) =>
@@ -91,6 +93,7 @@ export const queueKind: QueueKind = {
   // The records of duplicate windows and the samples of the history expire too, but nothing follows from that.
   isTimer: (key) => key === queueKeys.timer,
   expired: (table, _key, _entry, context) => change(table, context, wake),
+  configured: (table, context) => change(table, context, expireEndedJobs),
   dropping: (table, context, queue) => {
     detachGroup(table, context, queue);
     tellRelatives(table, context, queue);

@@ -29,6 +29,7 @@ import {
   replacedBytesMax,
   writeBytesMax,
 } from "../../src/config.ts";
+import { boundOf } from "../../src/engine/bounds.ts";
 import { joinParts, splitParts } from "../../src/engine/commands.ts";
 import { commonOperations, createCollection } from "../../src/engine/common-operations.ts";
 import { encodeKey } from "../../src/engine/encoding/key-format.ts";
@@ -57,7 +58,7 @@ import { blockLayout, blocksFrom } from "../../src/work/event-log/operations/log
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
 import { jobLayout, readJobRecord } from "../../src/work/jobs/queue/operations/job-record.ts";
-import { defaultQueueRules, queueLimits } from "../../src/work/jobs/queue/operations/limits.ts";
+import { queueLimits } from "../../src/work/jobs/queue/operations/limits.ts";
 import { cancelJobs, removeJobs } from "../../src/work/jobs/queue/operations/managing.ts";
 import { readQueueHead } from "../../src/work/jobs/queue/operations/queue-head.ts";
 import { outputKey, queueKeys } from "../../src/work/jobs/queue/operations/queue-keys.ts";
@@ -230,9 +231,7 @@ function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
       ];
     case "priority-queue": {
       const items = page.map((key) => [0, key, small] as const);
-      return [
-        call(collection, putRankedItems, { items, lifetime, ifAbsent: false, capacity: null }),
-      ];
+      return [call(collection, putRankedItems, { items, lifetime, ifAbsent: false })];
     }
     case "queue":
       return [
@@ -389,7 +388,7 @@ test("the timer of a queue removes large jobs a few at a time, until all are gon
   const { machine, stamp } = subject;
   expect(subject.write(encodeWrite([call(of("queue"), cancelJobs, { ids })]))).toBe("ok");
   subject.enlarge(of("queue"));
-  stamp.now += defaultQueueRules.retainMs;
+  stamp.now += boundOf("queue", undefined, "retain.forMs");
   for (; machine.store.nextExpiry <= stamp.now; stamp.now++) {
     subject.used.bytes = 0;
     machine.apply({ kind: "tick", ...stamp, writes: [] });

@@ -44,7 +44,7 @@ const writes = [
   ],
   [
     call(
-      { name: "line", kind: "list", codec: "raw", limit: { entries: 9, evicts: false } },
+      { name: "line", kind: "list", codec: "raw", bounds: { "limit.entries": 9 } },
       insertListItems,
       { index: 0, values: [value], lifetime: "forever" },
     ),

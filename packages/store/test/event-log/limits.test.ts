@@ -112,7 +112,7 @@ describe("the limits of a group", () => {
       log.work("g", () => Promise.reject(new PermanentError("no")));
       await append(log, range(0, 3));
       await untilDone(log, cluster);
-      const collection = groupRef(numbers(), "g");
+      const collection = { ...groupRef(numbers(), "g"), bounds: { "retainFailed.jobs": 0 } };
       const state = {
         slots: 0,
         stuck: 0,
@@ -121,7 +121,7 @@ describe("the limits of a group", () => {
         turnJobs: 1,
         receivedToken: 0,
       };
-      const rules = { ...defaultQueueRules, retainFailedJobs: 0 };
+      const rules = defaultQueueRules;
       await node.data.client
         .inSpace()
         .leases.grant({ leaseMs: 5_000, collection, key: "", isExclusive: false }, (lease) =>

@@ -1,4 +1,3 @@
-import { createLogger } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
@@ -191,32 +190,16 @@ describe("the retention", () => {
       expect(await valuesOf(log)).toEqual(range(firstOffset, 200));
     }));
 
-  it("follows the definition that was opened last, and is set by a first transaction", () =>
-    withLog({ retain: { forMs: 5_000 } }, async (log, cluster, node) => {
+  it("is set by a first transaction", () =>
+    withLog({}, async (_log, cluster, node) => {
       const Other = defineEventLog("other", { schema: z.number(), retain: { forMs: 5_000 } });
       await node.transaction((tx) => tx.open(Other).append(1));
-      await log.append(1);
-      await node.open(numbers());
       await cluster.sleep(10_000);
-      expect(await valuesOf(log)).toEqual([1]);
       expect(await valuesOf(Other.createHandle(node.data.client))).toEqual([]);
     }));
 });
 
 describe("a definition that differs from the log", () => {
-  it("warns if it changes the retention, but not if it sets the first", () =>
-    inCluster(async (cluster) => {
-      const warnings: string[] = [];
-      const log = createLogger(
-        (level, _name, text) => void (level === "warn" && warnings.push(text)),
-      );
-      const node = await cluster.dataNode({ founders: "this-node" }, { log });
-      await node.open(numbers({ retain: { forMs: 5_000 } }));
-      expect(warnings).toEqual([]);
-      await node.open(numbers());
-      expect(warnings).toEqual([expect.stringContaining("has changed the retention")]);
-    }));
-
   it("ends a read at an event that its schema refuses", () =>
     withLog({}, async (log, _cluster, node) => {
       await append(log, [1, 2]);

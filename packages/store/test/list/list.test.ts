@@ -181,6 +181,7 @@ describe("a list", () => {
       get: () => undefined,
       scan: () => expect.unreachable(),
       count: () => 1_000_000,
+      bound: () => Number.POSITIVE_INFINITY,
     };
     const context = {
       now: 0,
@@ -190,6 +191,7 @@ describe("a list", () => {
       whereabouts: () => ({ kind: "here" }) as const,
       checkPlace: () => {},
       has: () => true,
+      boundsOf: () => undefined,
       table: () => table,
     };
     expect(() => readListItem.run(table, 500_000, context, Numbers)).toThrow(

@@ -24,6 +24,7 @@ const entryOf = (item: Item | undefined) =>
 const byRank = (a: Entry, b: Entry) => a.priority - b.priority || (a.key < b.key ? -1 : 1);
 
 function step(
+  capacity: number,
   queue: PriorityQueueHandle<string, number>,
   items: Item[],
   below: (limit: number) => number,
@@ -51,7 +52,7 @@ function step(
     remove((one) => one.key === item.key);
     items.push(item);
     items.sort(byRank);
-    return items.length <= queue.capacity || items.shift() !== item;
+    return items.length <= capacity || items.shift() !== item;
   };
   const change = (changed: Partial<Item>) => found !== undefined && put({ ...found, ...changed });
   const item = { priority, key, value, hasTtl };
@@ -160,7 +161,12 @@ describe("a priority queue", () => {
   ])(
     "behaves like a sorted array, also in transactions, replicas and watchers (seed %i, capacity %s)",
     { tags: "slow" },
-    (seed, capacity) => checkModel(seed, { definition: defineScores(capacity), step, follow }),
+    (seed, capacity) =>
+      checkModel(seed, {
+        definition: defineScores(capacity),
+        step: step.bind(null, capacity ?? Number.POSITIVE_INFINITY),
+        follow,
+      }),
   );
 
   test("gives each entry to one of many concurrent callers, with one write each", () =>
@@ -193,10 +199,11 @@ describe("a priority queue", () => {
       expect(await all(queue)).toEqual(stored.slice(-1));
     }));
 
-  test("keeps its entries when a release lowers the capacity, until the next write", () =>
+  test("keeps its entries when the capacity is lowered, until the next write", () =>
     withClients(async (node) => {
       await (await node.open(Scores)).setMany(numbered(5));
-      const smaller = await node.open(defineScores(2));
+      const smaller = await node.open(Scores);
+      await smaller.configure({ capacity: 2 });
       expect(await smaller.size()).toBe(5);
       expect(await smaller.set(1, "late", 1)).toBe(false);
       expect(await all(smaller)).toEqual(numbered(5).slice(-2));
@@ -207,7 +214,7 @@ describe("a priority queue", () => {
       const queue = await node.open(Scores);
       await queue.set(1, "ann", 1);
       expect(() => defineScores(0)).toThrow(
-        'the capacity of "scores" must be an integer of at least 1',
+        'capacity of "scores" must be an integer of at least 1',
       );
       await expect(queue.set(Number.NaN, "bob", 1)).rejects.toThrow(
         'a priority of "scores" must be a finite number',

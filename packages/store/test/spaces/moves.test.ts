@@ -170,7 +170,14 @@ describe("the target", () => {
     space.limits = { quotaBytes: 1_000_000 };
     space.step(expectSet, move);
     const creator = "cd".repeat(32);
-    const collection = { ...map("mails"), entries: 0, bytes: 0, ties: [], payer: creator };
+    const collection = {
+      ...map("mails"),
+      entries: 0,
+      bytes: 0,
+      configured: [],
+      ties: [],
+      payer: creator,
+    };
     space.step(receiveCollection, { id: move.id, collection });
     const { accounts } = space.machine.store;
     expect([peer, creator].map((one) => accounts.balanceOf(one).records > 0)).toEqual([

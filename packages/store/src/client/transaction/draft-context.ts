@@ -17,6 +17,8 @@ export class DraftContext implements WriteContext {
   readonly whereabouts: () => never = unsupported;
   readonly checkPlace: () => never = unsupported;
   readonly has: () => never = unsupported;
+  readonly boundsOf: () => never = unsupported;
+  readonly setBounds: () => never = unsupported;
   readonly isOverdrawn: () => never = unsupported;
   readonly hasRoom: () => never = unsupported;
   readonly hasSpareRoom: () => never = unsupported;

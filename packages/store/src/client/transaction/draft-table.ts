@@ -1,5 +1,6 @@
 import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { encodedKeyBytesMax } from "../../config.ts";
+import { type BoundName, type Bounds, boundOf } from "../../engine/bounds.ts";
 import { clearEntries, deleteEntry, putEntry } from "../../engine/entry-operations.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import {
@@ -84,6 +85,8 @@ export class DraftTable implements Table {
   /** The keys on which a result has depended. More may have been fetched, but that causes no conflict. */
   readonly #read = new RangeSet();
   #hasReadCount = false;
+  /** The bounds on which a result has depended. */
+  #readBounds: Bounds | undefined;
   #draft = newDraft(false);
 
   constructor(collection: CollectionRef, snapshot: Snapshot, accessLog: () => AccessLog) {
@@ -147,6 +150,15 @@ export class DraftTable implements Table {
     }
     accessLog.reads.push([this, "count"]);
     return count - entries.size + draft.visible.size;
+  }
+
+  bound(name: BoundName): number {
+    const { bounds } = this.fetched;
+    const value = boundOf(this.collection.kind, bounds ?? this.collection.bounds, name);
+    // The run goes on with a guess, as it does for a key, so that it finds all that it needs.
+    if (bounds === undefined) this.#accessLog().needs.push([this, { kind: "bounds" }]);
+    else this.#readBounds = { ...this.#readBounds, [name]: value };
+    return value;
   }
 
   put(key: Key, value: Uint8Array, expiresAt = 0): void {
@@ -226,12 +238,11 @@ export class DraftTable implements Table {
       }
     }
     const count = this.#hasReadCount ? this.fetched.count : undefined;
-    const hasRead = present.length + absent.length + ranges.length > 0 || count !== undefined;
+    const bounds = this.#readBounds;
+    const hasRead =
+      present.length + absent.length + ranges.length > 0 || (count ?? bounds) !== undefined;
     if (version === undefined || !hasRead) return [];
-    // The limit is left out, because storing it takes the right to write.
-    const { name, kind, codec, limit, space } = this.collection;
-    const checked = limit === undefined ? this.collection : { name, kind, codec, space };
-    return [call(checked, checkReads, { version, present, absent, ranges, count })];
+    return [call(this.collection, checkReads, { version, present, absent, ranges, count, bounds })];
   }
 
   /** The calls that carry out the buffered writes. */

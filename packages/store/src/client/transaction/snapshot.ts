@@ -9,6 +9,8 @@ import {
   transactionFetchBytesMax,
   transactionReadBytesMax,
 } from "../../config.ts";
+import { getBounds } from "../../engine/bound-operations.ts";
+import { type Bounds, noBounds } from "../../engine/bounds.ts";
 import { countEntries, readPage } from "../../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import type { ReadPoint } from "../../engine/requests.ts";
@@ -118,7 +120,8 @@ export class Snapshot {
 export type Need =
   | { readonly kind: "key"; readonly key: Key }
   | ({ readonly kind: "range"; readonly reverse: boolean } & KeySpan)
-  | { readonly kind: "count" };
+  | { readonly kind: "count" }
+  | { readonly kind: "bounds" };
 
 /** The part of one collection that has been fetched from a {@link Snapshot}. */
 export class Fetched {
@@ -126,6 +129,7 @@ export class Fetched {
   /** The keys that are known to be either present or absent. */
   readonly known: RangeSet = new RangeSet();
   count: number | undefined;
+  bounds: Bounds | undefined;
   readonly #collection: CollectionRef;
   readonly #snapshot: Snapshot;
   readonly #added: (key: Key, entry: Entry) => void;
@@ -151,14 +155,22 @@ export class Fetched {
       else others.set(JSON.stringify(need), need);
     }
     const reads = Array.from(inBatches(keys, requestLimits), (part) => this.#fetchKeys(part));
-    for (const need of others.values())
-      reads.push(need.kind === "count" ? this.#fetchCount() : this.#fetchRange(need, need.reverse));
+    for (const need of others.values()) {
+      if (need.kind === "range") reads.push(this.#fetchRange(need, need.reverse));
+      else reads.push(need.kind === "count" ? this.#fetchCount() : this.#fetchBounds());
+    }
     for (const result of await Promise.allSettled(reads))
       if (result.status === "rejected") throw result.reason;
   }
 
   async #fetchCount(): Promise<void> {
     this.count = await this.#snapshot.read(call(this.#collection, countEntries, null));
+  }
+
+  async #fetchBounds(): Promise<void> {
+    const stored = await this.#snapshot.read(call(this.#collection, getBounds, null));
+    // If the collection does not exist, the commit creates it with the bounds of its definition.
+    this.bounds = stored?.bounds ?? this.#collection.bounds ?? noBounds;
   }
 
   async #fetchKeys(keys: readonly Key[]): Promise<void> {

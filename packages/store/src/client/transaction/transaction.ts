@@ -36,6 +36,7 @@ import { bytesOfKeys } from "../../engine/reservations.ts";
 import { moveNoticeOf } from "../../engine/spaces/whereabouts.ts";
 import { checkReads, tieCollection } from "../../engine/transaction/operations.ts";
 import { allKeys } from "../../engine/transaction/range-set.ts";
+import { followDefinitions } from "../bounds.ts";
 import type { KeyspaceClient } from "../client.ts";
 import { type CollectionDefinition, checkCollectionDefinition } from "../definition.ts";
 import type { Keyspace } from "../keyspace.ts";
@@ -222,6 +223,10 @@ async function runAttempts<Value>(
         const used = [...attempt.collections, ...collectionsOf(allFences)];
         const locating = client.together(used, { signal: deadline.signal });
         if (locating !== undefined) await locating;
+        const following = followDefinitions(client, attempt.collections, {
+          signal: deadline.signal,
+        });
+        if (following !== undefined) await following;
         // A reservation is of no use in the space that the collections have left.
         const isAtHome = used.every((one) => client.at(one) === home);
         await commit(client, attempt, allFences, signal, isAtHome ? reservation : undefined);
@@ -370,7 +375,7 @@ function reportTies(client: KeyspaceClient, attempt: Attempt, fences: readonly C
   if (reported.has(key)) return;
   if (reported.size >= placesMax) reported.clear();
   reportedTies.set(client, reported.add(key));
-  const ties = collections.map((one) => call({ ...one, limit: undefined }, tieCollection, null));
+  const ties = collections.map((one) => call(one, tieCollection, null));
   client.write([...fences, ...ties]).catch(() => {}); // A node that may only read cannot report anything.
 }
 

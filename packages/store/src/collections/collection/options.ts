@@ -2,17 +2,18 @@ import type { Codec, SchemaOption } from "@mosaik/primitives";
 import {
   checkDefineArguments,
   checkInteger,
-  checkOptions,
   checkSchemas,
   checkType,
   type OptionNames,
 } from "@mosaik/primitives/internal";
+import { boundsIn } from "../../client/bounds.ts";
 import type { WaitOptions } from "../../client/client.ts";
 import { checkCollectionName } from "../../client/definition.ts";
 import { ttlMsMax } from "../../config.ts";
+import { limitIn, whenFullValues } from "../../engine/bounds.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import type { KeySelection } from "../../engine/encoding/keys.ts";
-import type { CollectionLimit } from "../../engine/operation.ts";
+import type { CollectionRef } from "../../engine/operation.ts";
 import { checkNoSeparator, type SpaceOptions } from "../../engine/spaces/names.ts";
 import type { Lifetime } from "../map/operations.ts";
 
@@ -47,16 +48,15 @@ export const valueOptions: OptionNames<ValueOptions<never>> = {
  * A size limit for one collection, within the quota of the whole key space. A write that would
  * exceed the limit fails with `QUOTA_EXCEEDED` and changes nothing.
  *
- * The data nodes store the limit with the collection, so it also applies to nodes whose definition
- * has no `limit`. If definitions differ, the definition that was last used to open or write the
- * collection wins. Pass `limit: {}` to remove a stored limit.
+ * The data nodes store the limit when the collection is created, and it applies to every node. A
+ * later definition can only raise it. Any other change takes `configure` on the handle.
  */
 export interface LimitOptions {
-  /** The maximum number of entries. Default: no limit. */
+  /** The maximum number of entries. Default: `Infinity`. */
   readonly entries?: number | undefined;
   /**
    * The maximum size of all encoded keys and values in bytes, as `node.data.list()` reports it.
-   * Default: no limit.
+   * Default: `Infinity`.
    */
   readonly bytes?: number | undefined;
 }
@@ -75,29 +75,21 @@ export interface CacheLimitOptions extends LimitOptions {
   readonly whenFull?: "refuse" | "evict" | undefined;
 }
 
-const limitOptions: OptionNames<LimitOptions> = { entries: true, bytes: true };
-const cacheLimitOptions: OptionNames<CacheLimitOptions> = { ...limitOptions, whenFull: true };
-
 /** Checks the `limit` of a definition, and returns it as a part of its collection. @throws `TypeError` or `RangeError`. */
 export function readLimit(
   name: string,
-  options: CacheLimitOptions | undefined,
-  { mayEvict }: { readonly mayEvict: boolean },
-): { readonly limit?: CollectionLimit } {
-  if (options === undefined) return {};
-  const owner = `the limit of "${name}"`;
-  const isObject = typeof options === "object" && options !== null;
-  checkType(owner, "an object such as { entries: 10_000 }", options, isObject);
-  checkOptions(owner, options, mayEvict ? cacheLimitOptions : limitOptions);
-  const { entries, bytes, whenFull = "refuse" } = options;
-  if (entries !== undefined) checkInteger(`entries in ${owner}`, entries, 1);
-  if (bytes !== undefined) checkInteger(`bytes in ${owner}`, bytes, 1);
-  const isPolicy = whenFull === "refuse" || whenFull === "evict";
-  checkType(`whenFull in ${owner}`, '"refuse" or "evict"', whenFull, isPolicy);
-  const evicts = whenFull === "evict";
-  if (evicts && (entries ?? bytes) === undefined)
-    throw new TypeError(`${owner} needs entries or bytes, or it would never evict anything`);
-  return { limit: { entries, bytes, evicts } };
+  kind: "map" | "set" | "list",
+  limit: CacheLimitOptions | undefined,
+): Pick<CollectionRef, "bounds"> {
+  const { bounds } = boundsIn(`"${name}"`, kind, { limit });
+  if (bounds === undefined) return {};
+  if (limit?.whenFull === "evict" && limitIn(bounds) === undefined)
+    throw new TypeError(
+      `the limit of "${name}" needs entries or bytes, or it would never evict anything`,
+    );
+  if (kind === "list") return { bounds };
+  // Whoever states a limit without `whenFull` relies on refusals, and has to be warned if the collection evicts.
+  return { bounds: { "limit.whenFull": whenFullValues.refuse, ...bounds } };
 }
 
 /** Options of a write that can give an entry a TTL. */

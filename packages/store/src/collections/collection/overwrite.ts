@@ -67,6 +67,7 @@ function guardTable(
     get: (key) => table.get(key),
     scan: (range) => table.scan(range),
     count: () => table.count(),
+    bound: (name) => table.bound(name),
     put: (key, entry, expiresAt) => table.put(key, protect(key, entry), expiresAt),
     delete: (key) => table.delete(key),
     clear: () => table.clear(),

@@ -1,4 +1,5 @@
 import { checkInteger, checkOptions, waitOptions } from "@mosaik/primitives/internal";
+import { configure } from "../../client/bounds.ts";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition } from "../../client/definition.ts";
 import { countEntries } from "../../engine/common-operations.ts";
@@ -80,7 +81,7 @@ export function defineList<Value, Input = Value>(
   },
 ): CollectionDefinition<SharedList<Value, Input>, ListHandle<Value, Input>> {
   checkDefinitionOptions("defineList", name, options, { ...valueOptions, limit: true });
-  const limit = readLimit(name, options.limit, { mayEvict: false });
+  const limit = readLimit(name, "list", options.limit);
   const collection = {
     name,
     ...spaceIn(options),
@@ -481,6 +482,23 @@ export class SharedList<Value = unknown, Input = Value> extends ListHandle<Value
     super(client, parts);
     this.#client = client;
     this.#parts = parts;
+  }
+
+  /**
+   * Changes the limit of the list for all nodes. A list that is larger than its new limit keeps its
+   * values, and refuses to grow.
+   *
+   * Omitted settings stay as they are, and `Infinity` removes a bound. No definition overrides
+   * what was set here. The node needs the grant `manage:collection:NAME`.
+   *
+   * @throws `TypeError` or `RangeError` for a bad setting, and `NOT_FOUND` if it has been dropped.
+   * @example
+   * ```ts
+   * await playlist.configure({ limit: { entries: 500 } });
+   * ```
+   */
+  configure(settings: { readonly limit: LimitOptions }, options?: WaitOptions): Promise<void> {
+    return configure(this.#client, this.#parts.collection, settings, options);
   }
 
   /**

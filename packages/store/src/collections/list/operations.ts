@@ -1,6 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/internal";
 import { listStepsMax, pageEntriesMax } from "../../config.ts";
+import { boundWrites } from "../../engine/bound-operations.ts";
 import { type Page, pageLayout, pageOf } from "../../engine/common-operations.ts";
 import { plainWrites } from "../../engine/entry-operations.ts";
 import {
@@ -218,6 +219,7 @@ export const listKind: Kind = {
   name: "list",
   operations: [
     ...plainWrites,
+    ...boundWrites,
     readListItem,
     sliceList,
     insertListItems,

@@ -6,6 +6,7 @@ import {
   type OptionNames,
   waitOptions,
 } from "@mosaik/primitives/internal";
+import { configure } from "../../client/bounds.ts";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition, TransactionExecutor } from "../../client/definition.ts";
 import { pageEntriesMax, readBytesMax } from "../../config.ts";
@@ -126,7 +127,7 @@ export function mapDefinition<K extends CollectionKey = string, Value = unknown,
 ): CollectionDefinition<SharedMap<K, Value, Input>, TransactionMap<K, Value, Input>> {
   const { schema } = options;
   const keys = new Keys(name, options.key);
-  const limit = readLimit(name, options.limit, { mayEvict: true });
+  const limit = readLimit(name, "map", options.limit);
   const collection = {
     name,
     ...spaceIn(options),
@@ -615,6 +616,23 @@ export class SharedMap<
     super(client, parts);
     this.#client = client;
     this.#parts = parts;
+  }
+
+  /**
+   * Changes the limit of the map for all nodes. **A map that evicts deletes the entries beyond a
+   * lower limit.** Any other map keeps them, and refuses to grow.
+   *
+   * Omitted settings stay as they are, and `Infinity` removes a bound. No definition overrides
+   * what was set here. The node needs the grant `manage:collection:NAME`.
+   *
+   * @throws `TypeError` or `RangeError` for a bad setting, and `NOT_FOUND` if it has been dropped.
+   * @example
+   * ```ts
+   * await sessions.configure({ limit: { entries: 50_000, whenFull: "evict" } });
+   * ```
+   */
+  configure(settings: { readonly limit: CacheLimitOptions }, options?: WaitOptions): Promise<void> {
+    return configure(this.#client, this.#parts.collection, settings, options);
   }
 
   /**

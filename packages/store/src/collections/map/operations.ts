@@ -1,6 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { equalBytes, type Layout, layout, sha256 } from "@mosaik/primitives/internal";
 import { pageBytesMax, pageEntriesMax, ttlMsMax } from "../../config.ts";
+import { boundWrites } from "../../engine/bound-operations.ts";
 import { decodeNumberValue, encodeNumberValue } from "../../engine/encoding/value-format.ts";
 import { plainWrites } from "../../engine/entry-operations.ts";
 import {
@@ -293,15 +294,13 @@ const valueOperations: readonly AnyOperation[] = [
 /** A map stores each value under its encoded key. */
 export const mapKind: Kind = {
   name: "map",
-  mayEvict: true,
-  operations: [...valueOperations, getValues, deleteEntries],
+  operations: [...valueOperations, ...boundWrites, getValues, deleteEntries],
 };
 
 /** A set stores each member as a key with an empty value. */
 export const setKind: Kind = {
   name: "set",
-  mayEvict: true,
-  operations: [...sharedOperations, expireEntry, deleteEntries],
+  operations: [...sharedOperations, ...boundWrites, expireEntry, deleteEntries],
 };
 
 /** A cell stores its value under the empty key. */

@@ -1,5 +1,6 @@
 import type { Schema } from "@mosaik/primitives";
 import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
+import { configure } from "../../client/bounds.ts";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition } from "../../client/definition.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
@@ -65,7 +66,7 @@ export function defineSet<Value extends CollectionKey>(
 ): CollectionDefinition<SharedSet<Value>, SetHandle<Value>> {
   checkDefinitionOptions("defineSet", name, options, { schema: true, limit: true, space: true });
   const members = new Keys(name, options.schema, "member");
-  const limit = readLimit(name, options.limit, { mayEvict: true });
+  const limit = readLimit(name, "set", options.limit);
   const collection = { name, ...spaceIn(options), kind: "set", codec: "", ...limit };
   return {
     ...collection,
@@ -267,6 +268,23 @@ export class SharedSet<Value extends CollectionKey = string> extends SetHandle<V
     this.#client = client;
     this.#collection = collection;
     this.#members = members;
+  }
+
+  /**
+   * Changes the limit of the set for all nodes. **A set that evicts deletes the members beyond a
+   * lower limit.** Any other set keeps them, and refuses to grow.
+   *
+   * Omitted settings stay as they are, and `Infinity` removes a bound. No definition overrides
+   * what was set here. The node needs the grant `manage:collection:NAME`.
+   *
+   * @throws `TypeError` or `RangeError` for a bad setting, and `NOT_FOUND` if it has been dropped.
+   * @example
+   * ```ts
+   * await banned.configure({ limit: { entries: 50_000 } });
+   * ```
+   */
+  configure(settings: { readonly limit: CacheLimitOptions }, options?: WaitOptions): Promise<void> {
+    return configure(this.#client, this.#collection, settings, options);
   }
 
   /**

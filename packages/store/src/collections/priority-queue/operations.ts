@@ -1,5 +1,6 @@
 import { ByteReader, layout, writeBytes } from "@mosaik/primitives/internal";
 import { encodedKeyBytesMax, pageEntriesMax } from "../../config.ts";
+import { boundWrites } from "../../engine/bound-operations.ts";
 import {
   type Page,
   type PageRequest,
@@ -155,11 +156,6 @@ export interface RankedInsertion {
   readonly lifetime: Lifetime;
   /** Whether a key that has an item is left alone. */
   readonly ifAbsent: boolean;
-  /**
-   * The capacity comes with each write, because it belongs to the definition, which may differ
-   * between releases.
-   */
-  readonly capacity: number | null;
 }
 
 /**
@@ -173,10 +169,10 @@ export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWri
     items: layout.list(layout.tuple(layout.float, keyLayout, layout.bytes()), pageEntriesMax),
     lifetime: lifetimeLayout,
     ifAbsent: layout.flag,
-    capacity: layout.nullable(layout.uint(1)),
   }),
   output: layout.uint(),
-  run: (table, { items, lifetime, ifAbsent, capacity }, { now }) => {
+  run: (table, { items, lifetime, ifAbsent }, { now }) => {
+    const capacity = table.bound("capacity");
     let stored = 0;
     // After the capacity was lowered, the queue shrinks over several writes, so that none of them stalls the log.
     let evictionsLeft = items.length + pageEntriesMax;
@@ -186,7 +182,7 @@ export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWri
       if (ifAbsent && before !== undefined) continue;
       store(table, key, priority, value, expiryOf(lifetime, before, now));
       // Counting steps over expired entries, so it is done only once.
-      if (capacity === null) surplus = 0;
+      if (capacity === Number.POSITIVE_INFINITY) surplus = 0;
       else if (surplus === undefined) surplus = countItems(table.count()) - capacity;
       else if (before === undefined) surplus++;
       const evicted = take(table, allRanks, Math.min(surplus, Math.max(1, evictionsLeft)));
@@ -282,6 +278,7 @@ export const priorityQueueKind: Kind = {
   name: "priority-queue",
   operations: [
     ...plainWrites,
+    ...boundWrites,
     hasEntry,
     getTtl,
     readRankedItems,

@@ -1,10 +1,10 @@
 import {
-  checkInteger,
   checkOptions,
   checkType,
   type OptionNames,
   waitOptions,
 } from "@mosaik/primitives/internal";
+import { boundsIn, configure } from "../../client/bounds.ts";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition } from "../../client/definition.ts";
 import { countEntries, getEntry } from "../../engine/common-operations.ts";
@@ -75,8 +75,8 @@ export interface PriorityQueueOptions<K, Value, Input = Value>
   extends Omit<MapOptions<K, Value, Input>, "limit"> {
   /**
    * The maximum number of entries. A write that exceeds the capacity evicts the entries with the
-   * lowest priority. The capacity is not stored, so each write applies the capacity of its own
-   * definition. Default: no limit.
+   * lowest priority. The capacity is stored when the priority queue is created. A later definition
+   * can only raise it, and any other change takes {@link SharedPriorityQueue.configure}. Default: no limit.
    */
   readonly capacity?: number | undefined;
 }
@@ -90,7 +90,6 @@ const priorityQueueOptions: OptionNames<PriorityQueueOptions<never, never>> = {
 /** What all handles of one definition share. */
 interface PriorityQueueParts<K extends CollectionKey, Value> {
   readonly collection: CollectionRef;
-  readonly capacity: number;
   readonly keys: Keys<K>;
   readonly values: Values<Value>;
   readonly tracking: Tracking<PriorityQueueReplica<K, Value>, PriorityQueueChange<K, Value>>;
@@ -130,18 +129,17 @@ export function definePriorityQueue<
   PriorityQueueHandle<K, Value, Input>
 > {
   checkDefinitionOptions("definePriorityQueue", name, options, priorityQueueOptions);
-  const { capacity = Number.POSITIVE_INFINITY } = options;
-  if (capacity !== Number.POSITIVE_INFINITY) checkInteger(`the capacity of "${name}"`, capacity, 1);
   const keys = new Keys(name, options.key, "key", itemKeyBytesMax);
   const collection = {
     name,
     ...spaceIn(options),
     kind: "priority-queue",
     codec: codecIdOf(options),
+    ...boundsIn(`"${name}"`, "priority-queue", options),
   };
   const partsOf = partsPerClient(name, options, (values: Values<Value>) => {
     const tracking = trackPriorityQueue(keys, new FrozenValues(values));
-    return { collection, capacity, keys, values, tracking };
+    return { collection, keys, values, tracking };
   });
   return {
     ...collection,
@@ -162,18 +160,12 @@ export function definePriorityQueue<
 export class PriorityQueueHandle<K extends CollectionKey = string, Value = unknown, Input = Value> {
   /** The name of the priority queue. */
   readonly name: string;
-  /** The maximum number of entries, or `Infinity` if there is no limit. */
-  readonly capacity: number;
   readonly #table: RemoteTable;
   readonly #keys: Keys<K>;
   readonly #values: Values<Value>;
 
-  constructor(
-    executor: Executor,
-    { collection, capacity, keys, values }: PriorityQueueParts<K, Value>,
-  ) {
+  constructor(executor: Executor, { collection, keys, values }: PriorityQueueParts<K, Value>) {
     this.name = collection.name;
-    this.capacity = capacity;
     this.#table = new RemoteTable(executor, collection, {
       unknownFields: values.unknownFields,
       headerBytes: itemHeadBytes,
@@ -591,8 +583,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     options: SetOptions | undefined,
   ): Promise<number> {
     const lifetime = lifetimeOf(this.name, options);
-    const capacity = Number.isFinite(this.capacity) ? this.capacity : null;
-    return this.#table.overwrite(putRankedItems, { items, lifetime, ifAbsent, capacity }, options);
+    return this.#table.overwrite(putRankedItems, { items, lifetime, ifAbsent }, options);
   }
 
   async #peek(
@@ -629,6 +620,23 @@ export class SharedPriorityQueue<
     super(client, parts);
     this.#client = client;
     this.#parts = parts;
+  }
+
+  /**
+   * Changes the capacity for all nodes. **The next writes evict the lowest entries beyond a lower
+   * capacity**, about a thousand with each write.
+   *
+   * Omitted settings stay as they are, and `Infinity` removes a bound. No definition overrides
+   * what was set here. The node needs the grant `manage:collection:NAME`.
+   *
+   * @throws `TypeError` or `RangeError` for a bad setting, and `NOT_FOUND` if it has been dropped.
+   * @example
+   * ```ts
+   * await scores.configure({ capacity: 100 });
+   * ```
+   */
+  configure(settings: { readonly capacity: number }, options?: WaitOptions): Promise<void> {
+    return configure(this.#client, this.#parts.collection, settings, options);
   }
 
   /**

@@ -6,6 +6,7 @@ import {
   pageBytesMax,
   pageEntriesMax,
 } from "../../config.ts";
+import { type Bounds, boundsLayout, entriesOf } from "../bounds.ts";
 import {
   defineRead,
   defineWrite,
@@ -49,6 +50,8 @@ export interface ReadSet {
   readonly ranges: readonly ReadRange[];
   /** The number of entries of the whole collection, if the transaction has asked for it. */
   readonly count?: number | undefined;
+  /** The bounds that its writes have applied, such as the capacity of a priority queue. */
+  readonly bounds?: Bounds | undefined;
 }
 
 /**
@@ -66,9 +69,10 @@ export const checkReads: WriteOperation<ReadSet, void> = defineWrite({
     absent: layout.list(keyLayout),
     ranges: layout.list(layout.tuple(keyLayout, layout.nullable(keyLayout), layout.uint())),
     count: layout.optional(layout.uint()),
+    bounds: layout.optional(boundsLayout),
   }),
   output: layout.nothing,
-  run: (table, { version, present, absent, ranges, count }, context) => {
+  run: (table, { version, present, absent, ranges, count, bounds }, context) => {
     const entries = ranges.reduce((sum, range) => sum + range[2], 0);
     if (entries > checkedEntriesMax) {
       const message =
@@ -87,6 +91,8 @@ export const checkReads: WriteOperation<ReadSet, void> = defineWrite({
       if (table.get(key) !== undefined) throw conflict("an absent key", key);
     if (!ranges.every((range) => isUnchanged(table, range, version))) throw conflict("a range");
     if (count !== undefined && table.count() !== count) throw conflict("the size");
+    if (bounds !== undefined && entriesOf(bounds).some(([name, was]) => table.bound(name) !== was))
+      throw conflict("a setting");
   },
 });
 

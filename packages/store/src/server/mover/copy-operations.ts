@@ -16,6 +16,12 @@ import {
 } from "@mosaik/primitives/internal";
 import { collectionNameMax, moveLimits, pageEntriesMax } from "../../config.ts";
 import {
+  type BoundName,
+  type Bounds,
+  boundsLayout,
+  configuredLayout,
+} from "../../engine/bounds.ts";
+import {
   type CollectionInfo,
   defineRead,
   defineWrite,
@@ -26,7 +32,6 @@ import {
   type ReadOperation,
   type WriteOperation,
 } from "../../engine/operation.ts";
-import { limitLayout } from "../../engine/requests.ts";
 import { isInSet, type Move, type MoveSet, moveSetLayout } from "../../engine/spaces/move.ts";
 import { movesOf } from "../../engine/spaces/moves.ts";
 import type { Subject } from "../../engine/spaces/names.ts";
@@ -65,6 +70,8 @@ import {
 
 /** A collection with all that its record in the inventory has to take along. */
 export interface MovedCollection extends CollectionInfo {
+  readonly bounds?: Bounds | undefined;
+  readonly configured: readonly BoundName[];
   readonly ties: readonly string[];
   /** The peer against whose quota the record counts, if any. */
   readonly payer?: string | undefined;
@@ -83,7 +90,8 @@ const movedLayout: Layout<MovedCollection> = layout.struct({
   name: layout.text(collectionNameMax),
   kind: layout.text(),
   codec: layout.text(),
-  limit: layout.optional(limitLayout),
+  bounds: layout.optional(boundsLayout),
+  configured: configuredLayout,
   entries: layout.uint(),
   bytes: layout.uint(),
   ties: layout.list(layout.text(), moveLimits.ties),
@@ -157,9 +165,9 @@ export const receiveCollection: WriteOperation<
     const { store } = movesOf(context);
     checkMember(context, id, { sort: "collection", name: collection.name }, "arriving");
     if (store.find(collection) !== undefined) return;
-    const { payer: peer, ties } = collection;
+    const { payer: peer } = collection;
     context.payer = peer === undefined ? undefined : { peer, quotaBytes: Number.POSITIVE_INFINITY };
-    store.create(collection).ties = ties;
+    store.recreate(collection);
   },
 });
 

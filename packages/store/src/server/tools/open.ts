@@ -19,7 +19,6 @@ import type { ConsumerGroup } from "../../work/event-log/consumer-group.ts";
 import { EventFormat } from "../../work/event-log/event-format.ts";
 import { EventLog } from "../../work/event-log/event-log.ts";
 import { parseGroupName } from "../../work/event-log/group-names.ts";
-import { duplicateWindowMsDefault } from "../../work/jobs/config.ts";
 import { queueDefinition } from "../../work/jobs/define-queue.ts";
 import type { Queue } from "../../work/jobs/queue-handle.ts";
 import { type FindOptions, findByName } from "./find.ts";
@@ -59,7 +58,7 @@ export type Opened = {
  * whichever space it is. Unlike `node.open`, it writes nothing, so it neither creates anything nor changes a limit or a retention.
  *
  * The handle accepts every key and value, and reads a value that it cannot decode as an `OpaqueValue`. It does not
- * enforce what only the definition knows: the schema, a capacity, or a default deadline. Like any handle, it
+ * enforce what only the definition knows: the schema, the capacity of a job queue, or a default deadline. Like any handle, it
  * creates what it writes to if that has been dropped, so open the name again for each change.
  *
  * @throws `NOT_FOUND` if nothing has this name, and `NOT_ALLOWED` if this node may neither read it nor list the data.
@@ -89,12 +88,11 @@ export async function openByName(
   const key = anyValue as Schema<CollectionKey>; // handles check that a key has one of these types
   const values = { ...place, schema: anyValue, codec, unknownFields: "drop" } as const; // nothing is unknown to this schema
   const logOf = (log: string) => {
-    const format = new EventFormat(log, anyValue, codec, duplicateWindowMsDefault);
+    const format = new EventFormat(log, anyValue, codec);
     return new EventLog(
       client,
       { name: log, kind: "event-log", codec: found.codec, ...place },
       format,
-      undefined,
     );
   };
   switch (kind) {

@@ -1,9 +1,9 @@
 import { layout } from "@mosaik/primitives/internal";
 import { countItems } from "../../collections/priority-queue/operations.ts";
+import type { CollectionLimit } from "../../engine/bounds.ts";
 import { lookUpCollection } from "../../engine/common-operations.ts";
 import {
   type CollectionInfo,
-  type CollectionLimit,
   type CollectionRef,
   collectionLayout,
   defineRead,
@@ -71,9 +71,13 @@ export function reportOf(
     return { ...report, size, queue, ...(group && { kind: "consumer-group", group }) };
   }
   if (collection.kind === "event-log") {
-    const { first, next, groups, retain } = readLogHead(context.table(collection));
-    const { forMs, bytes } = retain ?? {};
-    const limits = { ...(forMs && { forMs }), ...(bytes && { bytes }) };
+    const table = context.table(collection);
+    const { first, next, groups } = readLogHead(table);
+    const [forMs, bytes] = [table.bound("retain.forMs"), table.bound("retain.bytes")];
+    const limits = {
+      ...(Number.isFinite(forMs) && { forMs }),
+      ...(Number.isFinite(bytes) && { bytes }),
+    };
     const log = { firstOffset: first, nextOffset: next, groups, retain: limits };
     return { ...report, size: next - first, log };
   }

@@ -1,49 +1,29 @@
-import { type Codec, isMosaikError, type Schema, type SchemaOption } from "@mosaik/primitives";
+import type { Codec, Schema, SchemaOption } from "@mosaik/primitives";
 import {
   checkDefineArguments,
-  checkInteger,
   checkOptions,
   checkSchemas,
   checkType,
   inSpan,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
-import {
-  type CollectionDefinition,
-  checkCollectionName,
-  type TransactionExecutor,
-} from "../../client/definition.ts";
-import { type CollectionRef, call } from "../../engine/operation.ts";
+import { boundsIn } from "../../client/bounds.ts";
+import { type CollectionDefinition, checkCollectionName } from "../../client/definition.ts";
+import { call } from "../../engine/operation.ts";
 import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
-import { duplicateWindowMsDefault } from "../jobs/config.ts";
-import { queueLimits } from "../jobs/queue/operations/limits.ts";
 import { withSpanContext } from "../jobs/spans.ts";
-import type { EventOptions } from "./event-api.ts";
+import type { EventLogSettings, EventOptions } from "./event-api.ts";
 import { EventFormat, eventOptions } from "./event-format.ts";
 import { EventLog } from "./event-log.ts";
 import { logLimits } from "./operations/limits.ts";
-import type { LogRetention } from "./operations/log-layout.ts";
-import { appendEvents, getRetention, setRetention } from "./operations/log-operations.ts";
+import { appendEvents } from "./operations/log-operations.ts";
 
 /** Options of {@link defineEventLog}. */
-export interface EventLogOptions<Value, Input = Value> extends SpaceOptions {
+export interface EventLogOptions<Value, Input = Value> extends SpaceOptions, EventLogSettings {
   /** The schema of the events, from any Standard Schema library. */
   readonly schema: SchemaOption<Value, Input>;
   /** The codec of the events. All nodes must use the same codec. Default: superjson. */
   readonly codec?: Codec | undefined;
-  /**
-   * How much the log keeps. An event is removed as soon as it exceeds either limit, even if a
-   * consumer group has not come to it yet. The retention of the node that has opened the log last
-   * applies. Default: everything is kept, and a full key space refuses further appends.
-   */
-  readonly retain?: LogRetention | undefined;
-  /**
-   * How long after an event was appended with an `id` a repetition appends nothing, in
-   * milliseconds. Each such id leaves a small record for this time, which counts against the quota.
-   * Default: one hour.
-   */
-  readonly duplicateWindowMs?: number | undefined;
 }
 
 /** An event log inside a transaction, as returned by `tx.open`. */
@@ -75,11 +55,8 @@ export type EventLogDefinition<Value, Input = Value> = CollectionDefinition<
   TransactionEventLog<Input>
 >;
 
-/** The format and the retention of each definition that `defineEventLog` has made. */
-export const logParts: WeakMap<
-  object,
-  { readonly format: EventFormat<unknown>; readonly retain: LogRetention }
-> = new WeakMap();
+/** The format of each definition that `defineEventLog` has made. */
+export const logFormats: WeakMap<object, EventFormat<unknown>> = new WeakMap();
 
 const logOptions: OptionNames<EventLogOptions<never>> = {
   schema: true,
@@ -117,92 +94,33 @@ export function defineEventLog<Value, Input = Value>(
   checkCollectionName(name);
   checkNoSeparator("an event log", name);
   const owner = `defineEventLog("${name}")`;
-  const { schema, codec, duplicateWindowMs = duplicateWindowMsDefault } = options;
+  const { schema, codec } = options;
   checkType(`schema of ${owner}`, "a schema", schema, schema !== undefined);
   checkSchemas(owner, options, ["schema"]);
-  checkInteger("duplicateWindowMs", duplicateWindowMs, 0, queueLimits.durationMs);
-  const retain = readRetention(options.retain);
+  const bounds = boundsIn(owner, "event-log", options);
   // Only the type of the schema's input is forgotten.
-  const format = new EventFormat(name, schema as Schema<Value>, codec, duplicateWindowMs);
-  const log = { name, kind: "event-log", codec: format.values.codecId, ...spaceIn(options) };
+  const format = new EventFormat(name, schema as Schema<Value>, codec);
+  const log = {
+    name,
+    kind: "event-log",
+    codec: format.values.codecId,
+    ...spaceIn(options),
+    ...bounds,
+  };
   const definition: EventLogDefinition<Value, Input> = {
     ...log,
     schemas: { value: schema },
-    prepare: (client, options) => storeRetention(client, log, retain, options),
-    createHandle: (client) => new EventLog(client, log, format, retain),
+    createHandle: (client) => new EventLog(client, log, format),
     createTransactionHandle: (transaction, client) => ({
       append: async (input, options) => {
         checkOptions("append()", options, eventOptions);
         const event = format.newEvent(input, options);
-        createOnce(transaction, log, retain);
         const span = client.context.tracer?.start(format.transactionSpan);
         const appending = call(log, appendEvents, [withSpanContext(event, span)]);
         inSpan(span, () => transaction.defer(appending, logLimits.batchEvents));
       },
     }),
   };
-  logParts.set(definition, { format, retain });
+  logFormats.set(definition, format);
   return definition;
-}
-
-function readRetention(retain: LogRetention | undefined): LogRetention {
-  checkOptions("retain", retain, { forMs: true, bytes: true });
-  const forMs = retain?.forMs === Number.POSITIVE_INFINITY ? undefined : retain?.forMs;
-  const bytes = retain?.bytes === Number.POSITIVE_INFINITY ? undefined : retain?.bytes;
-  if (forMs !== undefined) checkInteger("retain.forMs", forMs, 1, queueLimits.durationMs);
-  if (bytes !== undefined) checkInteger("retain.bytes", bytes, 1);
-  return { forMs, bytes };
-}
-
-/** Creates the log, or changes its retention. A node without the right to do that uses the log as it is. */
-async function storeRetention(
-  client: KeyspaceClient,
-  log: CollectionRef,
-  retain: LogRetention,
-  options: WaitOptions | undefined,
-): Promise<void> {
-  const read = () => client.run(call(log, getRetention, null), options);
-  const isOwn = (stored: LogRetention | null) =>
-    stored !== null && stored.forMs === retain.forMs && stored.bytes === retain.bytes;
-  const stored = await read();
-  if (isOwn(stored)) return;
-  const trySet = async (replaces: boolean): Promise<boolean> => {
-    try {
-      await client.run(call(log, setRetention, { retain, replaces }), options);
-      return true;
-    } catch (error) {
-      if (isMosaikError(error, "NOT_ALLOWED")) return false;
-      throw error;
-    }
-  };
-  // A node that may only append can still give a new log its first retention.
-  if (!(await trySet(true))) await trySet(false);
-  const now = await read();
-  if (stored !== null && isOwn(now)) {
-    const facts = { log: log.name, before: stored, now };
-    client.context.log.warn(
-      "this node's definition has changed the retention of an event log",
-      facts,
-    );
-  }
-  if (now === null || isOwn(now)) return;
-  client.context.log.warn(
-    `the event log keeps another retention than its definition has, because this node lacks the grant "manage:log:${log.name}"`,
-    { log: log.name, stored: now, defined: retain },
-  );
-}
-
-/** The logs that each attempt of a transaction has appended to. */
-const used = new WeakMap<TransactionExecutor, Set<string>>();
-
-/** Gives a log its retention, in case no node has opened it yet. */
-function createOnce(
-  transaction: TransactionExecutor,
-  log: CollectionRef,
-  retain: LogRetention,
-): void {
-  const names = used.get(transaction) ?? new Set();
-  if (names.has(log.name)) return;
-  used.set(transaction, names.add(log.name));
-  transaction.defer(call(log, setRetention, { retain, replaces: false }));
 }

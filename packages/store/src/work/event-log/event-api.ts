@@ -3,6 +3,32 @@ import type { Transaction, TransactionOptions } from "../../client/transaction/t
 import type { JobRetry } from "../jobs/queue/job.ts";
 import type { WorkOptions } from "../jobs/worker/worker-api.ts";
 
+/** How much a log keeps. An event is removed as soon as it exceeds either limit. Both are `Infinity` by default. */
+export interface LogRetention {
+  /** How long an event is kept after it was appended, in milliseconds. It is removed about a second later. */
+  readonly forMs?: number | undefined;
+  /** How many bytes of the newest events are kept. Older events are removed, in blocks of up to 32 KiB. */
+  readonly bytes?: number | undefined;
+}
+
+/**
+ * What an event log keeps. The data nodes store these settings when the log is created. A later
+ * definition can only raise them, and any other change takes {@link EventLog.configure}.
+ */
+export interface EventLogSettings {
+  /**
+   * How much the log keeps. It removes events even if a consumer group has not come to them yet.
+   * Default: everything is kept, and a full key space refuses further appends.
+   */
+  readonly retain?: LogRetention | undefined;
+  /**
+   * How long after an event was appended with an `id` a repetition appends nothing, in
+   * milliseconds. Each such id leaves a small record for this time, which counts against the quota.
+   * Default: one hour.
+   */
+  readonly duplicateWindowMs?: number | undefined;
+}
+
 /** What can be said about an event when it is appended. */
 export interface EventOptions {
   /**

@@ -38,15 +38,13 @@ export class EventFormat<Value> {
   /** An event that is appended in a transaction is only sent with the commit. */
   readonly transactionSpan: SpanDescription;
   readonly #log: string;
-  readonly #duplicateWindowMs: number;
 
-  constructor(log: string, schema: Schema<Value>, codec: Codec | undefined, windowMs: number) {
+  constructor(log: string, schema: Schema<Value>, codec: Codec | undefined) {
     const names = { destination: log, operation: "append" };
     this.values = new Values(log, schema, codec, "event");
     this.appendSpan = { ...messagingSpan("send", names), cycle: `log ${log}` };
     this.transactionSpan = { ...messagingSpan("create", names), cycle: `log ${log}` };
     this.#log = log;
-    this.#duplicateWindowMs = windowMs;
   }
 
   /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
@@ -66,7 +64,7 @@ export class EventFormat<Value> {
       key: key === undefined ? undefined : encodeName("the key of an event", key, keyLength),
       trace: undefined,
       value,
-      duplicateWindowMs: id === undefined ? undefined : this.#duplicateWindowMs,
+      opensWindow: id === undefined ? undefined : true,
     };
   }
 }

@@ -7,6 +7,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { Recorder } from "@mosaik/streams";
 import type { Recording } from "@mosaik/streams/internal";
+import { configure } from "../../client/bounds.ts";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import { withSpanContext } from "../jobs/spans.ts";
@@ -14,6 +15,7 @@ import type { JobWorker } from "../jobs/worker/worker-api.ts";
 import { ConsumerGroup, groupOf } from "./consumer-group.ts";
 import type {
   EventHandler,
+  EventLogSettings,
   EventLogStatus,
   EventOptions,
   LoggedEvent,
@@ -25,14 +27,8 @@ import { EventReader } from "./event-reader.ts";
 import { startEventWorker } from "./event-worker.ts";
 import { groupRef } from "./group-names.ts";
 import { consumerGroupStatus, getProgress } from "./operations/group-operations.ts";
-import { bytesOfEvent, type LogRetention } from "./operations/log-layout.ts";
-import {
-  type Appended,
-  appendEvents,
-  getLog,
-  type NewEvent,
-  setRetention,
-} from "./operations/log-operations.ts";
+import { bytesOfEvent } from "./operations/log-layout.ts";
+import { type Appended, appendEvents, getLog, type NewEvent } from "./operations/log-operations.ts";
 import { StreamRecorder } from "./recorder.ts";
 
 const appendOptions = { ...eventOptions, ...waitOptions };
@@ -49,21 +45,13 @@ export class EventLog<Value, Input = Value> {
   readonly #client: KeyspaceClient;
   readonly #log: CollectionRef;
   readonly #format: EventFormat<Value>;
-  /** `undefined` for a tool, which does not know the definition. */
-  readonly #retain: LogRetention | undefined;
 
   /** Use `node.open` instead. */
-  constructor(
-    client: KeyspaceClient,
-    log: CollectionRef,
-    format: EventFormat<Value>,
-    retain: LogRetention | undefined,
-  ) {
+  constructor(client: KeyspaceClient, log: CollectionRef, format: EventFormat<Value>) {
     this.name = log.name;
     this.#client = client;
     this.#log = log;
     this.#format = format;
-    this.#retain = retain;
   }
 
   /**
@@ -85,9 +73,7 @@ export class EventLog<Value, Input = Value> {
     const encoded = this.#format.newEvent(event, options);
     const span = this.#client.context.tracer?.start(this.#format.appendSpan);
     const sent = withSpanContext(encoded, span);
-    const appended = await inSpan(span, () => this.#appendOne(sent, options?.signal));
-    this.#restoreRetention(appended);
-    return appended;
+    return inSpan(span, () => this.#appendOne(sent, options?.signal));
   }
 
   /**
@@ -125,7 +111,6 @@ export class EventLog<Value, Input = Value> {
     await inSpan(span, () =>
       this.#client.runSeries(calls, (outputs) => outcomes.push(...outputs), options),
     );
-    this.#restoreRetention(outcomes[0]);
     return outcomes;
   }
 
@@ -206,11 +191,28 @@ export class EventLog<Value, Input = Value> {
     return { firstOffset: first, nextOffset: next, bytes, groups: groups.flat() };
   }
 
+  /**
+   * Changes the retention or the duplicate window for all nodes. **A lower retention deletes the
+   * events beyond it at once**, even if a consumer group has not come to them yet. A new duplicate
+   * window applies to the events that are appended from now on.
+   *
+   * Omitted settings stay as they are, and `Infinity` removes a bound. No definition overrides
+   * what was set here. The node needs the grant `manage:log:NAME`.
+   *
+   * @throws `TypeError` or `RangeError` for a bad setting, and `NOT_FOUND` if it has been dropped.
+   * @example
+   * ```ts
+   * const logins = await node.open(defineEventLog("logins", { schema: z.string() }));
+   * await logins.configure({ retain: { forMs: 7 * 86_400_000 } });
+   * ```
+   */
+  configure(settings: EventLogSettings, options?: WaitOptions): Promise<void> {
+    return configure(this.#client, this.#log, settings, options);
+  }
+
   /** Use `node.streams.record` instead. */
   "~record"(recording: Recording<Input>): Recorder {
-    return new StreamRecorder(this.#client, this.#log, this.#format, recording, (first) =>
-      this.#restoreRetention(first),
-    );
+    return new StreamRecorder(this.#client, this.#log, this.#format, recording);
   }
 
   #appendOne(event: NewEvent, signal: AbortSignal | undefined): Promise<Appended> {
@@ -219,12 +221,5 @@ export class EventLog<Value, Input = Value> {
       return this.#client.runGathered(this.#log, appendEvents, event, bytesOfEvent(event));
     const appending = this.#client.run(call(this.#log, appendEvents, [event]), { signal });
     return appending.then(([outcome]) => outcome as Appended); // each event has an outcome
-  }
-
-  /** A first event may have created the log again after it was dropped or lost. If this fails, the next `open` does it. */
-  #restoreRetention(appended: Appended | undefined): void {
-    if (appended?.offset !== 0 || this.#retain === undefined) return;
-    const setting = call(this.#log, setRetention, { retain: this.#retain, replaces: false });
-    this.#client.run(setting).catch(() => {});
   }
 }

@@ -20,15 +20,16 @@ export type {
   EventGap,
   EventHandler,
   EventInfo,
+  EventLogSettings,
   EventLogStatus,
   EventOptions,
   EventPosition,
   EventRun,
   EventStart,
   LoggedEvent,
+  LogRetention,
   ReadEventsOptions,
   WorkEventsOptions,
 } from "./event-api.ts";
 export type { EventLog } from "./event-log.ts";
-export type { LogRetention } from "./operations/log-layout.ts";
 export type { Appended } from "./operations/log-operations.ts";

@@ -16,7 +16,7 @@ import { closeTimeoutMsDefault, workerBackoff } from "../jobs/config.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
 import { type EventFormat, oneAppend } from "./event-format.ts";
 import { bytesOfEvent } from "./operations/log-layout.ts";
-import { type Appended, type NewEvent, recordEvents } from "./operations/log-operations.ts";
+import { type NewEvent, recordEvents } from "./operations/log-operations.ts";
 
 /** A recorder stops reading while this many bytes wait for the next write, which slows its producers down. */
 const waitingBytesMax = 256 * 1_024;
@@ -35,7 +35,6 @@ export class StreamRecorder<Item> implements Recorder {
   readonly #log: CollectionRef;
   readonly #format: EventFormat<unknown>;
   readonly #recording: Recording<Item>;
-  readonly #onAppended: (first: Appended | undefined) => void;
   /** What waits for the next round, for each producer in order. */
   #waiting = new Map<PeerId, Series[]>();
   /** The run of each producer and the number of its next item, because the consumer's position is costly to read. */
@@ -53,13 +52,11 @@ export class StreamRecorder<Item> implements Recorder {
     log: CollectionRef,
     format: EventFormat<unknown>,
     recording: Recording<Item>,
-    onAppended: (first: Appended | undefined) => void,
   ) {
     this.#client = client;
     this.#log = log;
     this.#format = format;
     this.#recording = recording;
-    this.#onAppended = onAppended;
     const name = `record ${recording.consumer.definition.id} ${log.name}`;
     this.#work = client.context.lifecycle.addWork((withinMs) => this.#close(withinMs), name);
     this.#reading = this.#read();
@@ -161,7 +158,7 @@ export class StreamRecorder<Item> implements Recorder {
   #eventOf(item: Item, id: string): NewEvent | undefined {
     try {
       const event = this.#format.newEvent(item, { id, key: this.#keyOf(item) });
-      return { ...event, duplicateWindowMs: undefined };
+      return { ...event, opensWindow: undefined };
     } catch (error) {
       const message = "an item cannot be recorded; such items are reported as gaps";
       if (!this.#hasRefused) this.#client.context.log.error(message, { ...this.#names, error });
@@ -210,8 +207,7 @@ export class StreamRecorder<Item> implements Recorder {
     try {
       for (let failures = 1; !signal.aborted; failures++) {
         try {
-          const { missed, isNewGap, first } = await this.#client.run(request, { signal });
-          this.#onAppended(first);
+          const { missed, isNewGap } = await this.#client.run(request, { signal });
           return isNewGap || failures > 1 ? missed : 0; // a failed attempt may have found the gap
         } catch (error) {
           if (problem === undefined && !signal.aborted) {

@@ -8,9 +8,6 @@ export const compensationAttemptsMin = 5;
 /** The largest fraction that is taken off a retry delay, so that jobs that failed together do not return together. */
 export const retryJitter = 0.2;
 
-/** The default of `duplicateWindowMs`. An hour outlasts the retries of most callers, and an outage of the data nodes. */
-export const duplicateWindowMsDefault = 3_600_000;
-
 /**
  * How long a worker's lease lasts after its last renewal, in milliseconds. It is longer than the lease of a lock:
  * handlers often block the event loop for seconds, and repeating a job costs more than starting it late.

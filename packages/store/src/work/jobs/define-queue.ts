@@ -7,11 +7,11 @@ import {
   checkType,
   type OptionNames,
 } from "@mosaik/primitives/internal";
+import { boundsIn } from "../../client/bounds.ts";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionDefinition, checkCollectionName } from "../../client/definition.ts";
 import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
-import { duplicateWindowMsDefault } from "./config.ts";
-import type { JobRetry } from "./queue/job.ts";
+import type { JobRetry, QueueSettings } from "./queue/job.ts";
 import { JobFormat, queueFormats } from "./queue/job-format.ts";
 import { defaultQueueRules, queueLimits } from "./queue/operations/limits.ts";
 import { orEndless, readDeadlineMs, readSettings } from "./queue/settings.ts";
@@ -41,20 +41,10 @@ export interface JobKeyLimits {
   readonly rate?: JobRate | undefined;
 }
 
-/**
- * How many finished jobs a queue keeps, and for how long. A job is removed as soon as it exceeds
- * either limit. Both limits may be `Infinity`.
- */
-export interface JobRetention {
-  /** The number of most recent jobs to keep. */
-  readonly jobs?: number | undefined;
-  /** How long a job is kept after it has ended, in milliseconds. */
-  readonly forMs?: number | undefined;
-}
-
 /** Options of {@link defineQueue}. */
 export interface QueueOptions<Value, Result, Input = Value, Returned = Result>
-  extends SpaceOptions {
+  extends SpaceOptions,
+    QueueSettings {
   /** The schema of the jobs' values, from any Standard Schema library. */
   readonly schema: SchemaOption<Value, Input>;
   /** The schema of the handler's result. Default: anything that the codec can encode. */
@@ -99,23 +89,6 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result>
    * Default: no limit.
    */
   readonly capacity?: number | undefined;
-  /**
-   * How long after a job was added with an `id` a repetition adds nothing, in milliseconds, even if
-   * the retention has removed the job. Each such id leaves a small record for this time, which
-   * counts against the quota. With 0, an id is taken only while the queue has its job. Default: one
-   * hour.
-   */
-  readonly duplicateWindowMs?: number | undefined;
-  /**
-   * The retention of completed jobs. Cancelled jobs have the same limits, and are counted
-   * separately. Default: 1,000 jobs, for 24 hours.
-   */
-  readonly retain?: JobRetention | undefined;
-  /**
-   * The retention of dead letters. **Dead letters beyond these limits are deleted permanently.**
-   * Default: 100,000 jobs, for 30 days.
-   */
-  readonly retainFailed?: JobRetention | undefined;
 }
 
 /**
@@ -152,8 +125,8 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
  *
  * A queue is identified by its name alone, so releases of your application may differ in every
  * option except `codec`. `retry` and `timeoutMs` come from the worker that runs the job. `rate`,
- * `globalConcurrency`, `perKey`, `retain` and `retainFailed` come from the worker that was started
- * last. `capacity`, `deadlineMs` and `duplicateWindowMs` come from the node that adds the job.
+ * `globalConcurrency` and `perKey` come from the worker that was started last. `capacity` and
+ * `deadlineMs` come from the node that adds the job. The {@link QueueSettings} are stored with the queue.
  *
  * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
  * @example
@@ -185,21 +158,20 @@ export function queueDefinition<Value, Result, Input, Returned>(
   options: QueueOptions<Value, Result, Input, Returned>,
 ): QueueDefinition<Value, Result, Input, Returned> {
   const owner = `defineQueue("${name}")`;
-  const { schema, result, codec, capacity, duplicateWindowMs = duplicateWindowMsDefault } = options;
+  const { schema, result, codec, capacity } = options;
   checkType(`schema of ${owner}`, "a schema", schema, schema !== undefined);
   checkSchemas(owner, options, ["schema", "result"]);
   const rules = readRules(options);
   if (capacity !== undefined) checkInteger("capacity", capacity, 1);
-  checkInteger("duplicateWindowMs", duplicateWindowMs, 0, queueLimits.durationMs);
+  const bounds = boundsIn(owner, "queue", options);
   const format = new JobFormat(name, {
     schema: schema as Schema<Value>, // only the type of its input is forgotten
     result: result as Schema<Result> | undefined,
     codec,
     capacity,
     deadlineMs: readDeadlineMs(options.deadlineMs),
-    duplicateWindowMs,
   });
-  const queue = { name, kind: "queue", codec: format.codecId, ...spaceIn(options) };
+  const queue = { name, kind: "queue", codec: format.codecId, ...spaceIn(options), ...bounds };
   const definition: QueueDefinition<Value, Result, Input, Returned> = {
     ...queue,
     schemas: { value: schema, result },
@@ -213,19 +185,11 @@ export function queueDefinition<Value, Result, Input, Returned>(
 
 function readRules(options: Omit<QueueOptions<never, never>, "schema" | "result">): WorkerRules {
   const { rate, globalConcurrency, perKey } = options;
-  const defaults = defaultQueueRules;
-  const retain = readRetention("retain", options.retain, defaults.retainJobs, defaults.retainMs);
-  const retainFailed = readRetention(
-    "retainFailed",
-    options.retainFailed,
-    defaults.retainFailedJobs,
-    defaults.retainFailedMs,
-  );
   checkRate("rate", rate);
   checkOptions("perKey", perKey, { concurrency: true, rate: true });
   checkRate("perKey.rate", perKey?.rate);
   const keyConcurrency = orEndless(
-    perKey?.concurrency ?? defaults.keyConcurrency,
+    perKey?.concurrency ?? defaultQueueRules.keyConcurrency,
     Number.MAX_SAFE_INTEGER,
   );
   checkInteger("perKey.concurrency", keyConcurrency, 1);
@@ -233,10 +197,6 @@ function readRules(options: Omit<QueueOptions<never, never>, "schema" | "result"
   return {
     settings: readSettings(options) ?? {},
     rules: {
-      retainJobs: retain.jobs,
-      retainMs: retain.forMs,
-      retainFailedJobs: retainFailed.jobs,
-      retainFailedMs: retainFailed.forMs,
       rateJobs: rate?.jobs ?? 0,
       rateMs: rate?.perMs ?? 0,
       concurrency: globalConcurrency ?? 0,
@@ -252,18 +212,4 @@ function checkRate(name: string, rate: JobRate | undefined): void {
   if (rate === undefined) return;
   checkInteger(`${name}.jobs`, rate.jobs, 1);
   checkInteger(`${name}.perMs`, rate.perMs, 1, queueLimits.durationMs);
-}
-
-function readRetention(
-  name: string,
-  given: JobRetention | undefined,
-  defaultJobs: number,
-  defaultMs: number,
-): { readonly jobs: number; readonly forMs: number } {
-  checkOptions(name, given, { jobs: true, forMs: true });
-  const jobs = orEndless(given?.jobs ?? defaultJobs, Number.MAX_SAFE_INTEGER);
-  const forMs = orEndless(given?.forMs ?? defaultMs, queueLimits.durationMs);
-  checkInteger(`${name}.jobs`, jobs, 0);
-  checkInteger(`${name}.forMs`, forMs, 0, queueLimits.durationMs);
-  return { jobs, forMs };
 }

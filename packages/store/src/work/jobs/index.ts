@@ -13,7 +13,6 @@ export {
   defineQueue,
   type JobKeyLimits,
   type JobRate,
-  type JobRetention,
   type QueueDefinition,
   type QueueOptions,
 } from "./define-queue.ts";
@@ -30,9 +29,11 @@ export type {
   AddResult,
   Job,
   JobOptions,
+  JobRetention,
   JobRetry,
   JobStatus,
   JobsPage,
+  QueueSettings,
 } from "./queue/job.ts";
 export type { JobFilter } from "./queue/job-filter.ts";
 export type { JobAttempt } from "./queue/operations/attempts.ts";

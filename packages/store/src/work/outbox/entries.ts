@@ -3,17 +3,16 @@ import { checkOptions, type Layout, layout } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { checkCollectionName } from "../../client/definition.ts";
 import { collectionNameMax } from "../../config.ts";
+import { areValidBounds, type Bounds, boundsLayout } from "../../engine/bounds.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import { checkSpace, defaultSpace } from "../../engine/spaces/names.ts";
-import { logParts } from "../event-log/define-event-log.ts";
+import { logFormats } from "../event-log/define-event-log.ts";
 import type { EventOptions } from "../event-log/event-api.ts";
 import { eventOptions } from "../event-log/event-format.ts";
-import { type LogRetention, retentionLayout } from "../event-log/operations/log-layout.ts";
 import {
   appendEvents,
   type NewEvent,
   newEventLayout,
-  setRetention,
 } from "../event-log/operations/log-operations.ts";
 import { thrownMessage } from "../jobs/failure.ts";
 import type { JobOptions } from "../jobs/queue/job.ts";
@@ -26,9 +25,10 @@ export type OutboxEntry = {
   readonly name: string;
   readonly codec: string;
   readonly space: string;
+  readonly bounds?: Bounds | undefined;
 } & (
   | { readonly kind: "queue"; readonly job: NewJob }
-  | { readonly kind: "event-log"; readonly event: NewEvent; readonly retain: LogRetention }
+  | { readonly kind: "event-log"; readonly event: NewEvent }
 );
 
 /** An entry that is ready to be stored. */
@@ -43,14 +43,19 @@ export interface PreparedEntry {
 /** The first byte of an entry. Entries outlive a deploy, so a change of their layout after a release must raise it. */
 const formatVersion = 1;
 
-const target = { name: layout.text(collectionNameMax), codec: layout.text(), space: layout.text() };
+const target = {
+  name: layout.text(collectionNameMax),
+  codec: layout.text(),
+  space: layout.text(),
+  bounds: layout.optional(boundsLayout),
+};
 
 // An entry is not a call of any operation, so whoever can write to the other database can do nothing but add.
 const entryLayout: Layout<readonly [version: number, OutboxEntry]> = layout.tuple(
   layout.uint(),
   layout.variant("kind", {
     queue: { ...target, job: newJobLayout },
-    "event-log": { ...target, event: newEventLayout, retain: retentionLayout },
+    "event-log": { ...target, event: newEventLayout },
   }),
 );
 
@@ -69,8 +74,15 @@ export function prepareJob(
   const id = decodeJobId(job.id);
   const span = context.tracer?.start(format.spans.addInTransaction);
   span?.set(jobIdAttribute, id);
-  const { name, codec, space = defaultSpace } = queue;
-  const bytes = encodeEntry({ kind: "queue", name, codec, space, job: withSpanContext(job, span) });
+  const { name, codec, space = defaultSpace, bounds } = queue;
+  const bytes = encodeEntry({
+    kind: "queue",
+    name,
+    codec,
+    space,
+    bounds,
+    job: withSpanContext(job, span),
+  });
   // If replacements changed places, an older value would replace the last value.
   return { id, bytes, key: options?.key ?? (job.replace ? id : undefined), span };
 }
@@ -82,21 +94,20 @@ export function prepareEvent(
   input: unknown,
   options: EventOptions | undefined,
 ): PreparedEntry {
-  const parts = logParts.get(log);
-  if (parts === undefined)
+  const format = logFormats.get(log);
+  if (format === undefined)
     throw new TypeError("the log of append() must be a definition made by defineEventLog()");
   checkOptions("append()", options, eventOptions);
-  const { format, retain } = parts;
   const event = format.newEvent(input, options);
   const span = context.tracer?.start(format.transactionSpan);
-  const { name, codec, space = defaultSpace } = log;
+  const { name, codec, space = defaultSpace, bounds } = log;
   const bytes = encodeEntry({
     kind: "event-log",
     name,
     codec,
     space,
+    bounds,
     event: withSpanContext(event, span),
-    retain,
   });
   return { bytes, key: options?.key, span };
 }
@@ -121,6 +132,8 @@ export function decodeOutboxEntry(bytes: Uint8Array, ageMs: number): Result<Outb
   } catch (error) {
     return fail(`the payload is not a job or an event: ${thrownMessage(error)}`);
   }
+  if (!areValidBounds(entry.kind, entry.bounds ?? {}))
+    return fail("the payload has settings that its queue or log cannot have");
   if (entry.kind !== "queue" || entry.job.delayMs === undefined) return ok(entry);
   return ok({ ...entry, job: { ...entry.job, delayMs: Math.max(0, entry.job.delayMs - ageMs) } });
 }
@@ -132,16 +145,13 @@ export function callsOfEntries(entries: readonly OutboxEntry[]): Call[] {
   );
   return [...groups.values()].flatMap((group): Call[] => {
     const [first] = group as [OutboxEntry]; // no group is empty
-    const target = { name: first.name, kind: first.kind, codec: first.codec, space: first.space };
+    const { name, kind, codec, space, bounds } = first;
+    const target = { name, kind, codec, space, bounds };
     if (first.kind === "queue") {
       const jobs = group.flatMap((entry) => ("job" in entry ? [entry.job] : []));
       return [call(target, addJobs, jobs)];
     }
     const events = group.flatMap((entry) => ("event" in entry ? [entry.event] : []));
-    return [
-      // The log gets its retention, in case no node has opened it yet.
-      call(target, setRetention, { retain: first.retain, replaces: false }),
-      call(target, appendEvents, events),
-    ];
+    return [call(target, appendEvents, events)];
   });
 }

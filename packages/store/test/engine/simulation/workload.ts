@@ -291,6 +291,8 @@ class QuotaRun implements WorkloadRun {
 
   /** Gives a map that has entries a smaller limit with eviction. The data nodes then shrink it by themselves. */
   async #turnIntoCache(name: string): Promise<void> {
+    const limit = { entries: 3, bytes: Number.POSITIVE_INFINITY, whenFull: "evict" } as const;
+    await (await this.#open(name)).configure({ limit });
     await this.#define(name, { entries: 3, whenFull: "evict" });
     const { entries } = this.#model.map(name);
     for (const key of entries.keys()) if (entries.size > 3) entries.delete(key);

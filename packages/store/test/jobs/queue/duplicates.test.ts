@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineQueue, PermanentError, type Queue } from "../../../src/work/jobs/index.ts";
-import { entriesOf, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
+import { entriesOf, hang, numbers, withQueue } from "../setup.ts";
 
 const forgetful = { retain: { jobs: 0 }, retainFailed: { jobs: 0 } };
 
@@ -171,15 +171,11 @@ describe("a transaction", () => {
 it("an id can be added again in the very write in which the retention removes its job", () =>
   withQueue({ duplicateWindowMs: 0, retain: { jobs: 3_000 } }, async (queue, cluster) => {
     await queue.pause();
-    queue.work(hang);
-    await untilWorkers(queue, cluster, 1);
     const ids = Array.from({ length: 3_000 }, (_, at) => `job ${at}`);
     await queue.addMany(ids.map((id) => ({ value: 1, id })));
     await queue.cancelMany(ids);
     // The lower limit takes several writes to apply, and the calls are among them.
-    const node = await cluster.client();
-    (await node.open(numbers(forgetful))).work(hang);
-    const adding: Promise<unknown>[] = [];
+    const adding: Promise<unknown>[] = [queue.configure(forgetful)];
     for (let ms = 0; ms < 30; ms++) {
       for (let calls = 0; calls < 5; calls++) adding.push(queue.add(2, { id: "job 1700" }));
       await cluster.sleep(1);

@@ -382,7 +382,7 @@ it("the status has the age of the oldest waiting job, whatever its priority", ()
     expect(await age()).toBe(0);
   }));
 
-it("completed jobs are kept up to a number, by the rules of the worker that was started last", () =>
+it("completed jobs are kept up to a number, which the worker of another release does not lower", () =>
   withQueue({ retain: { jobs: 3 } }, async (queue, cluster) => {
     const completed = async () =>
       (await collect(queue.jobs("completed"))).map(({ value }) => value);
@@ -393,6 +393,8 @@ it("completed jobs are kept up to a number, by the rules of the worker that was 
     expect(await completed()).toEqual([2, 3, 4]);
     newer.work((value) => value);
     await untilWorkers(queue, cluster, 2);
+    expect(await completed()).toEqual([2, 3, 4]);
+    await newer.configure({ retain: { jobs: 1 } });
     expect(await completed()).toEqual([4]);
   }));
 

@@ -25,6 +25,11 @@ export class ReplicaTable implements ReadonlyTable {
     this.#time = time;
   }
 
+  /** A replica removes nothing by itself. It learns from the data nodes what they have evicted. */
+  bound(): number {
+    return Number.POSITIVE_INFINITY;
+  }
+
   /** The time of the key space. An estimate may be corrected backwards, which must not bring an entry back. */
   get now(): number {
     this.#latestTime = Math.max(this.#latestTime, this.#time());

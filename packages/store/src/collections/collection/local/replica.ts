@@ -109,6 +109,7 @@ export abstract class CollectionReplica implements Disposable {
       whereabouts: () => ({ kind: "here" }) as const,
       checkPlace: () => {},
       has: () => true,
+      boundsOf: () => undefined,
       table: () => table,
     };
     return operation.run(table, input, context, this.#source.collection);

@@ -26,10 +26,10 @@ import type {
 } from "../../jobs/queue/operations/feed-record.ts";
 import { ranks } from "../../jobs/queue/operations/job-index.ts";
 import type { JobRecord } from "../../jobs/queue/operations/job-record.ts";
-import { defaultQueueRules, queueLimits } from "../../jobs/queue/operations/limits.ts";
+import { defaultQueueRules } from "../../jobs/queue/operations/limits.ts";
 import type { JobAssignment } from "../../jobs/queue/operations/mailbox.ts";
 import { newRecord } from "../../jobs/queue/operations/new-record.ts";
-import type { QueueHead, QueueRules } from "../../jobs/queue/operations/queue-head.ts";
+import type { QueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { noValue, valueKey } from "../../jobs/queue/operations/queue-keys.ts";
 import { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import { parseGroupName } from "../group-names.ts";
@@ -45,14 +45,6 @@ import {
   type StoredEvent,
   storeLogHead,
 } from "./log-layout.ts";
-
-/** A group keeps nothing of an event that it has handled, and never drops a dead letter. */
-const groupRules: QueueRules = {
-  ...defaultQueueRules,
-  retainJobs: 0,
-  retainFailedJobs: Number.MAX_SAFE_INTEGER,
-  retainFailedMs: queueLimits.durationMs,
-};
 
 /** The id of the job of an event. */
 export function jobIdOf(offset: number): Key {
@@ -104,7 +96,7 @@ export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, s
   storeLogHead(table, head);
   const cursor = offsetOf(table, head, start);
   queue.head.feed = { log, cursor, missed: 0, heldBytes: 0, loans: [] };
-  queue.head.rules = groupRules;
+  queue.head.rules = defaultQueueRules;
 }
 
 /** The changes of one write to the cursor and the loans of a consumer group. */

@@ -49,7 +49,7 @@ export function describeGroup(
   const ageOf = (offset: number): number =>
     offset < head.next ? now - timeOfBlock(findBlock(log, offset)) : 0;
   // Only the events from the cursor on are at risk, because the group gets a copy of those that it has taken.
-  const { forMs = Number.POSITIVE_INFINITY, bytes = Number.POSITIVE_INFINITY } = head.retain ?? {};
+  const [forMs, bytes] = [log.bound("retain.forMs"), log.bound("retain.bytes")];
   const backlogBytes = (head.bytes * (head.next - nextOffset)) / (head.next - head.first || 1);
   const oldestMs = Math.max(ageOf(feed.loans[0]?.offset ?? nextOffset), ageOfJobs(table, now));
   return {

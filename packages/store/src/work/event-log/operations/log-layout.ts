@@ -29,7 +29,7 @@ import {
   take,
 } from "../../../engine/table.ts";
 import type { Start } from "../../jobs/queue/operations/feed-record.ts";
-import { counterLayout, durationLayout } from "../../jobs/queue/operations/fields.ts";
+import { counterLayout } from "../../jobs/queue/operations/fields.ts";
 import { logLimits } from "./limits.ts";
 
 /** The keys and key prefixes of a log. */
@@ -42,15 +42,7 @@ export const logKeys = {
   timer: "t",
 } as const;
 
-/** How much a log keeps. It keeps everything unless a limit is set. */
-export interface LogRetention {
-  /** How long an event is kept after it was appended, in milliseconds. It is removed about a second later. */
-  readonly forMs?: number | undefined;
-  /** How many bytes of the newest events are kept. Older events are removed, in blocks of up to 32 KiB. */
-  readonly bytes?: number | undefined;
-}
-
-/** The counters and rules of a log. */
+/** The counters of a log. */
 export interface LogHead {
   /** The offsets of the oldest event that is kept, and of the next event. */
   first: number;
@@ -65,8 +57,6 @@ export interface LogHead {
   trimmedVersion: number;
   /** When the timer expires; 0 if it is not set. */
   wakeAt: number;
-  /** `null` until a definition has stored its retention. */
-  retain: LogRetention | null;
 }
 
 /** An event as it is stored. Its id and its key are encoded like those of a job. */
@@ -84,12 +74,6 @@ export interface Block {
   readonly events: readonly StoredEvent[];
 }
 
-/** The layout of a {@link LogRetention}. */
-export const retentionLayout: Layout<LogRetention> = layout.struct({
-  forMs: layout.optional(durationLayout),
-  bytes: layout.optional(layout.uint(1)),
-});
-
 /** The layout of a {@link LogHead}. */
 export const logHeadLayout: Layout<LogHead> = layout.struct({
   first: counterLayout,
@@ -100,7 +84,6 @@ export const logHeadLayout: Layout<LogHead> = layout.struct({
   trimmedAtMs: counterLayout,
   trimmedVersion: counterLayout,
   wakeAt: counterLayout,
-  retain: layout.nullable(retentionLayout),
 });
 
 /** The layout of a {@link Block}. The time comes first, so that it can be read without loading the block. */
@@ -130,7 +113,6 @@ export function readLogHead(table: ReadonlyTable): LogHead {
     trimmedAtMs: 0,
     trimmedVersion: 0,
     wakeAt: 0,
-    retain: null,
   };
 }
 

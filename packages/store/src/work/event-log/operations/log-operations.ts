@@ -1,5 +1,6 @@
 import { inBatches, type Layout, layout, traceBytesMax } from "@mosaik/primitives/internal";
 import { pageEntriesMax } from "../../../config.ts";
+import { boundWrites } from "../../../engine/bound-operations.ts";
 import { type Page, pageLayout, pageOf } from "../../../engine/common-operations.ts";
 import {
   type CollectionRef,
@@ -11,16 +12,10 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../../../engine/operation.ts";
-import { need } from "../../../engine/rights.ts";
 import { counterKey, type Key, prefixRange, type Table, take } from "../../../engine/table.ts";
 import { change } from "../../jobs/queue/operations/change.ts";
 import { type Start, startLayout } from "../../jobs/queue/operations/feed-record.ts";
-import {
-  counterLayout,
-  durationLayout,
-  encodedText,
-  jobValueLayout,
-} from "../../jobs/queue/operations/fields.ts";
+import { counterLayout, encodedText, jobValueLayout } from "../../jobs/queue/operations/fields.ts";
 import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
@@ -31,13 +26,11 @@ import {
   blocksFrom,
   bytesOfEvent,
   type LogHead,
-  type LogRetention,
   logHeadLayout,
   logKeys,
   offsetOf,
   readGroupNames,
   readLogHead,
-  retentionLayout,
   type StoredEvent,
   storeLogHead,
 } from "./log-layout.ts";
@@ -45,8 +38,8 @@ import { applyRetention, needsRetention } from "./retention.ts";
 
 /** An event to append. */
 export interface NewEvent extends StoredEvent {
-  /** How long its id stays taken. */
-  readonly duplicateWindowMs?: number | undefined;
+  /** Whether its id stays taken for the duplicate window. A recorder has its own way to find duplicates. */
+  readonly opensWindow?: boolean | undefined;
 }
 
 /** What an append has done with an event. */
@@ -63,7 +56,7 @@ export const newEventLayout: Layout<NewEvent> = layout.struct({
   key: layout.optional(encodedText(queueLimits.keyLength)),
   trace: layout.optional(layout.bytes(traceBytesMax)),
   value: jobValueLayout,
-  duplicateWindowMs: layout.optional(durationLayout),
+  opensWindow: layout.optional(layout.flag),
 });
 
 const appendedLayout = layout.struct({ offset: counterLayout, isNew: layout.flag });
@@ -102,18 +95,19 @@ export const appendEvents: WriteOperation<readonly NewEvent[], readonly Appended
     }
     storeLogHead(table, head);
     if (head.groups > 0) offerToGroups(table, context, log, head.bytes - bytesBefore);
-    if (needsRetention(head)) applyRetention(table, head, context, log);
+    if (needsRetention(table, head)) applyRetention(table, head, context, log);
     return outcomes;
   },
 });
 
 /** Opens the duplicate window of an event's id. If it is open already, the result is the offset of the original. */
 function takeId(table: Table, event: NewEvent, offset: number, now: number): number | undefined {
-  const { id, duplicateWindowMs = 0 } = event;
+  const { id, opensWindow } = event;
   if (id === undefined) return undefined;
   const entry = table.get(logKeys.id + id);
   PLANTED: if (globalThis.plantedBug === "duplicate-event" && entry !== undefined) return undefined;
   if (entry !== undefined) return layout.decode(counterLayout, entry.value);
+  const duplicateWindowMs = opensWindow ? table.bound("duplicateWindowMs") : 0;
   if (duplicateWindowMs > 0)
     table.put(logKeys.id + id, layout.encode(counterLayout, offset), now + duplicateWindowMs);
   return undefined;
@@ -151,8 +145,6 @@ interface Recorded {
   /** How many items are missing right before its first item, and whether this write has found that gap. */
   readonly missed: number;
   readonly isNewGap: boolean;
-  /** The first event that it has appended, if any. */
-  readonly first?: Appended | undefined;
 }
 
 /** How far a run is recorded, and its latest gap: the `missed` items before the item `gapEnd`. */
@@ -178,7 +170,6 @@ export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite
   output: layout.struct({
     missed: counterLayout,
     isNewGap: layout.flag,
-    first: layout.optional(appendedLayout),
   }),
   run: (table, { source, sequence, events }, context, log) => {
     const stored = table.get(logKeys.source + source)?.value;
@@ -186,7 +177,7 @@ export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite
     const gap = sequence > mark.next ? { gapEnd: sequence, missed: sequence - mark.next } : mark;
     const next = sequence + events.length;
     const fresh = events.slice(Math.max(0, mark.next - sequence));
-    const [first] = appendEvents.run(table, fresh, context, log);
+    appendEvents.run(table, fresh, context, log);
     if (next > mark.next) {
       const value = layout.encode(markLayout, { ...gap, next });
       table.put(logKeys.source + source, value, context.now + logLimits.sourceMs);
@@ -195,35 +186,8 @@ export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite
     return {
       missed: gap.gapEnd === sequence ? gap.missed : 0,
       isNewGap: sequence > mark.next,
-      first,
     };
   },
-});
-
-/** Stores the retention of a log. Unless it `replaces`, a retention that the log has already stays. */
-export const setRetention: WriteOperation<
-  { readonly retain: LogRetention; readonly replaces: boolean },
-  void
-> = defineWrite({
-  name: "log.set-retention",
-  // A node that may only append could otherwise erase the log.
-  needs: ({ replaces }, { collection }) => [need(collection, replaces ? "manage" : "add")],
-  allowance: "reserve",
-  input: layout.struct({ retain: retentionLayout, replaces: layout.flag }),
-  output: layout.nothing,
-  run: (table, { retain, replaces }, context, log) => {
-    const head = readLogHead(table);
-    if (replaces || head.retain === null) applyRetention(table, { ...head, retain }, context, log);
-  },
-});
-
-/** Reads the retention of a log; `null` if it has none yet. It needs no right, because every user of the log asks for it. */
-export const getRetention: ReadOperation<null, LogRetention | null> = defineRead({
-  name: "log.retention",
-  needs: () => [],
-  input: noInput,
-  output: layout.nullable(retentionLayout),
-  run: (table) => readLogHead(table).retain,
 });
 
 /** Reads the head of a log, and the names of its groups. */
@@ -272,10 +236,11 @@ export const eventLogKind: Kind = {
   name: "event-log",
   // The cost of an append depends on the groups and the retention of the log, which its client cannot influence.
   boundsOwnWork: true,
-  operations: [appendEvents, recordEvents, setRetention, getRetention, getLog, readEvents],
+  operations: [appendEvents, recordEvents, getLog, readEvents, ...boundWrites],
   isTimer: (key) => key === logKeys.timer,
   expired: (table, _key, _entry, context, log) =>
     applyRetention(table, { ...readLogHead(table), wakeAt: 0 }, context, log),
+  configured: (table, context, log) => applyRetention(table, readLogHead(table), context, log),
   dropping: (table, context, log) => {
     for (const name of readGroupNames(table)) context.drop(groupRef(log, name));
   },

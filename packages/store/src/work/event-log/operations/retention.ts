@@ -20,8 +20,9 @@ import {
 const trimLimits = { blocks: 1_024, bytes: (budgets.optionalWork * costs.bytesPerUnit) / 2 };
 
 /** Whether an append has to apply the retention. Blocks that are merely too old are left to the timer, if that is set. */
-export function needsRetention({ retain, bytes, wakeAt }: LogHead): boolean {
-  return bytes > (retain?.bytes ?? bytes) || (retain?.forMs !== undefined && wakeAt === 0);
+export function needsRetention(table: Table, { bytes, wakeAt }: LogHead): boolean {
+  if (bytes > table.bound("retain.bytes")) return true;
+  return wakeAt === 0 && Number.isFinite(table.bound("retain.forMs"));
 }
 
 /** Removes a batch of the blocks that the retention no longer covers, sets the timer for the next, and stores the head. */
@@ -49,14 +50,14 @@ function findDueBlocks(
   head: LogHead,
   now: number,
 ): { readonly due: (readonly [Key, Entry])[]; readonly nextAt: number | undefined } {
-  const { forMs, bytes: keptBytes = Number.POSITIVE_INFINITY } = head.retain ?? {};
+  const [forMs, keptBytes] = [table.bound("retain.forMs"), table.bound("retain.bytes")];
   const due: (readonly [Key, Entry])[] = [];
   let bytes = 0;
   for (const block of table.scan(blocksFrom(head.first))) {
     if (due.length >= trimLimits.blocks || bytes >= trimLimits.bytes)
       return { due, nextAt: now + 1 };
     bytes += valueLength(block[1]);
-    const expiresAt = forMs === undefined ? undefined : timeOfBlock(block[1]) + forMs;
+    const expiresAt = Number.isFinite(forMs) ? timeOfBlock(block[1]) + forMs : undefined;
     const isKept = head.bytes - bytes < keptBytes && (expiresAt === undefined || expiresAt > now);
     if (isKept) return { due, nextAt: expiresAt && Math.max(expiresAt, now + logLimits.trimMs) };
     due.push(block);

@@ -6,6 +6,7 @@ import {
   inSpan,
   waitOptions,
 } from "@mosaik/primitives/internal";
+import { configure } from "../../../client/bounds.ts";
 import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
 import { type CollectionRef, call, type Operation } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
@@ -20,7 +21,7 @@ import {
 } from "../schedule/schedule-records.ts";
 import { jobIdAttribute, withSpanContext } from "../spans.ts";
 import { oneWrite } from "./batches.ts";
-import type { AddedJob, AddResult, Job, JobOptions, JobsPage } from "./job.ts";
+import type { AddedJob, AddResult, Job, JobOptions, JobsPage, QueueSettings } from "./job.ts";
 import { checkState, formatCursor, type JobFilter, parseCursor, sourceOf } from "./job-filter.ts";
 import {
   checkPriority,
@@ -680,6 +681,24 @@ export class BaseQueue<Value, Result, Input> {
   schedules(options?: WaitOptions): AsyncIterableIterator<ScheduleInfo> {
     checkOptions("schedules()", options, waitOptions);
     return listSchedules(this.#client, this.#queue, options);
+  }
+
+  /**
+   * Changes the retention or the duplicate window for all nodes. **A lower retention deletes the
+   * finished jobs and dead letters beyond it at once.** A new duplicate window applies to the jobs
+   * that are added from now on.
+   *
+   * Omitted settings stay as they are, and `Infinity` removes a bound. No definition overrides
+   * what was set here. The node needs the grant `manage:queue:NAME`.
+   *
+   * @throws `TypeError` or `RangeError` for a bad setting, and `NOT_FOUND` if it has been dropped.
+   * @example
+   * ```ts
+   * await mails.configure({ retain: { jobs: 100 }, retainFailed: { forMs: Infinity } });
+   * ```
+   */
+  configure(settings: QueueSettings, options?: WaitOptions): Promise<void> {
+    return configure(this.#client, this.#queue, settings, options);
   }
 
   /**

@@ -45,7 +45,6 @@ interface JobFormatInit<Value, Result> {
   readonly codec: Codec | undefined;
   readonly capacity: number | undefined;
   readonly deadlineMs: number | undefined;
-  readonly duplicateWindowMs: number;
 }
 
 /** Checks, encodes and decodes what the jobs of one queue carry. */
@@ -56,15 +55,13 @@ export class JobFormat<Value, Result> {
   /** The `deadlineMs` of the definition, which does too. */
   readonly deadlineMs: number | undefined;
   readonly spans: QueueSpans;
-  readonly #duplicateWindowMs: number;
   readonly #queue: string;
   readonly #values: Values<Value>;
   readonly #results: Values<Result>;
   readonly #progress: Values<unknown>;
 
   constructor(queue: string, init: JobFormatInit<Value, Result>) {
-    const { schema, result, codec, capacity, deadlineMs, duplicateWindowMs } = init;
-    this.#duplicateWindowMs = duplicateWindowMs;
+    const { schema, result, codec, capacity, deadlineMs } = init;
     this.capacity = capacity;
     this.deadlineMs = deadlineMs;
     this.spans = queueSpans(queue);
@@ -110,7 +107,7 @@ export class JobFormat<Value, Result> {
           ? undefined
           : encodeName("the unique name of a job", unique, queueLimits.idLength),
       // Nobody can repeat an id that was generated for this call.
-      duplicateWindowMs: id === undefined ? undefined : this.#duplicateWindowMs,
+      opensWindow: id === undefined ? undefined : true,
       capacity: this.capacity,
     };
   }

@@ -190,3 +190,38 @@ export interface JobOptions {
    */
   readonly maxDelayMs?: number | undefined;
 }
+
+/**
+ * How many finished jobs a queue keeps, and for how long. A job is removed as soon as it exceeds
+ * either limit. Both limits may be `Infinity`.
+ */
+export interface JobRetention {
+  /** The number of most recent jobs to keep. */
+  readonly jobs?: number | undefined;
+  /** How long a job is kept after it has ended, in milliseconds. */
+  readonly forMs?: number | undefined;
+}
+
+/**
+ * What a queue keeps. The data nodes store these settings when the queue is created. A later
+ * definition can only raise them, and any other change takes {@link Queue.configure}.
+ */
+export interface QueueSettings {
+  /**
+   * How long after a job was added with an `id` a repetition adds nothing, in milliseconds, even if
+   * the retention has removed the job. Each such id leaves a small record for this time, which
+   * counts against the quota. With 0, an id is taken only while the queue has its job. Default: one
+   * hour.
+   */
+  readonly duplicateWindowMs?: number | undefined;
+  /**
+   * The retention of completed jobs. Cancelled jobs have the same limits, and are counted
+   * separately. Default: 1,000 jobs, for 24 hours.
+   */
+  readonly retain?: JobRetention | undefined;
+  /**
+   * The retention of dead letters. **Dead letters beyond these limits are deleted permanently.**
+   * Default: 100,000 jobs, for 30 days.
+   */
+  readonly retainFailed?: JobRetention | undefined;
+}

@@ -16,7 +16,11 @@
 import { encodeUtf8, type Layout, layout } from "@mosaik/primitives/internal";
 import { cronLengthMax, lockNameBytesMax, scheduleEveryMs } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
-import { type CollectionRef, collectionLayout, keyLayout } from "../../../engine/operation.ts";
+import {
+  type CollectionRef,
+  definedCollectionLayout,
+  keyLayout,
+} from "../../../engine/operation.ts";
 import type { Subject } from "../../../engine/spaces/names.ts";
 import {
   counterKey,
@@ -138,7 +142,7 @@ export const storedScheduleLayout: Layout<StoredSchedule> = layout.struct({
   version: counterLayout,
 });
 export const scheduledJobLayout: Layout<ScheduledJob> = layout.struct({
-  queue: layout.checked(collectionLayout, ({ kind }) => kind === "queue"),
+  queue: layout.checked(definedCollectionLayout, ({ kind }) => kind === "queue"),
   value: jobValueLayout,
   priority: priorityLayout,
   overlap: layout.oneOf(["skip", "allow"]),

@@ -1,5 +1,6 @@
 import { type ErrorCode, isMosaikError, MosaikError, type Span } from "@mosaik/primitives";
 import { backoffMs, checkOptions, inSpan, invariant, sleep } from "@mosaik/primitives/internal";
+import { followDefinitions } from "../../../client/bounds.ts";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
@@ -79,12 +80,11 @@ export class Children {
       const job = format.newJob(value, options, client.context);
       const span = this.#init.span()?.run(() => client.context.tracer?.start(format.spans.add));
       span?.set(jobIdAttribute, decodeJobId(job.id));
-      const target = { name: queue.name, codec: queue.codec };
       const start = {
         id,
         token: this.#init.token(),
         name: key,
-        queue: target,
+        queue,
         job: withSpanContext(job, span),
       };
       stepLog.forget(key);
@@ -178,6 +178,8 @@ export class Children {
         await client.together([queue, alongside]);
         const id = await client.run({ ...call(queue, startChild, start), alongside });
         client.usage.of({ name: start.queue.name, kind: "queue" }).added += 1;
+        // Waiting for this could change the order of the children. If it fails, the next child tries again.
+        followDefinitions(client, [alongside])?.catch(() => {});
         return id;
       } catch (error) {
         if (!isMosaikError(error)) throw error;

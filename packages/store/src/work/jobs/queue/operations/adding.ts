@@ -42,8 +42,8 @@ export interface NewJob extends JobContent {
   readonly replace?: boolean | undefined;
   /** A series of replacements delays the start by at most this time. */
   readonly maxDelayMs?: number | undefined;
-  /** How long its id stays taken at least. Without it, the windows of earlier jobs are ignored too. */
-  readonly duplicateWindowMs?: number | undefined;
+  /** Whether its id stays taken for the duplicate window. Without it, the windows of earlier jobs are ignored too. */
+  readonly opensWindow?: boolean | undefined;
   /** The job is refused if the queue has this many unfinished jobs. */
   readonly capacity?: number | undefined;
 }
@@ -67,7 +67,7 @@ export const newJobLayout: Layout<NewJob> = layout.struct({
   replace: layout.optional(layout.flag),
   maxDelayMs: layout.optional(durationLayout),
   unique: layout.optional(encodedText(queueLimits.idLength)),
-  duplicateWindowMs: layout.optional(durationLayout),
+  opensWindow: layout.optional(layout.flag),
   capacity: layout.optional(counterLayout),
 });
 
@@ -192,7 +192,7 @@ export function checkIdOwner(job: NewJob, queue: CollectionRef, context: WriteCo
  */
 export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
   const { table, context } = queue;
-  const { id, duplicateWindowMs } = job;
+  const { id, opensWindow } = job;
   if (queue.isSupplied) {
     const message = "it is a consumer group, which gets its events from its log; append to the log";
     throw new MosaikError("REJECTED", message, { data: { reason: "consumer-group" } });
@@ -200,7 +200,7 @@ export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
   const existing = queue.job(id);
   if (job.replace !== true) {
     if (existing !== undefined) return id;
-    if (duplicateWindowMs !== undefined && readWindow(table, id) !== undefined) return id;
+    if (opensWindow && readWindow(table, id) !== undefined) return id;
     const holder = holderOfName(table, job.unique);
     if (holder !== undefined) return holder;
   }
@@ -222,8 +222,7 @@ export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
   }
   // This comes last, because the job may have the order of the one that it replaces, whose value has just been deleted.
   if (record.value === null) table.put(valueKey(record), job.value);
-  if (duplicateWindowMs !== undefined)
-    openWindow(table, id, { addedIn: context.version, atMs: context.now }, duplicateWindowMs);
+  if (opensWindow) openWindow(table, id, { addedIn: context.version, atMs: context.now });
   return undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
  * What makes a new job a duplicate. An id is taken while the queue has a job with that id, and during the duplicate
- * window of the call that has added the job. A `unique` name is taken while a job with that name is unfinished.
+ * window that began when the job was added. A `unique` name is taken while a job with that name is unfinished.
  *
  * @module
  */
@@ -32,12 +32,8 @@ const windowLayout: Layout<WindowRecord> = layout.struct({
  * Begins the duplicate window of an id. The record is stored when the job is added, so that it counts against the quota
  * of the producer. It predicts that the job completes, so that most jobs never have to change it.
  */
-export function openWindow(
-  table: Table,
-  id: Key,
-  added: Omit<WindowRecord, "state">,
-  forMs: number,
-): void {
+export function openWindow(table: Table, id: Key, added: Omit<WindowRecord, "state">): void {
+  const forMs = table.bound("duplicateWindowMs");
   if (forMs === 0) return;
   const record = layout.encode(windowLayout, { ...added, state: "completed" });
   table.put(queueKeys.window + id, record, added.atMs + forMs);

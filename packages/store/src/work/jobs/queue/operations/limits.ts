@@ -99,11 +99,6 @@ export const queueLimits = {
 
 /** The rules of a queue whose definition names none, and of one that has not had a worker yet. */
 export const defaultQueueRules = {
-  retainJobs: 1_000,
-  retainMs: 86_400_000,
-  // Dead letters are work that was not done, so they stay long enough for somebody to come back from a holiday.
-  retainFailedJobs: 100_000,
-  retainFailedMs: 30 * 86_400_000,
   rateJobs: 0,
   rateMs: 0,
   concurrency: 0,

@@ -49,12 +49,6 @@ export interface QueueStatus {
 
 /** The rules that hold for a queue as a whole. Workers store them, because data nodes have no definitions. */
 export interface QueueRules {
-  /** The retention of completed jobs, and of cancelled jobs. */
-  readonly retainJobs: number;
-  readonly retainMs: number;
-  /** The retention of dead letters. */
-  readonly retainFailedJobs: number;
-  readonly retainFailedMs: number;
   /** The most jobs that start within `rateMs`; 0 if there is no limit. */
   readonly rateJobs: number;
   readonly rateMs: number;
@@ -115,10 +109,6 @@ export const queueModeLayout: Layout<QueueMode> = layout.oneOf(["running", "paus
 
 /** The layout of {@link QueueRules}. */
 export const queueRulesLayout: Layout<QueueRules> = layout.struct({
-  retainJobs: counterLayout,
-  retainMs: durationLayout,
-  retainFailedJobs: counterLayout,
-  retainFailedMs: durationLayout,
   rateJobs: counterLayout,
   rateMs: durationLayout,
   concurrency: counterLayout,

@@ -61,6 +61,20 @@ export interface NoticeRelay {
   linksLeft: number;
 }
 
+/** How many jobs in an end state are kept, and for how long. */
+interface Retention {
+  readonly jobs: number;
+  readonly forMs: number;
+}
+
+/** The timer of a queue needs a finite time. */
+function retentionOf(jobs: number, forMs: number): Retention {
+  return { jobs, forMs: Math.min(forMs, queueLimits.durationMs) };
+}
+
+const keepsAll = retentionOf(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
+const keepsNone = retentionOf(0, Number.POSITIVE_INFINITY);
+
 /**
  * A queue during one write. It keeps the records that change in memory, and stores each of them once. The files beside
  * this one add, assign, complete, rescue and remove jobs through it, and together they keep these rules:
@@ -86,6 +100,7 @@ export class QueueWrite {
   readonly #changedJobs = new Map<Key, JobRecord>();
   /** The jobs with a successor whose state this write has changed. */
   readonly #predecessors: Key[] = [];
+  #retention: { readonly ended: Retention; readonly failed: Retention } | undefined;
 
   constructor(table: Table, context: WriteContext, relay: NoticeRelay) {
     this.table = table;
@@ -122,11 +137,17 @@ export class QueueWrite {
   }
 
   /** How many jobs in an end state are kept, and for how long. */
-  retention(state: EndState): { readonly jobs: number; readonly forMs: number } {
-    const rules = this.rules;
-    return state === "failed"
-      ? { jobs: rules.retainFailedJobs, forMs: rules.retainFailedMs }
-      : { jobs: rules.retainJobs, forMs: rules.retainMs };
+  retention(state: EndState): Retention {
+    // A consumer group keeps nothing of an event that it has handled, and never drops a dead letter.
+    if (this.isSupplied) return state === "failed" ? keepsAll : keepsNone;
+    this.#retention ??= {
+      ended: retentionOf(this.table.bound("retain.jobs"), this.table.bound("retain.forMs")),
+      failed: retentionOf(
+        this.table.bound("retainFailed.jobs"),
+        this.table.bound("retainFailed.forMs"),
+      ),
+    };
+    return state === "failed" ? this.#retention.failed : this.#retention.ended;
   }
 
   /** A job as this write has left it so far. */

@@ -16,7 +16,6 @@ import { type Start, startLayout } from "./feed-record.ts";
 import { counterLayout } from "./fields.ts";
 import { type QueueRules, queueRulesLayout } from "./queue-head.ts";
 import type { QueueWrite } from "./queue-write.ts";
-import { expireEndedJobs } from "./retention.ts";
 import { profileFields, storeProfile, type WorkerProfile } from "./worker-profiles.ts";
 import { type WorkerState, workerStateLayout } from "./workers.ts";
 
@@ -94,5 +93,4 @@ function setRules(queue: QueueWrite, rules: QueueRules, replaces: boolean): void
   if (queue.isSupplied || (!replaces && queue.head.rules !== null)) return;
   queue.keys.changeRules(rules);
   queue.head.rules = rules;
-  expireEndedJobs(queue);
 }

@@ -2,6 +2,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/internal";
 import {
   type CollectionRef,
+  definedCollectionLayout,
   defineWrite,
   keyLayout,
   type WriteContext,
@@ -36,12 +37,13 @@ export interface ChildStart {
   readonly token: number;
   /** The name of the child's record. */
   readonly name: Key;
-  readonly queue: { readonly name: string; readonly codec: string };
-  /** Its `replace`, `unique` and `duplicateWindowMs` are ignored. */
+  /** The queue of the child, with the bounds that it gets if it is new. */
+  readonly queue: CollectionRef;
+  /** Its `replace`, `unique` and `opensWindow` are ignored. */
   readonly job: NewJob;
 }
 
-function queueOf({ name, codec }: ChildStart["queue"]): CollectionRef {
+function queueOf({ name, codec }: CollectionRef): CollectionRef {
   return { name, kind: "queue", codec };
 }
 
@@ -51,11 +53,11 @@ function queueOf({ name, codec }: ChildStart["queue"]): CollectionRef {
  */
 export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
   name: "queue.start-child",
-  needs: ({ queue }, { collection }) => [need(collection, "work"), need(queueOf(queue), "add")],
+  needs: ({ queue }, { collection }) => [need(collection, "work"), need(queue, "add")],
   input: layout.struct({
     ...runFields,
     name: stepNameLayout,
-    queue: layout.struct({ name: layout.text(), codec: layout.text() }),
+    queue: layout.checked(definedCollectionLayout, ({ kind }) => kind === "queue"),
     job: newJobLayout,
   }),
   output: keyLayout,
@@ -84,7 +86,7 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
       throw new MosaikError("INVALID_VALUE", message, { data: { field: "key" } });
     }
     const parent = { queue: queueOf(collection), id, order: held.order };
-    const childTable = context.table(queue);
+    const childTable = context.table(start.queue);
     const linkTo = (childId: Key, { order }: JobRecord): FamilyLink => ({
       parent,
       child: { queue, id: childId, order },
@@ -133,7 +135,7 @@ function add(
   const replace = link !== undefined && isLeftOver(link);
   if (existing !== undefined && replace) refuseIfUnfinished(existing);
   // The step log of the parent makes a repeated start safe. A window would only keep a retry from starting the child again.
-  const child = { ...job, replace, unique: undefined, duplicateWindowMs: undefined };
+  const child = { ...job, replace, unique: undefined, opensWindow: undefined };
   if (enqueue(children, child) === undefined) return children.indexedJob(job.id);
   const message =
     "the queue of the child has another job with its id, which this parent has not started or has started under " +

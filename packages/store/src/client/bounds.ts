@@ -1,0 +1,220 @@
+/**
+ * How definitions and `configure` reach the bounds of a collection. `engine/bounds.ts` has the rules.
+ *
+ * @module
+ */
+import { isMosaikError } from "@mosaik/primitives";
+import {
+  abortable,
+  checkInteger,
+  checkOptions,
+  checkType,
+  waitOptions,
+} from "@mosaik/primitives/internal";
+import { configureBounds, getBounds, raiseBounds } from "../engine/bound-operations.ts";
+import {
+  type BoundName,
+  boundOf,
+  boundRulesOf,
+  entriesOf,
+  raisedBounds,
+  type StoredBounds,
+  whenFullValues,
+} from "../engine/bounds.ts";
+import { type CollectionRef, call } from "../engine/operation.ts";
+import type { KeyspaceClient, WaitOptions } from "./client.ts";
+
+/** How many definitions and warnings a client remembers. Beyond that it forgets all, and compares or warns again. */
+const rememberedMax = 10_000;
+
+/** What a client knows about its definitions. */
+interface Memory {
+  /** The definitions that it has compared with their collections, and the warnings that it has logged. */
+  readonly done: Set<string>;
+  /** The comparisons that are under way. */
+  readonly pending: Map<string, Promise<void>>;
+}
+
+const memories = new WeakMap<KeyspaceClient, Memory>();
+
+/**
+ * Checks the bounds among the options of a definition, and returns them as a part of its collection.
+ *
+ * @param owner - names the call in error messages, such as `defineMap("prices")`.
+ * @throws `TypeError` or `RangeError`.
+ */
+export function boundsIn(
+  owner: string,
+  kind: string,
+  options: object,
+): Pick<CollectionRef, "bounds"> {
+  const rules = boundRulesOf(kind);
+  const bounds: { [Name in BoundName]?: number } = {};
+  for (const [name, { min, max, mayBeInfinite }] of rules) {
+    const [option = name, field] = name.split(".");
+    let value: unknown = Reflect.get(options, option);
+    if (field !== undefined && value !== undefined) {
+      const fields = rules.map(([other]) => other.split(".")).filter(([one]) => one === option);
+      const known = Object.fromEntries(fields.map(([, one]) => [one, true]));
+      const isObject = typeof value === "object" && value !== null;
+      checkType(`${option} of ${owner}`, `an object such as { ${field}: 1_000 }`, value, isObject);
+      checkOptions(`${option} of ${owner}`, value as object, known);
+      value = Reflect.get(value as object, field);
+    }
+    if (value === undefined) continue;
+    if (name === "limit.whenFull") {
+      const isPolicy = value === "refuse" || value === "evict";
+      checkType(`${name} of ${owner}`, '"refuse" or "evict"', value, isPolicy);
+      bounds[name] = value === "evict" ? whenFullValues.evict : whenFullValues.refuse;
+      continue;
+    }
+    const number = value as number; // the next line checks that
+    if (number !== Number.POSITIVE_INFINITY || !mayBeInfinite)
+      checkInteger(`${name} of ${owner}`, number, min, max);
+    bounds[name] = number;
+  }
+  return entriesOf(bounds).length === 0 ? {} : { bounds };
+}
+
+/** The method `configure` of every handle. */
+export async function configure(
+  client: KeyspaceClient,
+  collection: CollectionRef,
+  settings: object,
+  options: WaitOptions | undefined,
+): Promise<void> {
+  const { kind } = collection;
+  const names = boundRulesOf(kind).map(([name]) => name.replace(/\..*/, ""));
+  const isObject = typeof settings === "object" && settings !== null;
+  checkType("the first argument of configure()", "an object with settings", settings, isObject);
+  checkOptions("configure()", settings, Object.fromEntries(names.map((name) => [name, true])));
+  checkOptions("configure()", options, waitOptions);
+  const { bounds } = boundsIn("configure()", kind, settings);
+  if (bounds === undefined) {
+    throw new TypeError(
+      "configure() was given no setting, so nothing was changed; to remove a bound, set it to Infinity",
+    );
+  }
+  await client.run(call(collection, configureBounds, bounds), options);
+}
+
+/**
+ * Does {@link followDefinition} for definitions that are used without `node.open`, once for each. It returns no promise
+ * if there is nothing to do.
+ */
+export function followDefinitions(
+  client: KeyspaceClient,
+  collections: readonly CollectionRef[],
+  options?: WaitOptions,
+): Promise<unknown> | undefined {
+  const following: Promise<void>[] = [];
+  for (const collection of collections) {
+    if (collection.bounds === undefined) continue;
+    const { done, pending } = memoryOf(client);
+    const identity = identityOf(collection);
+    if (done.has(identity)) continue;
+    const comparing =
+      pending.get(identity) ?? compare(client, collection).finally(() => pending.delete(identity));
+    pending.set(identity, comparing);
+    following.push(comparing);
+  }
+  if (following.length === 0) return undefined;
+  const all = Promise.all(following);
+  return options?.signal === undefined ? all : abortable(all, options.signal);
+}
+
+async function compare(client: KeyspaceClient, collection: CollectionRef): Promise<void> {
+  try {
+    const stored = await client.run(call(collection, getBounds, null));
+    if (stored !== undefined) await followDefinition(client, collection, stored, undefined);
+  } catch (error) {
+    // A missing grant also stops the write that comes next, which names the grant that it needs. An unknown outcome
+    // would be taken for the outcome of that write, so it is left to the next use of the definition.
+    if (!isMosaikError(error, "NOT_ALLOWED") && !isMosaikError(error, "UNKNOWN_OUTCOME"))
+      throw error;
+  }
+}
+
+/** Raises the bounds for which a definition keeps more, and warns about those that still differ from the definition. */
+export async function followDefinition(
+  client: KeyspaceClient,
+  collection: CollectionRef,
+  found: StoredBounds,
+  options: WaitOptions | undefined,
+): Promise<void> {
+  const { name, kind, bounds: stated } = collection;
+  if (stated === undefined) return;
+  const { log } = client.context;
+  let stored = found;
+  let raised = raisedBounds(kind, stored, stated);
+  let refusal: string | undefined;
+  if (entriesOf(raised).length > 0) {
+    try {
+      const before = await client.run(call(collection, raiseBounds, raised), options);
+      if (before === undefined) return; // it has just been dropped
+      // Another node may have changed the bounds since they were read.
+      stored = before;
+      raised = raisedBounds(kind, stored, stated);
+    } catch (error) {
+      if (!isMosaikError(error, "NOT_ALLOWED")) throw error;
+      refusal = `this node may not raise it (${error.message})`;
+    }
+  }
+  for (const [setting, value] of entriesOf(stated)) {
+    const storedValue = boundOf(kind, stored.bounds, setting);
+    if (value === storedValue) continue;
+    const [has, wanted] = [formatBound(setting, storedValue), formatBound(setting, value)];
+    const facts = { collection: name, setting, stored: has, defined: wanted };
+    if (setting in raised && refusal === undefined) {
+      log.warn(`a definition has raised ${setting} of "${name}" from ${has} to ${wanted}`, facts);
+      continue;
+    }
+    const reason = (setting in raised && refusal) || reasonToStay(stored, setting, value);
+    // A shell would take a name with a space or a `#` apart.
+    const argument = /^[\w.:/-]+$/.test(name) ? name : `'${name}'`;
+    const message =
+      `the definition of "${name}" has ${setting} ${wanted}, but the stored value ${has} stays in force, because ` +
+      `${reason}. To follow the definition, call ${configureCall(setting, wanted)} on the handle, or run ` +
+      `\`mosaik collections configure ${argument} ${setting}=${wanted}\``;
+    if (remember(client, message)) log.warn(message, facts);
+  }
+  remember(client, identityOf(collection));
+}
+
+/** The value of a bound, as `mosaik collections configure` takes it. */
+export function formatBound(name: BoundName, value: number): string {
+  if (name !== "limit.whenFull") return String(value);
+  return value === whenFullValues.evict ? "evict" : "refuse";
+}
+
+function reasonToStay({ configured }: StoredBounds, name: BoundName, value: number): string {
+  if (configured.includes(name)) return "it was set with configure()";
+  return value === Number.POSITIVE_INFINITY
+    ? "a definition cannot remove a bound"
+    : "a definition cannot make an existing collection keep less";
+}
+
+function configureCall(name: BoundName, value: string): string {
+  const literal = name === "limit.whenFull" ? `"${value}"` : value;
+  const settings = name.split(".").reduceRight((inner, key) => `{ ${key}: ${inner} }`, literal);
+  return `configure(${settings})`;
+}
+
+function identityOf({ name, bounds }: CollectionRef): string {
+  return name + JSON.stringify(bounds);
+}
+
+/** Returns false if the client remembers the text already. */
+function remember(client: KeyspaceClient, text: string): boolean {
+  const { done } = memoryOf(client);
+  if (done.has(text)) return false;
+  if (done.size >= rememberedMax) done.clear();
+  done.add(text);
+  return true;
+}
+
+function memoryOf(client: KeyspaceClient): Memory {
+  const memory = memories.get(client) ?? { done: new Set(), pending: new Map() };
+  memories.set(client, memory);
+  return memory;
+}
