@@ -97,3 +97,23 @@ test("with --follow, events are printed as they are appended", async () => {
   });
   expect(out).toBe("1\n2\n3\n");
 });
+
+test("the settings of a log are shown and configured", async () => {
+  const Clicks = defineEventLog("clicks", { schema: z.number(), retain: { bytes: 1_000_000 } });
+  const clicks = await node.open(Clicks);
+  for (const value of [1, 2, 3]) await clicks.append(value);
+  const configure = ["collections", "configure", "clicks"];
+  await golden(
+    "configure",
+    configure,
+    [...configure, "retain.bytes=1", ...asAuthority],
+    ...["retain.jobs=5", "retain.forMs=soon", "retain.bytes=0", "bytes"].map((wrong) => [
+      ...configure,
+      wrong,
+      ...acting,
+    ]),
+    [...configure, "retain.bytes=Infinity", ...acting],
+    [...configure, "retain.forMs=7d", "retain.bytes=1", "duplicateWindowMs=500", ...acting],
+  );
+  expect(await clicks.status()).toMatchObject({ firstOffset: 2, nextOffset: 3 });
+});

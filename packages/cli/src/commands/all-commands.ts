@@ -562,6 +562,22 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
         .argument("<name>", collectionText)
         .action(run(async () => (await import("./collections/edit.ts")).importEntries)),
+      command(
+        "configure",
+        acting,
+        "show or change what a collection, a queue or an event log keeps",
+      )
+        .argument("<name>", collectionText)
+        .argument("[setting=value...]", "the settings to change; Infinity removes a bound")
+        .addHelpText(
+          "after",
+          examples(
+            "mosaik collections configure orders",
+            "mosaik collections configure orders retain.forMs=7d retain.bytes=Infinity",
+            "mosaik collections configure pages limit.bytes=50M limit.whenFull=evict",
+          ),
+        )
+        .action(run(async () => (await import("./collections/configure.ts")).configureCollection)),
       command("drop", acting, "delete a collection, a queue or an event log and everything in it")
         .argument("<name>", collectionText)
         .addOption(
@@ -683,7 +699,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command("append", acting, "append an event; only its readers check it against the schema")
         .argument("<name>", logText)
         .argument("<value>", "value of the event as JSON")
-        .option("--id <id>", "event id; a repetition within an hour appends nothing")
+        .option("--id <id>", "event id; a repetition within the duplicate window appends nothing")
         .option("--key <key>", "a group handles the events with the same key in order")
         .action(run(async () => (await import("./log/change.ts")).appendEvent)),
       command("move", acting, "move a consumer group, to handle events again or to skip them")
