@@ -1,6 +1,7 @@
 import { outbox } from "../../../packages/adapters/test/postgres/simulation/workload.ts";
 import { webStores } from "../../../packages/adapters/test/simulation/stores-workload.ts";
 import { webClients } from "../../../packages/adapters/test/simulation/workload.ts";
+import { definitions } from "../../../packages/store/test/bounds/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/test/data-node/simulation/greedy.ts";
 import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
@@ -20,7 +21,15 @@ import { movers } from "./movers.ts";
 import type { Workload } from "./workload.ts";
 
 /** The workloads that can share a cluster. Each is a scenario, and the scenario `all` runs them together. */
-const sociable: readonly Workload[] = [data, queue, workflows, streams, topics, events];
+const sociable: readonly Workload[] = [
+  data,
+  queue,
+  workflows,
+  streams,
+  topics,
+  events,
+  definitions,
+];
 
 /** The workloads that need a cluster to themselves. */
 const solitary: readonly Workload[] = [
@@ -54,7 +63,7 @@ export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
   ["many-spaces", [movers({ spaceCount: 30 }), moves]],
   ["all-moved", [movers(), ...sociable]],
   // Alone, a workload runs more seeds in the same time, and each move is one of its own sets.
-  ...[data, queue, workflows, events, webClients, webStores, outbox].map(
+  ...[data, queue, workflows, events, definitions, webClients, webStores, outbox].map(
     (workload) => [`${workload.name}-moved`, [movers(), workload]] as const,
   ),
 ]);

@@ -90,7 +90,7 @@ class Story implements WorkloadRun {
   async act(): Promise<void> {
     this.#acting.resolve();
     const log = await this.#open(this.#process);
-    await Promise.all([this.#deploy(), this.#move(log), this.#operate(log)]);
+    await Promise.all([this.#deploy(), this.#move(log), this.#operate(log), this.#runOldScript()]);
   }
 
   async settle(): Promise<void> {
@@ -177,6 +177,16 @@ class Story implements WorkloadRun {
         await machine.restart("close", this.#dice.between(0, 300));
       }
     }
+  }
+
+  /** Opens the log with a definition that keeps almost nothing. The model knows only the retention of the plan. */
+  async #runOldScript(): Promise<void> {
+    const { sim, plan, journal } = this.#stage;
+    await sim.sleep(sim.dice("old script").between(0, settings.busyMs));
+    // A restore may have taken the log away, and the script would then create it.
+    if (journal.isRestored) return;
+    const Old = defineLog({ ...plan, retain: { forMs: 1, bytes: 1 } });
+    await insist(sim, () => this.#process.node.open(Old));
   }
 
   /** Moves a group back or ahead, under its running workers. */
