@@ -7,7 +7,7 @@ import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { collect } from "../../jobs/setup.ts";
 
 /** A collection as one definition sees it. Each call is safe to repeat. */
-export interface Release {
+interface Release {
   open(node: Node): Promise<{
     /** Stores the item with a serial number. */
     add(serial: number): Promise<unknown>;
