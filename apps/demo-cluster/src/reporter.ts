@@ -154,7 +154,7 @@ export class Reporter {
       audit: sumOf([...this.#consumers.values()].map((audit) => audit.figures)),
       ...(ledger === undefined ? {} : { ledger }),
       ...(latest === undefined ? {} : { latest }),
-      ...(this.#totals === undefined ? {} : { totals: stateOf(this.#totals) }),
+      ...(this.#totals?.when.ready().met ? { totals: stateOf(this.#totals) } : {}),
     };
   }
 

@@ -12,6 +12,8 @@ export interface Total {
 /** The number of readings in all summaries of each aggregator, with one entry per peer. */
 export const Totals = defineView("demo.totals", {
   from: SummaryLog,
+  // The log has a retention, so a node that joins late needs the checkpoint of the others.
+  version: 1,
   // The id of a recorded event begins with its producer.
   key: (_, { id }) => id?.split(":")[0],
   initial: (): Total => ({ windows: 0, readings: 0 }),

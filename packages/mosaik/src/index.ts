@@ -314,6 +314,7 @@ export {
   type ViewChange,
   type ViewConditions,
   type ViewDefinition,
+  type ViewEntries,
   type ViewOptions,
   type Views,
 } from "@mosaik/store/views";

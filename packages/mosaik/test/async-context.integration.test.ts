@@ -38,6 +38,7 @@ test("no callback runs in the context of a request, and each request keeps its o
   const Sales = defineStream<string>("sales");
   const Count = defineView("count", {
     from: Sales,
+    acceptPartial: true,
     initial: () => 0,
     reduce: (count) => count + Number(note("reducer")),
   });
@@ -102,6 +103,7 @@ test("no callback runs in the context of a request, and each request keeps its o
   expect(await Promise.all(tenants.map((name) => tenant.run(name, request, name)))).toEqual(
     tenants,
   );
+  await count.when.ready();
   await expect.poll(() => count.get()).toBe(tenants.length);
   await tenant.run("last", () => Promise.all([node.close(), other.close()]));
 

@@ -84,14 +84,16 @@ test("a node with a folder is the same one after a restart, with its collections
   await (await before.open(Prices)).set("nail", 3);
   const view = before.views.fold(Latest);
   await (await before.open(Changes)).append(4);
-  await expect.poll(() => view.get("price")).toBe(4);
+  await view.catchUp();
+  expect(view.get("price")).toBe(4);
   await before.close();
 
   const after = await start();
   expect(after.peer).toBe(before.peer);
   expect(await (await after.open(Prices)).get("nail")).toBe(3);
   const again = after.views.fold(Latest);
-  await expect.poll(() => again.get("price")).toBe(4);
+  await again.when.ready();
+  expect(again.get("price")).toBe(4);
   await after.close();
 });
 

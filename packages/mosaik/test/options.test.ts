@@ -31,7 +31,12 @@ const values = { schema: z.number() };
 const Numbers = defineStream<number>("numbers");
 const Other = defineStream<number>("other");
 const Double = defineFunction<number, number>("double");
-const sum = { from: Numbers, initial: () => 0, reduce: (total: number, n: number) => total + n };
+const sum = {
+  from: Numbers,
+  acceptPartial: true,
+  initial: () => 0,
+  reduce: (total: number, n: number) => total + n,
+} as const;
 const Sum = defineView("sum", sum);
 const OtherSum = defineView("other-sum", sum);
 const Counts = defineMap("counts", values);
@@ -302,7 +307,7 @@ describe("a rule of the wrong shape never means everyone", () => {
       await network.within(10_000, consumer.when.subscribed());
       await network.sleep(10_000);
 
-      expect(view.get()).toBeUndefined();
+      expect(view.unchecked.get()).toBeUndefined();
       expect(consumer.when.subscribed({ peers }).met).toBe(false);
       expect(reader.functions.when.available(Double, { peers }).met).toBe(false);
       expect(reader.discovery.when.discovered({ peers }).met).toBe(false);

@@ -66,6 +66,7 @@ it("consumers, filters, keys, late consumers and views of a stream see items nor
     const Prices = defineStream("prices", { schema: Price, partitionBy });
     const Total = defineView("total", {
       from: Prices,
+      acceptPartial: true,
       key: () => "all",
       initial: () => 0,
       reduce: (total, { price }) => total + price,

@@ -27,9 +27,9 @@ export {
 } from "./bytes.ts";
 export { abortable, Cleanup, isPromise, onAbort } from "./cleanup.ts";
 export { ClockSteps, every } from "./clock.ts";
-export { type Binary, isBinary, viewBytes } from "./codec/binary.ts";
+export { type Binary, binaryTypeOf, createBinary, isBinary, viewBytes } from "./codec/binary.ts";
 export { encodeBorrowed, keepBorrowed } from "./codec/borrowed.ts";
-export { codecDepthMax } from "./codec/codec.ts";
+export { builtInTypeOf, codecDepthMax, isPlainObject } from "./codec/codec.ts";
 export { parseJson } from "./codec/parse-json.ts";
 export { superjsonText, writeSuperjson } from "./codec/superjson.ts";
 export { Deadline, type DeadlineOptions, sleep, waitAtMost } from "./deadline.ts";

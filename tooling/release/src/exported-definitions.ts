@@ -38,6 +38,7 @@ export const Orders = defineEventLog("orders", numbers);
 export const Chat = defineTopic("chat", numbers);
 export const Total = defineView("total", {
   from: Sales,
+  acceptPartial: true,
   initial: () => 0,
   reduce: (total, { cents }) => total + cents,
 });

@@ -69,6 +69,7 @@ const Tick = defineStream("tick", {
 });
 const Ticks = defineView("ticks", {
   from: Tick,
+  acceptPartial: true,
   key: ({ from }) => from,
   initial: () => 0,
   reduce: (_, { number }) => number,

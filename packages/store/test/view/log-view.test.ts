@@ -1,17 +1,21 @@
+import { type Codec, jsonCodec } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineEventLog } from "../../src/work/event-log/index.ts";
-import { defineView } from "../../src/work/view/index.ts";
+import { defineView, type View } from "../../src/work/view/index.ts";
 import { inCluster } from "../cluster.ts";
 import { append, type NumberOptions, numbers, range, withLog } from "../event-log/setup.ts";
+import { collectWarnings } from "../warnings.ts";
 import { viewer } from "./setup.ts";
 
+type Needs = { readonly version?: number; readonly acceptPartial?: boolean };
+
 /** A view with the sums of the even and of the odd numbers, and the numbers that it has folded. */
-function sums(options: NumberOptions = {}, version = 1) {
+function sums(options: NumberOptions = {}, view: Needs = { version: 1 }) {
   const folded: number[] = [];
   const Sums = defineView("sums", {
     from: numbers(options),
-    version,
+    ...view,
     key: (value) => (value % 2 === 0 ? "even" : "odd"),
     initial: () => 0,
     reduce: (sum, value) => {
@@ -23,6 +27,13 @@ function sums(options: NumberOptions = {}, version = 1) {
 }
 
 const minute = { retain: { forMs: 60_000 } };
+const partial = { version: 2, acceptPartial: true };
+
+/** Expects that every way to read a view throws an error with this code. */
+function expectNoAnswers(view: View<unknown>, code: string): void {
+  for (const read of [() => view.get(), () => view.has(""), () => view.size, () => view.entries()])
+    expect(read).toThrow(expect.objectContaining({ code }));
+}
 
 test("a caller can wait for its own event, and for all events so far", () =>
   withLog({}, async (log, cluster) => {
@@ -67,9 +78,7 @@ test("a watcher whose loop begins late is told that entries have changed since i
     const view = (await viewer(cluster)).views.fold(sums().Sums);
     const changes = view.watch();
     await view.when.reaches((await log.append(1)).offset);
-    const first = changes.next();
-    await view.close();
-    expect((await first).value).toEqual({ changed: new Map(), isResync: true });
+    expect((await changes.next()).value).toEqual({ changed: new Map(), isResync: true });
   }));
 
 test("a view waits for data nodes that start later, and outlasts their outage", () =>
@@ -103,13 +112,13 @@ test("a new node continues from the checkpoint, even if the retention has remove
     expect([view.get("even"), view.missed, folded]).toEqual([30, 0, [10]]);
   }));
 
-test("a new version has its own checkpoint, and counts the events that are gone", () =>
+test("a new version that accepts partial answers has its own checkpoint, and counts the events that are gone", () =>
   withLog(minute, async (log, cluster) => {
     const node = await viewer(cluster);
     const old = node.views.fold(sums(minute).Sums);
     await append(log, range(0, 10));
     await cluster.sleep(70_000);
-    const view = node.views.fold(sums(minute, 2).Sums);
+    const view = node.views.fold(sums(minute, partial).Sums);
     await view.when.ready();
     await view.when.reaches((await log.append(10)).offset);
     expect([view.get("even"), view.missed, view.partial]).toEqual([10, 10, true]);
@@ -117,9 +126,13 @@ test("a new version has its own checkpoint, and counts the events that are gone"
     expect([old.get("even"), old.missed]).toEqual([30, 0]);
 
     await cluster.sleep(70_000);
-    const later = (await viewer(cluster)).views.fold(sums(minute, 2).Sums);
+    const later = (await viewer(cluster)).views.fold(sums(minute, partial).Sums);
     await later.when.ready();
     expect([later.get("even"), later.missed]).toEqual([10, 10]);
+
+    const strict = (await viewer(cluster)).views.fold(sums(minute, { version: 2 }).Sums);
+    await expect(strict.when.ready()).rejects.toMatchObject({ code: "EVENTS_MISSED" });
+    expectNoAnswers(strict, "EVENTS_MISSED");
   }));
 
 test("a view that the retention has overtaken takes the checkpoint of another node", () =>
@@ -156,26 +169,114 @@ test("a view begins again if its log is dropped, and does not use the former che
     expect([last.get("odd"), folded]).toEqual([4, []]);
   }));
 
-test("a view whose values would lose their class in a checkpoint saves none, and is equal on all nodes", () =>
+test("a view whose codec would change its values saves no checkpoint, and is equal on all nodes", () =>
   withLog({}, async (log, cluster) => {
-    class Money {
-      amount = 0;
-      get cents(): number {
-        return this.amount;
-      }
-    }
-    const Total = defineView("total", {
+    const Seen = defineView("seen", {
       from: numbers(),
-      initial: () => new Money(),
-      reduce: (total, value) => Object.assign(new Money(), { amount: total.cents + value }),
+      version: 1,
+      codec: jsonCodec as Codec<Date>,
+      initial: () => new Date(0),
+      reduce: (date, value) => new Date(date.getTime() + value),
     });
     await append(log, [1, 2]);
-    const first = (await viewer(cluster)).views.fold(Total);
+    const first = (await viewer(cluster)).views.fold(Seen);
     await cluster.sleep(25_000);
-    const second = (await viewer(cluster)).views.fold(Total);
+    const second = (await viewer(cluster)).views.fold(Seen);
     await append(log, [3]);
     await Promise.all([first.catchUp(), second.catchUp()]);
-    expect([first.get()?.cents, second.get()?.cents]).toEqual([6, 6]);
+    expect([first.get(), second.get()]).toEqual([new Date(6), new Date(6)]);
+  }));
+
+test("a view without a version stores nothing, so a changed reduce begins at the first event", () =>
+  withLog({}, async (log, cluster, writer) => {
+    const total = (reduce: (sum: number, value: number) => number) =>
+      defineView("total", { from: numbers(), initial: () => 0, reduce });
+    await append(log, [100, -30]);
+    const former = await viewer(cluster);
+    former.views.fold(total((sum, value) => sum + Math.abs(value)));
+    await cluster.sleep(25_000);
+    await former.close();
+    await log.append(-10);
+    const view = (await viewer(cluster)).views.fold(total((sum, value) => sum + value));
+    await view.catchUp();
+    expect(view.get()).toBe(60);
+    expect((await writer.data.list()).map(({ name }) => name)).toEqual(["events"]);
+  }));
+
+test("a view cannot be read before it is ready or after it is closed, except unchecked", () =>
+  withLog({}, async (log, cluster) => {
+    await append(log, [2]);
+    const view = (await viewer(cluster)).views.fold(sums({}, {}).Sums);
+    expectNoAnswers(view, "UNAVAILABLE");
+    expect(view.unchecked.size).toBe(0);
+    await view.when.ready();
+    await view.close();
+    expectNoAnswers(view, "CLOSED");
+    await expect(view.when.ready()).rejects.toMatchObject({ code: "CLOSED" });
+    expect([...view.unchecked.entries()]).toEqual([["even", 2]]);
+  }));
+
+test("a view can be read as soon as it has reached an offset or a watcher hears of it", () =>
+  withLog({}, async (log, cluster) => {
+    const Count = (name: string) =>
+      defineView(name, { from: numbers(), initial: () => 0, reduce: (count) => count + 1 });
+    // These need several pages.
+    const padded = range(0, 6_000).map((value) => ({ value, key: "k".repeat(200) }));
+    await log.appendMany(padded);
+    const { views } = await viewer(cluster);
+    const [waited, watched] = [views.fold(Count("waited")), views.fold(Count("watched"))];
+    const [count, change] = await Promise.all([
+      waited.when.reaches(0).then(() => waited.get()),
+      watched.watch().next(),
+    ]);
+    expect([count, change.value.changed.get("")]).toEqual([6_000, 6_000]);
+  }));
+
+test("a view that lags behind still answers", () =>
+  withLog({}, async (log, cluster) => {
+    const node = await viewer(cluster);
+    const view = node.views.fold(sums({}, {}).Sums);
+    await view.when.reaches((await log.append(2)).offset);
+    cluster.memory.partition([node.peer]);
+    await log.append(4);
+    await cluster.sleep(70_000);
+    expect(view.get("even")).toBe(2);
+  }));
+
+test("a view that the retention has overtaken stops if no checkpoint covers the gap", () =>
+  withLog(minute, async (log, cluster) => {
+    const node = await viewer(cluster);
+    const view = node.views.fold(sums(minute).Sums);
+    await view.when.reaches((await log.append(2)).offset);
+    cluster.memory.partition([node.peer]);
+    await append(log, [4, 6]);
+    await cluster.sleep(70_000);
+    cluster.memory.heal();
+    await expect(view.when.reaches(2)).rejects.toMatchObject({ data: { from: 1, to: 3 } });
+    expectNoAnswers(view, "EVENTS_MISSED");
+  }));
+
+test("a view of a log with a retention needs a version or acceptPartial, whatever the definition of the log says", () =>
+  withLog(minute, async (_, cluster) => {
+    expect(() => sums(minute, {})).toThrow('its log "events" has a retention');
+    const { views } = await viewer(cluster);
+    const view = views.fold(sums({}, {}).Sums);
+    await expect(view.when.ready()).rejects.toThrow("give the view a version");
+    expectNoAnswers(view, "INVALID_CONFIG");
+    await view.close();
+    await views.fold(sums({}, { acceptPartial: true }).Sums).when.ready();
+  }));
+
+test("a running view warns if its log is given a retention, and goes on while it is right", () =>
+  withLog({}, async (log, cluster) => {
+    const { warnings, log: logger } = collectWarnings();
+    const view = (await viewer(cluster, { log: logger })).views.fold(sums({}, {}).Sums);
+    await view.when.reaches((await log.append(2)).offset);
+    await log.configure(minute);
+    await cluster.sleep(130_000);
+    await view.when.reaches((await log.append(4)).offset);
+    expect(view.get("even")).toBe(6);
+    expect(warnings).toEqual([expect.stringContaining("will be refused when it is next folded")]);
   }));
 
 test.for([
@@ -200,7 +301,8 @@ test.for([
     await expect(view.when.reaches(2)).rejects.toMatchObject({ code });
     await expect(view.catchUp()).rejects.toMatchObject({ code });
     expect(await watching).toMatchObject({ code });
-    expect([view.get(), view.nextOffset, view.when.ready().met]).toEqual([1, 1, false]);
+    expectNoAnswers(view, code);
+    expect([view.unchecked.get(), view.nextOffset, view.when.ready().met]).toEqual([1, 1, false]);
     expect(node.status.value.problems).toMatchObject([{ name: "view.stopped" }]);
     await view.close();
     expect(node.status.value.problems).toEqual([]);
@@ -214,6 +316,7 @@ test(
     withLog({}, async (log, cluster, writer) => {
       const Lists = defineView("lists", {
         from: numbers(),
+        version: 1,
         key: (value) => `${value % 20}`,
         initial: (key) => ({ padding: "x".repeat(key === "0" ? 700_000 : 40_000), values: [-1] }),
         reduce: (entry, value) => {
@@ -246,7 +349,12 @@ test("a checkpoint that does not fit into the key space leaves nothing behind, a
     const log = await node.open(numbers());
     const padding = "x".repeat(1_000_000);
     const view = node.views.fold(
-      defineView("large", { from: numbers(), initial: () => "", reduce: (_, n) => n + padding }),
+      defineView("large", {
+        from: numbers(),
+        version: 1,
+        initial: () => "",
+        reduce: (_, n) => n + padding,
+      }),
     );
     await log.append(1);
     await cluster.sleep(5_000);

@@ -8,6 +8,7 @@ import { viewer } from "./setup.ts";
 const Amounts = defineStream("amounts", { schema: z.number() });
 const Total = defineView("total", {
   from: Amounts,
+  acceptPartial: true,
   initial: () => 0,
   reduce: (total, amount) => {
     if (amount < 0) throw new RangeError("a negative amount");
@@ -63,12 +64,12 @@ test("a state is not counted twice after a lost connection or a restart of its p
     await a.send(2);
     cluster.memory.heal();
     await cluster.sleep(60_000);
-    expect([view.get(), view.partial]).toEqual([103, false]);
+    expect([view.get(), view.missed]).toEqual([103, 0]);
 
     await b.restart();
     await b.send(200);
     await cluster.sleep(5_000);
-    expect([view.get(), view.partial, highest]).toEqual([303, false, 303]);
+    expect([view.get(), view.missed, highest]).toEqual([303, 0, 303]);
   }));
 
 test("a view keeps the last state while no producer runs, and a new node's state replaces it", () =>
@@ -81,10 +82,10 @@ test("a view keeps the last state while no producer runs, and a new node's state
     expect(view.get()).toBe(5);
     await withState(cluster, 6);
     await cluster.sleep(5_000);
-    expect([view.get(), view.partial]).toEqual([6, false]);
+    expect([view.get(), view.missed]).toEqual([6, 0]);
   }));
 
-test("a view is partial if a producer without a state has restarted unseen", () =>
+test("a view counts the items that it lacks of a producer without a state that has restarted unseen", () =>
   inCluster(async (cluster) => {
     const [source, node] = [await viewer(cluster), await viewer(cluster)];
     const start = () => source.streams.produce(Amounts, { recent: { items: 1 } });
@@ -100,4 +101,21 @@ test("a view is partial if a producer without a state has restarted unseen", () 
     cluster.memory.heal();
     await cluster.sleep(60_000);
     expect([view.get(), view.missed, view.partial]).toEqual([9, 2, true]);
+  }));
+
+test("a view of a live stream has to accept partial answers, and never claims to be complete", () =>
+  inCluster(async (cluster) => {
+    const options = { from: Amounts, initial: () => 0, reduce: () => 0 };
+    // @ts-expect-error the option is required
+    expect(() => defineView("total", options)).toThrow("needs acceptPartial: true");
+
+    const source = await viewer(cluster);
+    const first = source.streams.produce(Amounts, { recent: {} });
+    await first.send(100);
+    await first.close();
+    await source.streams.produce(Amounts, { recent: {} }).send(1);
+    const view = (await viewer(cluster)).views.fold(Total);
+    expect(() => view.get()).toThrow("is not ready");
+    await view.when.ready();
+    expect([view.get(), view.missed, view.partial]).toEqual([1, 0, true]);
   }));

@@ -35,7 +35,7 @@ import { counterKey, type Key, type Range } from "../../engine/table.ts";
 import { type EventPage, readEvents } from "../event-log/operations/log-operations.ts";
 import { checkpointBytesPerMs, checkpointIntervalMs, chunkBytes } from "./config.ts";
 import type { LogViewDefinition } from "./define-view.ts";
-import { type Entries, newEntries } from "./entries.ts";
+import { Entries } from "./entries.ts";
 
 /** How far a view has come in its log. */
 export interface ViewProgress {
@@ -80,20 +80,23 @@ const chunkKey = (id: number, at: number): Key => `c${counterKey(id)}${counterKe
 export class ViewCheckpoints<Value> {
   collection: CollectionRef;
   readonly #client: KeyspaceClient;
+  readonly #view: LogViewDefinition<unknown, Value>;
   readonly #log: CollectionRef;
   readonly #values: Values<Value>;
   readonly #wait: WaitOptions;
 
   constructor(
     client: KeyspaceClient,
-    view: Pick<LogViewDefinition<unknown, Value>, "name" | "version" | "codec">,
-    log: CollectionRef,
+    view: LogViewDefinition<unknown, Value>,
+    version: number,
     signal: AbortSignal,
   ) {
+    const log = view.from;
     // The data nodes compare the codec, and so refuse another format, or a view of another log that has the same name.
     const codec = `view-${digest("mosaik/view/1", log.name, view.codec.id).slice(0, 16)}`;
-    this.collection = { name: `view.${view.name}.v${view.version}`, kind: "map", codec };
+    this.collection = { name: `view.${view.name}.v${version}`, kind: "map", codec };
     this.#client = client;
+    this.#view = view;
     this.#log = log;
     this.#values = new Values(this.collection.name, undefined, view.codec);
     this.#wait = { signal };
@@ -114,7 +117,7 @@ export class ViewCheckpoints<Value> {
   }
 
   /** Replaces the checkpoint, unless that is at least as good. Returns false if it is not this node's turn. */
-  async save({ progress, entries }: Checkpoint<Value>): Promise<boolean> {
+  async save(progress: ViewProgress, entries: Iterable<[string, Value]>): Promise<boolean> {
     const { stored, head, first } = await this.#readHead();
     if (head !== undefined && first !== undefined && !isBetter(progress, head, first)) return true;
     const lifetime = Math.max(
@@ -158,7 +161,7 @@ export class ViewCheckpoints<Value> {
   }
 
   async #readEntries({ id, chunks }: Head): Promise<Entries<Value> | undefined> {
-    const entries = newEntries<Value>();
+    const entries = new Entries(this.#view);
     const parts: Uint8Array[] = [];
     for (let at = 0; at < chunks; at++) {
       const stored = await this.#run(call(this.collection, getValue, chunkKey(id, at)));
@@ -174,7 +177,7 @@ export class ViewCheckpoints<Value> {
 
   async #writeEntries(
     id: number,
-    entries: Entries<Value>,
+    entries: Iterable<[string, Value]>,
   ): Promise<Omit<Head, keyof ViewProgress | "id">> {
     const size = { chunks: 0, bytes: 0 };
     const batches = inBatches(this.#encode(entries), {
@@ -196,8 +199,8 @@ export class ViewCheckpoints<Value> {
     return size;
   }
 
-  *#encode(entries: Entries<Value>): Generator<[Key, Uint8Array]> {
-    for (const [key, value] of entries.entries()) {
+  *#encode(entries: Iterable<[string, Value]>): Generator<[Key, Uint8Array]> {
+    for (const [key, value] of entries) {
       const bytes = this.#values.encode(value, key);
       // A node that continued from a changed value would come to another result than this one.
       if (!looksTheSame(this.#values.decode(bytes), value)) {

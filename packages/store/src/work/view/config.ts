@@ -12,3 +12,6 @@ export const checkpointBytesPerMs = 100;
 
 /** The size of a chunk of a checkpoint, in bytes. A chunk is one write, and is encoded in one turn of the event loop. */
 export const chunkBytes: number = 128 * 1_024;
+
+/** How often a view that needs its whole log looks whether the log has been given a retention, in milliseconds. */
+export const retentionCheckMs = 60_000;

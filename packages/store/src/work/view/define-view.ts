@@ -6,6 +6,7 @@ import {
   type OptionNames,
 } from "@mosaik/primitives/internal";
 import type { StreamDefinition } from "@mosaik/streams";
+import type { Bounds } from "../../engine/bounds.ts";
 import type { EventLogDefinition } from "../event-log/define-event-log.ts";
 import type { EventInfo } from "../event-log/event-api.ts";
 import { viewNameLengthMax } from "./config.ts";
@@ -25,29 +26,38 @@ export interface ViewOptions<From, Event, Value, Info> {
    * Default: all events go into one entry, whose key is the empty string.
    */
   readonly key?: (event: Event, info: Info) => string | undefined;
-  /** Returns the value of an entry before its first event. */
+  /** Returns the value of an entry before its first event. Each entry gets its own copy of it. */
   readonly initial: (key: string) => Value;
   /**
    * Returns the value of an entry after an event, or `undefined` to remove the entry. The result
-   * must depend on nothing but the arguments.
+   * must depend on nothing but the arguments. It may change `value` in place, but nothing else.
    */
   readonly reduce: (value: Value, event: Event, info: Info) => Value | undefined;
   /**
-   * The version of the view, from 0 to 65,535. Each version has its own checkpoint, so increase it
-   * whenever `key`, `initial` or `reduce` produce different keys or values. Default: 1.
+   * Lets the nodes share a checkpoint of a view of an event log, from which a node that starts
+   * continues. Each version, from 0 to 65,535, has its own checkpoint, so **increase it whenever
+   * `key`, `initial` or `reduce` produce different keys or values**. Default: the view stores
+   * nothing, and each node folds the log from its first event.
    */
   readonly version?: number;
   /**
-   * The codec for the values in checkpoints. If it does not restore a value as it is, such as an
-   * instance of a class, the view logs a warning and saves no checkpoint. Default: superjson.
+   * If true, the view goes on answering although it lacks events, and counts them in `missed`.
+   * Default: false, so it stops with `EVENTS_MISSED`.
+   */
+  readonly acceptPartial?: boolean;
+  /**
+   * The codec for the values in checkpoints, and for copying values that contain instances of
+   * classes. If it does not restore a value as it is, the view logs a warning and saves no
+   * checkpoint, and a value that needs it to be copied cannot be read. Default: superjson.
    */
   readonly codec?: Codec<Value>;
 }
 
 /** Describes how to reduce events to one value per key. Created by {@link defineView}. */
 export interface ViewDefinition<From, Event, Value, Info>
-  extends Required<ViewOptions<From, Event, Value, Info>> {
+  extends Required<Omit<ViewOptions<From, Event, Value, Info>, "version">> {
   readonly name: string;
+  readonly version: number | undefined;
 }
 
 /** The definition of a view of an event log. */
@@ -72,6 +82,7 @@ const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
   initial: true,
   reduce: true,
   version: true,
+  acceptPartial: "boolean",
   codec: true,
 };
 
@@ -80,8 +91,8 @@ const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
  * nothing: pass it to {@link Views.fold}. The view is the same on every node at the same offset.
  *
  * @param name - The name that identifies the view in the network, 1 to 100 characters.
- * @throws `TypeError` if an option is unknown or missing, and `RangeError` if the name or the
- * version is out of range.
+ * @throws `TypeError` if an option is unknown or missing, or if the log has a retention and the view
+ * has neither a `version` nor `acceptPartial`. `RangeError` if the name or the version is out of range.
  * @example
  * ```ts
  * const LargestSale = defineView("largest-sale", {
@@ -101,10 +112,15 @@ export function defineView<Event, Value>(
 /**
  * Defines a view of a live stream, which needs no data node. The items of different producers are
  * folded in order of arrival, so nodes agree only if `reduce` does not depend on that order.
+ *
+ * It needs `acceptPartial: true`, because it cannot know what a producer has sent that has ended or
+ * cannot be reached. For an exact result, record the stream into an event log, and fold that.
  */
 export function defineView<Item, Value>(
   name: string,
-  options: ViewOptions<StreamDefinition<Item, never>, Item, Value, ItemOrigin>,
+  options: ViewOptions<StreamDefinition<Item, never>, Item, Value, ItemOrigin> & {
+    readonly acceptPartial: true;
+  },
 ): StreamViewDefinition<Item, Value>;
 export function defineView<From, Event, Value, Info>(
   name: string,
@@ -116,14 +132,49 @@ export function defineView<From, Event, Value, Info>(
       `the name of a view must be well-formed text of 1 to ${viewNameLengthMax} characters, got ${name.length}`,
     );
   }
-  const { from, key = () => "", initial, reduce, version = 1 } = options;
+  const { from, key = () => "", initial, reduce, version, acceptPartial = false } = options;
   const expected = "a definition made by defineEventLog() or defineStream()";
   checkType(`from of the view "${name}"`, expected, from, isEventLog(from) || isStream(from));
   for (const [option, value] of Object.entries({ key, initial, reduce }))
     checkType(`${option} of the view "${name}"`, "a function", value, typeof value === "function");
-  checkInteger("the version of a view", version, 0, 0xffff);
+  if (version !== undefined) checkInteger("the version of a view", version, 0, 0xffff);
   const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the result of `reduce` must fit it
-  return { name, from, version, key, initial, reduce, codec };
+  if (isStream(from) && !acceptPartial) {
+    throw new TypeError(
+      `the view "${name}" needs acceptPartial: true, because a view of a live stream cannot know whether it has all items; ` +
+        "for an exact result, record the stream into an event log, and fold that",
+    );
+  }
+  const source = from as { readonly name: string; readonly bounds?: Bounds }; // a log or a stream, as checked above
+  const view = { from: source, version, acceptPartial };
+  const refusal = retentionRefusal(view, source.bounds);
+  if (refusal !== undefined) throw new TypeError(`the view "${name}" is refused: ${refusal}`);
+  return { name, from, version, acceptPartial, key, initial, reduce, codec };
+}
+
+/** What decides whether a view can do with a log that has a retention. */
+type RetentionNeeds = Pick<
+  ViewDefinition<{ readonly name: string }, never, never, never>,
+  "from" | "version" | "acceptPartial"
+>;
+
+/** Whether a view can begin only while its log has all its events. */
+export function needsWholeLog({ version, acceptPartial }: RetentionNeeds): boolean {
+  return version === undefined && !acceptPartial;
+}
+
+/** Says why a view cannot be folded from a log with these bounds, or returns `undefined` if it can. */
+export function retentionRefusal(
+  view: RetentionNeeds,
+  bounds: Bounds | undefined,
+): string | undefined {
+  const removesEvents =
+    Number.isFinite(bounds?.["retain.forMs"]) || Number.isFinite(bounds?.["retain.bytes"]);
+  if (!removesEvents || !needsWholeLog(view)) return undefined;
+  return (
+    `its log "${view.from.name}" has a retention, so a node that starts later would lack the oldest events; ` +
+    "give the view a version, with which the nodes share a checkpoint, or acceptPartial: true"
+  );
 }
 
 /** Whether a value is the definition of an event log. */

@@ -6,7 +6,8 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const view = v.object({
   name: text,
-  version: count,
+  /** Absent for a view without checkpoints. */
+  version: v.optional(count),
   /** The name of its event log or stream. */
   from: text,
   ready: v.boolean(),

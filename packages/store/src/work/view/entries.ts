@@ -1,33 +1,125 @@
+import type { Codec } from "@mosaik/primitives";
 import { checkType, detached } from "@mosaik/primitives/internal";
-import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
+import { type KeyRange, SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { compareKeys } from "../../engine/table.ts";
-import type { ViewDefinition } from "./define-view.ts";
+import { copyOf } from "./copies.ts";
 
-/** The entries of a view, sorted by key. */
-export type Entries<Value> = SortedTree<string, Value>;
+/** The definition of a view of any source. It has methods, so that a `View<number>` is also a `View<unknown>`. */
+export interface AnyViewDefinition<Value> {
+  readonly name: string;
+  readonly codec: Codec<Value>;
+  key(event: unknown, info: unknown): string | undefined;
+  initial(key: string): Value;
+  reduce(value: Value, event: unknown, info: unknown): Value | undefined;
+}
 
-/** Creates the entries of an empty view. */
-export function newEntries<Value>(): Entries<Value> {
-  return new SortedTree<string, Value>(compareKeys);
+/** The value of one key. */
+interface Slot<Value> {
+  readonly value: Value;
+  /** How many snapshots had been taken when it was stored. Any later snapshot may still need it as it is. */
+  readonly snapshots: number;
+  /** The copy that all readers share, once somebody has read it and if it can be frozen. */
+  frozen?: Value;
 }
 
 /**
- * Runs the functions of a view for one event. It returns the entry as the event leaves it, or
- * `undefined` if the event is ignored.
- *
- * @throws What the functions throw.
+ * The entries of a view, sorted by key. Only `reduce` ever gets hold of a stored value, and may change it in place.
+ * Readers get copies, and `reduce` gets a copy of anything that others may have: an initial value, or a value that a
+ * snapshot contains.
  */
-export function reduceEvent<Event, Value, Info>(
-  { key: keyOf, initial, reduce }: ViewDefinition<unknown, Event, Value, Info>,
-  valueAt: (key: string) => Value | undefined,
-  event: Event,
-  info: Info,
-): { readonly key: string; readonly value: Value | undefined } | undefined {
-  return detached(() => {
-    const key = keyOf(event, info);
-    if (key === undefined) return undefined;
-    checkType("the result of key()", "a string or undefined", key, typeof key === "string");
-    const before = valueAt(key);
-    return { key, value: reduce(before === undefined ? initial(key) : before, event, info) };
-  });
+export class Entries<Value> {
+  readonly #definition: AnyViewDefinition<Value>;
+  readonly #slots = new SortedTree<string, Slot<Value>>(compareKeys);
+  #snapshots = 0;
+  /** A result of `initial`, by which a constant of the application is recognized if `reduce` returns it too. */
+  #initial: Value | undefined;
+
+  constructor(definition: AnyViewDefinition<Value>) {
+    this.#definition = definition;
+  }
+
+  get size(): number {
+    return this.#slots.size;
+  }
+
+  has(key: string): boolean {
+    return this.#slots.has(key);
+  }
+
+  /** Returns a value for a reader. @throws `INVALID_VALUE` if it cannot be copied. */
+  get(key: string): Value | undefined {
+    const slot = this.#slots.get(key);
+    return slot && this.#read(key, slot);
+  }
+
+  /** Iterates over the entries for a reader, as they are now. */
+  entries(range?: KeyRange<string>): IterableIterator<[string, Value]> {
+    return this.#snapshot(range, (key, slot) => this.#read(key, slot));
+  }
+
+  /** Iterates over the stored values themselves, as they are now. The caller must neither change nor keep them. */
+  stored(): IterableIterator<[string, Value]> {
+    return this.#snapshot(undefined, (_, slot) => slot.value);
+  }
+
+  /** Stores a value that nobody else has. */
+  set(key: string, value: Value): void {
+    this.#slots.set(key, { value, snapshots: this.#snapshots });
+  }
+
+  /**
+   * Runs the functions of the view for one event, and returns its key, or `undefined` if the event is ignored.
+   *
+   * @throws What the functions throw, and `INVALID_VALUE` for a value that cannot be copied.
+   */
+  fold(event: unknown, info: unknown): string | undefined {
+    const { key: keyOf, initial, reduce } = this.#definition;
+    return detached(() => {
+      const key = keyOf(event, info);
+      if (key === undefined) return undefined;
+      checkType("the result of key()", "a string or undefined", key, typeof key === "string");
+      const slot = this.#slots.get(key);
+      let before: Value;
+      if (slot?.snapshots === this.#snapshots) before = slot.value;
+      else before = this.#copy(key, slot === undefined ? initial(key) : slot.value);
+      const after = reduce(before, event, info);
+      if (after === undefined) this.#slots.delete(key);
+      else if (after === before || isPrimitive(after)) this.set(key, after);
+      else {
+        this.#initial ??= initial(key);
+        this.set(key, after === this.#initial ? this.#copy(key, after) : after);
+      }
+      return key;
+    });
+  }
+
+  #copy(key: string, value: Value): Value {
+    return isPrimitive(value) ? value : copyOf(this.#definition, key, value).value;
+  }
+
+  #read(key: string, slot: Slot<Value>): Value {
+    if (isPrimitive(slot.value)) return slot.value;
+    if (slot.frozen !== undefined) return slot.frozen;
+    const { value, freezable } = copyOf(this.#definition, key, slot.value);
+    PLANTED: if (globalThis.plantedBug === "view-shares-values" && !freezable) return slot.value;
+    if (freezable === undefined) return value;
+    for (const object of freezable) Object.freeze(object);
+    slot.frozen = value;
+    return value;
+  }
+
+  #snapshot(
+    range: KeyRange<string> | undefined,
+    valueOfSlot: (key: string, slot: Slot<Value>) => Value,
+  ): IterableIterator<[string, Value]> {
+    const slots = this.#slots.entries(range);
+    this.#snapshots++;
+    return (function* (): Generator<[string, Value]> {
+      for (const [key, slot] of slots) yield [key, valueOfSlot(key, slot)];
+    })();
+  }
+}
+
+function isPrimitive(value: unknown): boolean {
+  return value === null || (typeof value !== "object" && typeof value !== "function");
 }

@@ -15,5 +15,5 @@ export {
 } from "./define-view.ts";
 export type { LogView, LogViewConditions } from "./log-view.ts";
 export type { FoldOptions } from "./stream-view.ts";
-export type { View, ViewChange, ViewConditions } from "./view.ts";
+export type { View, ViewChange, ViewConditions, ViewEntries } from "./view.ts";
 export { type Views, views } from "./views.ts";

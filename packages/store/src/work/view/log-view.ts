@@ -1,26 +1,21 @@
 import { type Condition, isMosaikError, MosaikError } from "@mosaik/primitives";
-import {
-  checkInteger,
-  checkOptions,
-  copyValue,
-  sleep,
-  waitOptions,
-} from "@mosaik/primitives/internal";
+import { checkInteger, checkOptions, sleep, waitOptions } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import { getBounds } from "../../engine/bound-operations.ts";
 import { call } from "../../engine/operation.ts";
 import type { LoggedEvent } from "../event-log/event-api.ts";
 import { getLog } from "../event-log/operations/log-operations.ts";
 import { workerBackoff } from "../jobs/config.ts";
 import { thrownMessage } from "../jobs/failure.ts";
-import { pageAfter, ViewCheckpoints, type ViewProgress } from "./checkpoints.ts";
-import { checkpointIntervalMs } from "./config.ts";
-import type { LogViewDefinition } from "./define-view.ts";
-import { type Entries, newEntries, reduceEvent } from "./entries.ts";
+import { type Checkpoint, pageAfter, ViewCheckpoints, type ViewProgress } from "./checkpoints.ts";
+import { checkpointIntervalMs, retentionCheckMs } from "./config.ts";
+import { type LogViewDefinition, needsWholeLog, retentionRefusal } from "./define-view.ts";
+import { Entries } from "./entries.ts";
 import { View, type ViewConditions } from "./view.ts";
 
 /** The conditions of a view of an event log. */
 export interface LogViewConditions extends ViewConditions {
-  /** Met once the view has folded the event with this offset, such as an offset that `append` has returned. */
+  /** Met once the view is ready and has folded the event with this offset, such as an offset that `append` has returned. */
   reaches(offset: number, options?: WaitOptions): Condition;
 }
 
@@ -30,18 +25,21 @@ const beginning: ViewProgress = { nextOffset: 0, version: 0, missed: 0 };
  * A view of an event log. Its entries are the result of the events before {@link nextOffset}, so they
  * are the same on every node at the same offset, unless the view is `partial`.
  *
- * It never skips an event that the log has. It stops with the `error` `UNREADABLE_VALUE` at an event
- * that does not match the schema, and with `HANDLER_FAILED` at an event on which its functions throw.
+ * It never skips an event that the log has. Instead it stops, with one of these codes in its `error`:
+ *
+ * - `UNREADABLE_VALUE`: an event does not match the schema.
+ * - `HANDLER_FAILED`: its functions have thrown on an event.
+ * - `EVENTS_MISSED`: the retention has removed events that it needs, and it has no `acceptPartial`.
+ * - `INVALID_CONFIG`: its log has a retention, and it has neither a `version` nor `acceptPartial`.
  */
 export class LogView<Value> extends View<Value> {
   readonly #client: KeyspaceClient;
   readonly #definition: LogViewDefinition<unknown, Value>;
-  readonly #checkpoints: ViewCheckpoints<Value>;
+  /** `undefined` for a view without a version. */
+  readonly #checkpoints: ViewCheckpoints<Value> | undefined;
   #progress = beginning;
   /** How often the view has begun again, because its log was dropped or rolled back. */
   #resets = 0;
-  /** The entries that are being written to a checkpoint. */
-  #saving: Entries<Value> | undefined;
   #hasWarned = false;
 
   /** Use `node.views.fold` instead. */
@@ -50,15 +48,22 @@ export class LogView<Value> extends View<Value> {
     definition: LogViewDefinition<unknown, Value>,
     onClose: () => void,
   ) {
-    super(client.context, onClose);
+    super(client.context, definition, onClose);
     this.#client = client;
     this.#definition = definition;
-    this.#checkpoints = new ViewCheckpoints(client, definition, definition.from, this.ended);
-    // Both loops end by throwing when the view ends.
-    Promise.all([this.#keepFolding(), this.#keepSaving()]).catch((error: unknown) => {
-      if (this.ended.aborted) return;
+    const { version } = definition;
+    const checkpoints =
+      version === undefined
+        ? undefined
+        : new ViewCheckpoints(client, definition, version, this.ended);
+    this.#checkpoints = checkpoints;
+    const loops = [this.#keepFolding()];
+    if (checkpoints !== undefined) loops.push(this.#keepSaving(checkpoints));
+    if (needsWholeLog(definition)) loops.push(this.#watchRetention());
+    // The loops throw when the view ends.
+    Promise.all(loops).catch((error: unknown) => {
       const internal = () => new MosaikError("INTERNAL", thrownMessage(error), { cause: error });
-      this.stop(definition.name, isMosaikError(error) ? error : internal());
+      this.stop(isMosaikError(error) ? error : internal());
     });
   }
 
@@ -70,6 +75,11 @@ export class LogView<Value> extends View<Value> {
   /** The number of events that the retention had removed when the view needed them, and that no checkpoint covered. */
   override get missed(): number {
     return this.#progress.missed;
+  }
+
+  /** True if events are {@link missed}. The view may then differ from the same view on other nodes. */
+  override get partial(): boolean {
+    return this.missed > 0;
   }
 
   /**
@@ -84,7 +94,7 @@ export class LogView<Value> extends View<Value> {
    */
   override get when(): LogViewConditions {
     return {
-      ready: (options) => this.until(() => this.isReady, options),
+      ready: (options) => this.until(() => true, options),
       reaches: (offset, options) => {
         checkInteger("the offset of when.reaches()", offset, 0);
         return this.until(() => this.nextOffset > offset, options);
@@ -109,10 +119,7 @@ export class LogView<Value> extends View<Value> {
     const page = await pageAfter(this.#client, this.#definition.from, this.#progress, options);
     // Without a page, the view is about to begin again. It is then ready at an end that it reads after this call.
     const end = page?.next ?? Number.POSITIVE_INFINITY;
-    await this.until(
-      () => (this.#resets > resets ? this.isReady : this.nextOffset >= end),
-      options,
-    );
+    await this.until(() => this.#resets > resets || this.nextOffset >= end, options);
   }
 
   async #keepFolding(): Promise<void> {
@@ -130,9 +137,11 @@ export class LogView<Value> extends View<Value> {
           });
           this.#resets++;
           this.#progress = beginning;
-          this.replace(newEntries());
+          this.replace(new Entries(this.#definition));
           this.setReady(false);
         } else if (isMosaikError(error) && (error.retryable || error.code === "DATA_LOST")) {
+          // A view without events has nothing to forget, but it cannot see the log of the new key space either.
+          if (error.code === "DATA_LOST") this.setReady(false);
           await sleep(clock, workerBackoff.longestMs, this.ended);
         } else throw error;
       }
@@ -141,18 +150,39 @@ export class LogView<Value> extends View<Value> {
 
   /** Follows the log, from the checkpoint if that helps. It throws if the retention overtakes it. */
   async #fold(): Promise<void> {
-    const { from, name } = this.#definition;
+    const { from, name, acceptPartial } = this.#definition;
     const signal = this.ended;
     await this.#client.locate(from, { signal });
     // The log is read first, so a checkpoint that covers its removed events is found if there is one.
     const { output, point } = await this.#client.read(call(from, getLog, null), { signal });
     const { first, next } = output.head;
-    await this.#loadCheckpoint();
-    const gap = first - this.nextOffset;
+    // A view that is under way has the events that the retention removes, so it goes on for as long as it is right.
+    const isBeginning = this.nextOffset === 0 && needsWholeLog(this.#definition);
+    const refusal = isBeginning ? await this.#readRefusal() : undefined;
+    if (refusal !== undefined) throw new MosaikError("INVALID_CONFIG", refusal);
+    const checkpoint = await this.#loadCheckpoint();
+    const progress = checkpoint?.progress ?? this.#progress;
+    const gap = Math.max(0, first - progress.nextOffset);
+    const missed = progress.missed + gap;
+    let mustStop = missed > 0 && !acceptPartial;
+    PLANTED: if (globalThis.plantedBug === "view-ignores-gap") mustStop = false;
+    if (mustStop) {
+      const message =
+        `it lacks ${missed} events, which the retention of "${from.name}" has removed and no checkpoint covers; ` +
+        "give it acceptPartial: true if an answer without them will do";
+      const data = {
+        collection: from.name,
+        from: progress.missed > 0 ? 0 : progress.nextOffset,
+        to: first,
+      };
+      return this.stop(new MosaikError("EVENTS_MISSED", message, { data }));
+    }
+    if (checkpoint !== undefined) this.replace(checkpoint.entries);
+    this.#progress = progress;
     if (gap > 0) {
       const message = `the view "${name}" lacks ${gap} events, which the retention of "${from.name}" has removed`;
       this.#client.context.log.warn(message, { view: name, from: this.nextOffset, to: first });
-      this.#progress = { nextOffset: first, version: point.version, missed: this.missed + gap };
+      this.#progress = { nextOffset: first, version: point.version, missed };
     }
     const { nextOffset, version } = this.#progress;
     const start = nextOffset === 0 ? { offset: 0 } : { after: { offset: nextOffset - 1, version } };
@@ -165,53 +195,66 @@ export class LogView<Value> extends View<Value> {
 
   #foldEvent({ value, version, ...info }: LoggedEvent<unknown>): void {
     try {
-      const entry = reduceEvent(this.#definition, (key) => this.#valueToReduce(key), value, info);
-      if (entry !== undefined) this.put(entry.key, entry.value);
+      this.fold(value, info);
     } catch (cause) {
       const { offset } = info;
       const message = `its functions threw on the event with the offset ${offset}: ${thrownMessage(cause)}`;
-      throw new MosaikError("HANDLER_FAILED", message, { cause, data: { offset } });
+      const error = new MosaikError("HANDLER_FAILED", message, { cause, data: { offset } });
+      // `reduce` may have changed a value halfway, so nobody may read it while the error is on its way.
+      this.stop(error);
+      throw error;
     }
     this.#progress = { nextOffset: info.offset + 1, version, missed: this.missed };
   }
 
-  /** A `reduce` that changes its argument must not put later events into the checkpoint that is being written. */
-  #valueToReduce(key: string): Value | undefined {
-    const value = this.get(key);
-    return this.#saving?.get(key) === value ? (copyValue(value) as Value) : value; // a copy has the same type
-  }
-
-  async #loadCheckpoint(): Promise<void> {
-    const checkpoint = await this.#checkpoints.load(this.#progress).catch((error: unknown) => {
+  async #loadCheckpoint(): Promise<Checkpoint<Value> | undefined> {
+    const checkpoints = this.#checkpoints;
+    return checkpoints?.load(this.#progress).catch((error: unknown) => {
       if (this.ended.aborted || isTransient(error)) throw error;
-      return this.#warn("load", error);
+      return this.#warn("load", checkpoints, error);
     });
-    if (checkpoint === undefined) return;
-    this.#progress = checkpoint.progress;
-    this.replace(checkpoint.entries);
   }
 
-  async #keepSaving(): Promise<void> {
+  async #keepSaving(checkpoints: ViewCheckpoints<Value>): Promise<void> {
     for (let saved = beginning; ; ) {
-      await this.until(() => this.isReady && this.nextOffset > 0 && this.#progress !== saved, {
+      await this.until(() => this.nextOffset > 0 && this.#progress !== saved, {
         signal: this.ended,
       });
+      this.ended.throwIfAborted();
       const progress = this.#progress;
-      this.#saving = this.snapshot();
       try {
-        if (await this.#checkpoints.save({ progress, entries: this.#saving })) saved = progress;
+        if (await checkpoints.save(progress, this.snapshot())) saved = progress;
       } catch (error) {
-        if (!this.ended.aborted && !isTransient(error)) this.#warn("save", error);
+        if (!this.ended.aborted && !isTransient(error)) this.#warn("save", checkpoints, error);
       }
-      this.#saving = undefined;
       await sleep(this.#client.context.clock, checkpointIntervalMs, this.ended);
     }
   }
 
-  #warn(action: "load" | "save", error: unknown): undefined {
+  /** Judges the view by the retention that the log really has, which its definition need not state. */
+  async #readRefusal(): Promise<string | undefined> {
+    const reading = call(this.#definition.from, getBounds, null);
+    const stored = await this.#client.run(reading, { signal: this.ended });
+    return retentionRefusal(this.#definition, stored?.bounds);
+  }
+
+  /** Warns if the log is given a retention while the view runs, so that the next restart is not the first to tell. */
+  async #watchRetention(): Promise<void> {
+    const { clock, log } = this.#client.context;
+    const { name } = this.#definition;
+    for (;;) {
+      await sleep(clock, retentionCheckMs, this.ended);
+      const refusal = await this.#readRefusal().catch(() => undefined); // the loop that folds deals with errors
+      if (refusal === undefined) continue;
+      const message = `the view "${name}" is still right, but will be refused when it is next folded: ${refusal}`;
+      return log.warn(message, { view: name });
+    }
+  }
+
+  #warn(action: "load" | "save", checkpoints: ViewCheckpoints<Value>, error: unknown): undefined {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const { name } = this.#checkpoints.collection;
+    const { name } = checkpoints.collection;
     const message = `a view cannot ${action} its checkpoint "${name}"; it goes on folding its log`;
     this.#client.context.log.warn(message, { view: this.#definition.name, error });
   }

@@ -2,7 +2,7 @@ import type { PeerId } from "@mosaik/primitives";
 import type { ConsumeOptions, ConsumerFrom, Streams } from "@mosaik/streams";
 import type { ServiceContext } from "@mosaik/transport";
 import type { StreamViewDefinition } from "./define-view.ts";
-import { type Entries, newEntries, reduceEvent } from "./entries.ts";
+import { Entries } from "./entries.ts";
 import { View } from "./view.ts";
 
 /** Options of {@link Views.fold} for a view of a live stream. */
@@ -15,8 +15,6 @@ interface Pass<Value> {
   /** The producers whose initial state it has folded. */
   readonly withState: Set<PeerId>;
   missed: number;
-  /** True if a producer has restarted, and nobody can tell whether its last items arrived. */
-  isUncertain: boolean;
 }
 
 /**
@@ -27,6 +25,8 @@ interface Pass<Value> {
  * covers a producer that comes back with another identity.
  */
 export class StreamView<Value> extends View<Value> {
+  /** Nothing tells a consumer of the producers that have ended before it began, or that it cannot reach. */
+  override readonly partial = true;
   readonly #context: ServiceContext;
   readonly #consume: () => Pass<Value>["consumer"];
   readonly #definition: StreamViewDefinition<unknown, Value>;
@@ -41,7 +41,7 @@ export class StreamView<Value> extends View<Value> {
     options: FoldOptions,
     onClose: () => void,
   ) {
-    super(context, onClose);
+    super(context, definition, onClose);
     this.#context = context;
     this.#definition = definition;
     this.#consume = () => streams.consume(definition.from, { ...options, start: "initial-state" });
@@ -54,10 +54,6 @@ export class StreamView<Value> extends View<Value> {
     return this.#shown.missed;
   }
 
-  override get partial(): boolean {
-    return this.missed > 0 || this.#shown.isUncertain;
-  }
-
   override async close(): Promise<void> {
     await Promise.all([super.close(), this.#shown.consumer.close(), this.#next?.consumer.close()]);
   }
@@ -65,10 +61,9 @@ export class StreamView<Value> extends View<Value> {
   #startPass(): Pass<Value> {
     const pass: Pass<Value> = {
       consumer: this.#consume(),
-      entries: newEntries(),
+      entries: new Entries(this.#definition),
       withState: new Set(),
       missed: 0,
-      isUncertain: false,
     };
     void this.#read(pass);
     pass.consumer.when.caughtUp().then(
@@ -125,20 +120,14 @@ export class StreamView<Value> extends View<Value> {
 
   #countGap(pass: Pass<Value>, producer: PeerId, count: number | undefined): void {
     if (count !== undefined) pass.missed += count;
-    else if (!pass.withState.has(producer)) {
-      pass.isUncertain = true;
+    else if (!pass.withState.has(producer))
       pass.missed += pass.consumer.position.get(producer)?.sequence ?? 0; // those of the new run
-    }
   }
 
   #foldItem(pass: Pass<Value>, item: unknown, producer: PeerId): void {
-    const { entries } = pass;
     try {
-      const entry = reduceEvent(this.#definition, (key) => entries.get(key), item, { producer });
-      if (entry === undefined) return;
-      if (pass === this.#shown) this.put(entry.key, entry.value);
-      else if (entry.value === undefined) entries.delete(entry.key);
-      else entries.set(entry.key, entry.value);
+      if (pass === this.#shown) this.fold(item, { producer });
+      else pass.entries.fold(item, { producer });
     } catch (error) {
       // Unlike an event of a log, the item could not be folded later by a corrected release, so stopping would gain nothing.
       pass.missed++;

@@ -1,10 +1,10 @@
-import { type Condition, condition, type MosaikError, WatchSource } from "@mosaik/primitives";
+import { type Condition, condition, MosaikError, WatchSource } from "@mosaik/primitives";
 import { checkOptions, OncePerTurn, waitOptions } from "@mosaik/primitives/internal";
 import type { KeyRange } from "@mosaik/primitives/internal/sorted-tree";
 import type { ServiceContext } from "@mosaik/transport";
 import type { WaitOptions } from "../../client/client.ts";
 import { watchedKeysMax } from "./config.ts";
-import { type Entries, newEntries } from "./entries.ts";
+import { type AnyViewDefinition, Entries } from "./entries.ts";
 
 /** What {@link View.watch} yields: the changes since the previous iteration. */
 export interface ViewChange<Value> {
@@ -22,8 +22,23 @@ export interface ViewChange<Value> {
  * with `CLOSED` if it is closed, and with the reason of `signal` if that aborts.
  */
 export interface ViewConditions {
-  /** Met once the view has folded what its log, or the producers of its stream, had when it began. */
+  /**
+   * Met while the view can be read: once it has folded what its log, or the producers of its stream,
+   * had when it began. A view that begins again, because its log was dropped or restored, is not ready.
+   */
   ready(options?: WaitOptions): Condition;
+}
+
+/** The ways to read a view. A value is either deeply frozen or your own copy, so you cannot change the view through it. */
+export interface ViewEntries<Value> {
+  /** The number of entries. */
+  readonly size: number;
+  /** Returns the value of an entry, or `undefined` if there is no such entry. */
+  get(key?: string): Value | undefined;
+  /** Returns true if there is an entry with this key. */
+  has(key: string): boolean;
+  /** Iterates over the `[key, value]` pairs in a range, sorted by key. */
+  entries(range?: KeyRange<string>): IterableIterator<[string, Value]>;
 }
 
 /** The changes that one watcher has not seen yet. */
@@ -34,10 +49,15 @@ interface Unseen {
 
 /**
  * A materialized view, created by {@link Views.fold}. Its entries are in this node's memory, so you
- * read them synchronously. Do not change the values that it returns.
+ * read them synchronously.
+ *
+ * An answer may lag behind the log, but it is never wrong. Instead, {@link get}, {@link has},
+ * {@link size} and {@link entries} throw `UNAVAILABLE` until `when.ready()` is met, the view's
+ * {@link error} once it has stopped, and `CLOSED` once it is closed. {@link unchecked} answers even then.
  */
-export abstract class View<Value> {
-  #entries = newEntries<Value>();
+export abstract class View<Value> implements ViewEntries<Value> {
+  readonly #name: string;
+  #entries: Entries<Value>;
   /** Counts the changes of the entries. */
   #revision = 0;
   #isReady = false;
@@ -50,23 +70,44 @@ export abstract class View<Value> {
   readonly #context: ServiceContext;
   readonly #onClose: () => void;
 
-  constructor(context: ServiceContext, onClose: () => void) {
+  /**
+   * The entries as they are, even if the view is not ready, has stopped or is closed. **They may be
+   * incomplete or out of date**, so use them only where such an answer is better than none.
+   *
+   * @example
+   * ```ts
+   * const total = revenue.unchecked.get("Bonn") ?? 0;
+   * console.log(revenue.when.ready().met ? `${total}` : `${total} (out of date)`);
+   * ```
+   */
+  readonly unchecked: ViewEntries<Value>;
+
+  constructor(context: ServiceContext, definition: AnyViewDefinition<Value>, onClose: () => void) {
+    this.#name = definition.name;
+    this.#entries = new Entries(definition);
     this.#context = context;
     this.#onClose = onClose;
     this.#nextTurn = new OncePerTurn(context.clock, () => this.#turns.set(this.#turns.value + 1));
+    const current = () => this.#entries;
+    this.unchecked = {
+      get size() {
+        return current().size;
+      },
+      get: (key = "") => current().get(key),
+      has: (key) => current().has(key),
+      entries: (range) => current().entries(range),
+    };
   }
 
-  /** The number of events that the view lacks, because they were gone when it needed them. */
+  /** The number of events that the view is known to lack. It is 0 unless the view has `acceptPartial`. */
   abstract readonly missed: number;
 
-  /** True if events are {@link missed}. The view may then differ from the same view on other nodes. */
-  get partial(): boolean {
-    return this.missed > 0;
-  }
+  /** True unless the view is known to lack no event. It may then differ from the same view on other nodes. */
+  abstract readonly partial: boolean;
 
   /**
-   * Why the view has stopped, or `undefined` if it has not. A stopped view keeps its entries, but
-   * folds nothing more. The error is also logged, and is a problem in `node.status`.
+   * Why the view has stopped, or `undefined` if it has not. A stopped view folds nothing more, and
+   * reading it throws this error. The error is also logged, and is a problem in `node.status`.
    */
   get error(): MosaikError | undefined {
     return this.#stopped?.error;
@@ -74,20 +115,23 @@ export abstract class View<Value> {
 
   /** The number of entries. */
   get size(): number {
-    return this.#entries.size;
+    return this.#checked().size;
   }
 
   /**
-   * Returns the value of an entry, or `undefined` if there is no such entry.
+   * Returns the value of an entry, or `undefined` if there is no such entry. The value is deeply
+   * frozen. If it contains something that cannot be frozen, such as a `Map`, a `Set`, a `Date` or
+   * bytes, each call returns a new copy instead.
    *
    * @param key - Omit it for a view that was defined without `key`, which has a single entry.
+   * @throws `INVALID_VALUE` if the value contains an instance of a class that the `codec` does not restore.
    * @example
    * ```ts
    * console.log(revenue.get("Bonn")); // 30
    * ```
    */
   get(key = ""): Value | undefined {
-    return this.#entries.get(key);
+    return this.#checked().get(key);
   }
 
   /**
@@ -99,12 +143,12 @@ export abstract class View<Value> {
    * ```
    */
   has(key: string): boolean {
-    return this.#entries.has(key);
+    return this.#checked().has(key);
   }
 
   /**
-   * Iterates over the `[key, value]` pairs, sorted by key. Later events do not affect the iteration,
-   * unless `reduce` changes values in place.
+   * Iterates over the `[key, value]` pairs, sorted by key. Later events do not affect the iteration.
+   * The values are frozen or copied like those of {@link get}.
    *
    * @param range - Limits the iteration to a range of keys. Default: all entries.
    * @example
@@ -113,17 +157,31 @@ export abstract class View<Value> {
    * ```
    */
   entries(range?: KeyRange<string>): IterableIterator<[string, Value]> {
-    return this.#entries.entries(range);
+    return this.#checked().entries(range);
+  }
+
+  /** Returns the entries, if they are right. */
+  #checked(): Entries<Value> {
+    this.#throwIfEnded();
+    if (this.#isReady) return this.#entries;
+    const message = `the view "${this.#name}" is not ready, so its answer could be wrong; await view.when.ready() before you read it`;
+    throw new MosaikError("UNAVAILABLE", message, { data: { view: this.#name } });
+  }
+
+  #throwIfEnded(): void {
+    if (!this.ended.aborted) return;
+    const message = `the view "${this.#name}" is closed, so it is out of date; fold it again`;
+    throw this.error ?? new MosaikError("CLOSED", message, { data: { view: this.#name } });
   }
 
   /** Conditions that you can await, such as `await view.when.ready()`. */
   get when(): ViewConditions {
-    return { ready: (options) => this.until(() => this.#isReady, options) };
+    return { ready: (options) => this.until(() => true, options) };
   }
 
   /**
-   * Iterates over the changes from now on, in order. Changes are combined if your loop is slow. The
-   * loop ends when the view is closed or `signal` aborts.
+   * Iterates over the changes from now on, in order. Changes are combined if your loop is slow, and
+   * while the view is not ready. The loop ends when the view is closed or `signal` aborts.
    *
    * @throws The view's {@link error} if it stops.
    * @example
@@ -149,14 +207,15 @@ export abstract class View<Value> {
     this.#watchers.add(unseen);
     try {
       for await (const _ of this.#turns.changes(options)) {
+        if (this.error !== undefined) throw this.error;
+        if (this.ended.aborted) return;
         const { keys, isResync } = unseen;
-        if (keys.size > 0 || isResync) {
+        if (this.#isReady && (keys.size > 0 || isResync)) {
           const changed = new Map(isResync ? [] : [...keys].map((key) => [key, this.get(key)]));
           keys.clear();
           unseen.isResync = false;
           yield { changed, isResync };
         }
-        if (this.error !== undefined) throw this.error;
       }
     } finally {
       this.#watchers.delete(unseen);
@@ -191,15 +250,15 @@ export abstract class View<Value> {
     this.#changed();
   }
 
-  /** A copy of the entries, which costs nothing until they change. */
-  protected snapshot(): Entries<Value> {
-    return this.#entries.clone();
+  /** Iterates over the stored values as they are now, which costs nothing until they change. */
+  protected snapshot(): Iterable<[string, Value]> {
+    return this.#entries.stored();
   }
 
-  /** Sets an entry, or removes it if the value is `undefined`. */
-  protected put(key: string, value: Value | undefined): void {
-    if (value === undefined) this.#entries.delete(key);
-    else this.#entries.set(key, value);
+  /** Folds one event into the entries. @throws What the functions of the view throw. */
+  protected fold(event: unknown, info: unknown): void {
+    const key = this.#entries.fold(event, info);
+    if (key === undefined) return;
     this.#revision++;
     for (const unseen of this.#watchers) {
       if (unseen.keys.size < watchedKeysMax) unseen.keys.add(key);
@@ -220,23 +279,30 @@ export abstract class View<Value> {
     this.#nextTurn.schedule();
   }
 
+  /** A condition that is met while the view can be read and passes a test. */
   protected until(test: () => boolean, options: WaitOptions | undefined): Condition {
+    const isMet = (): boolean => !this.ended.aborted && this.#isReady && test();
     // Awaiting it must reject with the error, but reading `met` must not throw.
     const awaited = condition(
       this.#turns,
       () => {
-        if (this.error !== undefined) throw this.error;
-        return test();
+        this.#throwIfEnded();
+        return isMet();
       },
       options,
     );
-    const read = condition(this.#turns, () => this.error === undefined && test(), options);
+    const read = condition(this.#turns, isMet, options);
     const { then, catch: onFailed, finally: onSettled } = awaited;
     return Object.assign(read, { then, catch: onFailed, finally: onSettled });
   }
 
-  protected stop(view: string, error: MosaikError): void {
-    const message = `the view "${view}" has stopped and is out of date: ${error.message}`;
+  /** Stops the view for good, unless it has ended. Its readers get an error with the code and the data of the reason. */
+  protected stop(reason: MosaikError): void {
+    if (this.ended.aborted) return;
+    const view = this.#name;
+    const { code, detail, data, cause } = reason;
+    const message = `the view "${view}" has stopped, and gives no answers: ${reason.message}`;
+    const error = new MosaikError(code, message, { detail, data: { ...data, view }, cause });
     this.#context.log.error(message, { view, error });
     const problem = this.#context.diagnostics.addProblem("view.stopped", message, { view });
     this.#stopped = { error, problem };

@@ -51,10 +51,10 @@ export class Views implements Service {
   }
 
   /**
-   * Computes a view of an event log on this node, and keeps it up to date. It continues from the
-   * checkpoint that the nodes share in the key space, and outlasts outages of the data nodes.
+   * Computes a view of an event log on this node, and keeps it up to date. It begins with the first
+   * event, or with the shared checkpoint if it has a `version`, and outlasts outages of the data nodes.
    *
-   * @returns The view, which is incomplete until `when.ready()` is met.
+   * @returns The view, which cannot be read until `when.ready()` is met.
    * @throws `ALREADY_EXISTS` if this node already folds the view, and `CLOSED` if the node is closed.
    * @example
    * ```ts
@@ -96,7 +96,8 @@ export class Views implements Service {
     const view: View<unknown> = isOfLog(definition)
       ? new LogView(this.#client, definition, onClose)
       : new StreamView(this.#context, this.#streams, definition, options, onClose);
-    this.#folded.set(id, { view, identity: { name, version, from: from.name } });
+    const identity = { name, ...(version !== undefined && { version }), from: from.name };
+    this.#folded.set(id, { view, identity });
     return view;
   }
 
@@ -117,7 +118,7 @@ function report({ view, identity }: Folded): ReportedView {
   return {
     ...identity,
     ready: view.when.ready().met,
-    entries: view.size,
+    entries: view.unchecked.size,
     missed: view.missed,
     ...(view instanceof LogView && { nextOffset: view.nextOffset }),
     ...(view.error && { error: view.error.code }),

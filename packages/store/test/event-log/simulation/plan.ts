@@ -44,6 +44,10 @@ export interface Plan {
   readonly releases: readonly [Release, ...Release[]];
 }
 
+/** Whether the log of a seed removes events. */
+export const hasRetention = ({ retain }: Plan): boolean =>
+  (retain.forMs ?? retain.bytes) !== undefined;
+
 /** The settings that all seeds share, in milliseconds unless they are counts. */
 export const settings = {
   /** For this long, events are appended, releases are deployed and faults begin. */

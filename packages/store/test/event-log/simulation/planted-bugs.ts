@@ -1,7 +1,5 @@
 import type { PlantedBug } from "@mosaik/simulator";
-import type { Plan } from "./plan.ts";
-
-const hasRetention = ({ retain }: Plan): boolean => (retain.forMs ?? retain.bytes) !== undefined;
+import { hasRetention, type Plan } from "./plan.ts";
 
 /** Bugs that the models of event logs must find. */
 export const plantedBugs: readonly PlantedBug<Plan>[] = [
@@ -26,5 +24,16 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "loan-holds-no-key",
     bug: "the first run of an event does not hold its key",
     seed: 2,
+  },
+  {
+    name: "view-ignores-gap",
+    bug: "a view that accepts no partial answers goes on after it has missed events",
+    needs: hasRetention,
+    seed: 2,
+  },
+  {
+    name: "view-shares-values",
+    bug: "a view hands out the values that it cannot freeze, instead of copies",
+    seed: 1,
   },
 ];

@@ -1,0 +1,128 @@
+/**
+ * Copies of the values of a view. `copyValue` would not do: it shares bytes and instances with the original, and it turns
+ * two references to one object into two objects, on which a `reduce` that works in place would have another result.
+ *
+ * @module
+ */
+
+import { type Codec, MosaikError } from "@mosaik/primitives";
+import {
+  binaryTypeOf,
+  builtInTypeOf,
+  createBinary,
+  isBinary,
+  isPlainObject,
+  looksTheSame,
+  viewBytes,
+} from "@mosaik/primitives/internal";
+import { decodeValue, encodeValue } from "../../engine/encoding/value-format.ts";
+
+/** A value that shares nothing with its original. */
+export interface Copy<Value> {
+  readonly value: Value;
+  /** All objects in it, if each is a plain object or an array. `Object.freeze` protects nothing else. */
+  readonly freezable: Iterable<object> | undefined;
+}
+
+/**
+ * Copies the value of an entry. Only the codec can know how to copy an instance of a class.
+ *
+ * @throws `INVALID_VALUE` if the value cannot be copied.
+ */
+export function copyOf<Value>(
+  view: { readonly name: string; readonly codec: Codec<Value> },
+  key: string,
+  value: Value,
+): Copy<Value> {
+  const copier = new DataCopier();
+  const copy = copier.copy(value) as Value; // a copy has the same type
+  if (copier.found === "freezable") return { value: copy, freezable: copier.copies.values() };
+  if (copier.found === "data") return { value: copy, freezable: undefined };
+  let cause: unknown;
+  try {
+    // A codec would turn a getter into a field, which looks the same until the next event.
+    const decoded = copier.hasAccessor ? undefined : roundTrip(view.codec, value);
+    if (decoded !== undefined && looksTheSame(decoded, value))
+      return { value: decoded, freezable: undefined };
+  } catch (error) {
+    cause = error;
+  }
+  const message =
+    `the value of "${key}" in the view "${view.name}" cannot be copied, because it contains a function, a getter or ` +
+    "an instance of a class; use plain data, or give the view a codec that knows the class";
+  throw new MosaikError("INVALID_VALUE", message, { cause, data: { view: view.name, key } });
+}
+
+function roundTrip<Value>(codec: Codec<Value>, value: Value): Value {
+  const decoded = decodeValue(codec, encodeValue(codec, value));
+  if (!decoded.ok) throw decoded.error;
+  return decoded.value as Value; // the output of the codec
+}
+
+/** Copies primitives, plain objects, arrays, dates, maps, sets and bytes, and notes what else it finds. */
+class DataCopier {
+  /** The copy of each object, by its original. */
+  readonly copies = new Map<object, object>();
+  found: "freezable" | "data" | "other" = "freezable";
+  hasAccessor = false;
+
+  copy(value: unknown): unknown {
+    if (typeof value === "function") this.found = "other";
+    if (typeof value !== "object" || value === null) return value;
+    const known = this.copies.get(value);
+    if (known !== undefined) return known;
+    if (isPlainObject(value)) return this.#copyFields(value);
+    // The prototype of a built-in type inherits from `Object.prototype` of its realm, and that of a subclass does not.
+    const isBuiltIn = isPlainObject(Object.getPrototypeOf(value));
+    if (isBuiltIn && Array.isArray(value)) {
+      const copy = this.#remember(value, value.slice());
+      for (const [at, item] of value.entries()) if (item !== undefined) copy[at] = this.copy(item);
+      return copy;
+    }
+    if (this.found === "freezable") this.found = "data";
+    if (isBinary(value)) {
+      const { buffer } = new Uint8Array(viewBytes(value));
+      const copy = createBinary(binaryTypeOf(value), buffer);
+      if (copy !== undefined) return this.#remember(value, copy);
+    }
+    // The casts are to the types that the cases name.
+    switch (isBuiltIn && builtInTypeOf(value)) {
+      case "Date":
+        return this.#remember(value, new Date((value as Date).getTime()));
+      case "Set": {
+        const copy = this.#remember(value, new Set<unknown>());
+        for (const item of value as Set<unknown>) copy.add(this.copy(item));
+        return copy;
+      }
+      case "Map": {
+        const copy = this.#remember(value, new Map<unknown, unknown>());
+        for (const [key, item] of value as Map<unknown, unknown>)
+          copy.set(this.copy(key), this.copy(item));
+        return copy;
+      }
+      default:
+        this.found = "other";
+        return value;
+    }
+  }
+
+  #copyFields(value: Record<string, unknown>): object {
+    const isDictionary = Object.getPrototypeOf(value) === null;
+    const fields = isDictionary ? Object.assign(Object.create(null), value) : { ...value };
+    const copy: Record<PropertyKey, unknown> = this.#remember(value, fields);
+    for (const key of Reflect.ownKeys(copy)) {
+      if (Object.getOwnPropertyDescriptor(value, key)?.get === undefined)
+        copy[key] = this.copy(copy[key]);
+      else {
+        this.found = "other";
+        this.hasAccessor = true;
+      }
+    }
+    return copy;
+  }
+
+  #remember<Copied extends object>(original: object, copy: Copied): Copied {
+    this.copies.set(original, copy);
+    return copy;
+  }
+}
