@@ -90,6 +90,7 @@ export { readSettings, type Setting } from "./server/tools/settings.ts";
 export { type ValueText, valueText } from "./server/tools/text.ts";
 export { parseGroupName } from "./work/event-log/group-names.ts";
 export type { ConsumerGroupReport } from "./work/event-log/operations/group-report.ts";
+export { predictingLog } from "./work/event-log/predicting-log.ts";
 export { type ErrorChain, errorTitles, parseErrorChain } from "./work/jobs/error-chain.ts";
 export { queueMetrics } from "./work/jobs/metrics.ts";
 export { jobStates } from "./work/jobs/queue/operations/job-record.ts";

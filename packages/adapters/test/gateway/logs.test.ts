@@ -26,7 +26,10 @@ test("events are appended with ids and keys, and read in pages", async () => {
   const json = { value: 7, id: "a", key: "k" };
   expect((await send(`POST ${path}`, { json })).body).toEqual({ offset: 0, isNew: true });
   expect((await send(`POST ${path}`, { json })).body).toEqual({ offset: 0, isNew: false });
-  expect((await send(`POST ${path}`, { json: [json, ...eventsOf(8, 9)] })).status).toBe(204);
+  const list = [json, { value: 8 }, { value: 9, id: "b" }, { value: 9, id: "b" }];
+  expect((await send(`POST ${path}`, { json: list })).body).toEqual(
+    [false, true, true, false].map((isNew) => ({ isNew })),
+  );
 
   const { body: first } = await send(`GET ${path}?limit=1`);
   expect(first.events).toEqual([{ ...json, offset: 0, atMs: expect.any(Number) }]);
@@ -47,9 +50,21 @@ test("a list is appended whole or not at all, and once for its idempotency key",
   expect(tooMany.status).toBe(400);
 
   const keyed = { json: eventsOf(...Array(1_000).fill(1)), headers: { "idempotency-key": "k" } };
-  expect((await send(`POST ${path}`, keyed)).status).toBe(204);
+  expect((await send(`POST ${path}`, keyed)).body).toEqual(Array(1_000).fill({ isNew: true }));
   expect((await send(`POST ${path}`, keyed)).headers.get("idempotent-replayed")).toBe("true");
   expect((await (await node.open(Numbers)).status()).nextOffset).toBe(1_000);
+});
+
+test("of concurrent requests with one id only one is told that it is new, also when they are repeated", async () => {
+  await using node = await createTestNode();
+  const { send } = connect(node, { logs });
+  const post = async (key: string) => {
+    const request = { json: { value: 1, id: "a" }, headers: { "idempotency-key": key } };
+    return (await send(`POST ${path}`, request)).body;
+  };
+  const outcomes = await Promise.all(["k", "l", "m"].map(post));
+  expect(outcomes.map(({ isNew }) => isNew).sort()).toEqual([false, false, true]);
+  expect(await Promise.all(["k", "l", "m"].map(post))).toEqual(outcomes);
 });
 
 test("a client resumes exactly at another gateway, even before its first event", async () => {

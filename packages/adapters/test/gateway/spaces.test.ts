@@ -26,7 +26,7 @@ test("a repeated write is answered from its record after its target has moved", 
   expect(first).toEqual([
     [202, { id: expect.any(String), isNew: true }, false],
     [204, "", false],
-    [204, "", false],
+    [200, { isNew: true }, false],
   ]);
   await (await node.open(Stock)).set("nail", 2);
 

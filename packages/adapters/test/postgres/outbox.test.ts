@@ -1,7 +1,7 @@
 /** @module-tag slow */
 
 import { PGlite } from "@electric-sql/pglite";
-import { silentLogger } from "@mosaik/primitives";
+import { createLogger, silentLogger } from "@mosaik/primitives";
 import { defineEventLog, defineMap, defineQueue, jsonCodec } from "mosaik";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
@@ -70,6 +70,27 @@ describe("adding in a transaction", () => {
     expect((await mails.counts()).waiting).toBe(1);
     expect(await eventsOf(node)).toEqual(["paid"]);
     expect(await rowsLeft()).toEqual([]);
+  });
+
+  it("lets the relay warn of an id that is repeated with another value", async () => {
+    const logged: string[] = [];
+    await using node = await createTestNode({
+      log: createLogger((_, __, text) => void logged.push(text)),
+    });
+    const outbox = createOutbox(node);
+    outbox.relay(db);
+    await db.transaction(async (tx) => {
+      for (const type of ["created", "paid"]) {
+        await outbox.append(tx, Orders, type, { id: "A-7" });
+        await outbox.add(tx, Mails, type, { id: "A-7" });
+      }
+    });
+    await node.advance(2_000);
+    expect(await eventsOf(node)).toEqual(["created"]);
+    expect(logged.filter((text) => text.includes('with the id "A-7"')).sort()).toEqual([
+      expect.stringMatching(/^a job was left out/),
+      expect.stringMatching(/^an event was left out/),
+    ]);
   });
 
   it("gives a job its options, and counts its delay from the call", async () => {

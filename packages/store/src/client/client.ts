@@ -32,6 +32,7 @@ import {
 import { SpaceClient, type SpaceRead } from "./space-client.ts";
 import type { ChangeListener, SubscribeOptions } from "./subscriptions.ts";
 import { Usage } from "./usage.ts";
+import { logWarnings } from "./write-warnings.ts";
 
 export type { WaitOptions };
 
@@ -358,6 +359,7 @@ export class KeyspaceClient implements Executor {
     const answer = await (signal === undefined ? outcome : abortable(outcome, signal));
     const written = decodeWriteOutcome(answer, calls);
     this.usage.wrote(calls);
+    logWarnings(this.context.log, calls, written.outputs);
     return written;
   }
 

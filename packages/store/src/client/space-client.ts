@@ -49,6 +49,7 @@ import {
 } from "./subscriptions.ts";
 import type { Usage } from "./usage.ts";
 import { WriteSession } from "./write-session.ts";
+import { logWarnings } from "./write-warnings.ts";
 
 /** The result of a read, with the space that has made it. */
 export interface SpaceRead<Output> extends ReadResult<Output> {
@@ -384,6 +385,7 @@ export class SpaceClient {
     const bytes = encodeCheckedWrite(calls);
     const written = decodeWriteOutcome(await this.#request(session, bytes, signal), calls);
     this.#host.usage.wrote(calls);
+    logWarnings(this.context.log, calls, written.outputs);
     return written;
   }
 

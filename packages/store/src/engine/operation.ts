@@ -215,6 +215,12 @@ export interface ReadOperation<Input, Output> extends OperationBase<Input, Outpu
   run(table: ReadonlyTable, input: Input, context: ReadContext, collection: CollectionRef): Output;
 }
 
+/** A warning about a write that was applied. */
+export interface WriteWarning {
+  readonly message: string;
+  readonly facts: Readonly<Record<string, unknown>>;
+}
+
 /** An operation that every data node runs at the same position of the log. */
 export interface WriteOperation<Input, Output> extends OperationBase<Input, Output> {
   readonly access: "write";
@@ -223,6 +229,8 @@ export interface WriteOperation<Input, Output> extends OperationBase<Input, Outp
   countAdded?(input: Input): number;
   /** The key of the counter that a call adds to. A transaction that keeps conflicting on that key names the remedy. */
   incrementedKey?(input: Input): Key;
+  /** What the client has to log about an output. Its caller may never see that, as in a transaction. */
+  warning?(input: Input, output: Output): WriteWarning | undefined;
   /**
    * Changes the table and returns the output. It must be deterministic. If it throws, the whole
    * write is undone.
@@ -256,7 +264,7 @@ export function defineWrite<Input, Output>(
   },
 ): WriteOperation<Input, Output> {
   const { name, needs, input, output, run, allowance = "quota" } = declaration;
-  const { countAdded, incrementedKey } = declaration;
+  const { countAdded, incrementedKey, warning } = declaration;
   return {
     name,
     access: "write",
@@ -267,6 +275,7 @@ export function defineWrite<Input, Output>(
     allowance,
     ...(countAdded && { countAdded }),
     ...(incrementedKey && { incrementedKey }),
+    ...(warning && { warning }),
   };
 }
 

@@ -33,8 +33,8 @@ describe("appending", () => {
       const events = ["b", "a", "b", "c"].map((id, at) => ({ id, value: at + 1 }));
       expect(await log.appendMany(events)).toEqual([
         { offset: 1, isNew: true },
-        { offset: 0, isNew: false },
-        { offset: 1, isNew: false },
+        { offset: 0, isNew: false, hasOtherValue: true },
+        { offset: 1, isNew: false, hasOtherValue: true },
         { offset: 2, isNew: true },
       ]);
       await cluster.sleep(61_000);

@@ -1,6 +1,6 @@
 import { parseJson } from "@mosaik/primitives/internal";
 import type { EventLogDefinition } from "@mosaik/store/event-log";
-import { queueLimits } from "@mosaik/store/internal";
+import { predictingLog, queueLimits } from "@mosaik/store/internal";
 import * as v from "valibot";
 import { batchEventsMax, pageEntries, pageLengthMax } from "../config.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";
@@ -32,6 +32,19 @@ const NewEvent = v.strictObject({
   key: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(keyLength))),
 });
 
+const outcome: JsonSchema = {
+  type: "object",
+  properties: {
+    isNew: { type: "boolean", description: "False for a duplicate, which was not appended." },
+    offset: {
+      type: "integer",
+      description:
+        "The offset of the event, or of the original of a duplicate. Only a single event without an Idempotency-Key gets it.",
+    },
+  },
+  required: ["isNew"],
+};
+
 const startPattern = `^(first|latest|[0-9]{1,15}|${positionPattern})$`;
 const start: Parameter = {
   name: "start",
@@ -58,6 +71,7 @@ export function logRoutes(context: RouteContext, definition: EventLogDefinition<
   const { name, schemas } = definition;
   const open = openLazily(node, definition);
   const writeOnce = idempotency.writesTo(definition);
+  const inTransaction = predictingLog(definition);
   const input = new InputShape(components, `logs.${name}.input`, schemas?.value);
   const newEvent = components.addJson(`logs.${name}.newEvent`, newEventSchema(input.json));
   const event = components.addJson(
@@ -97,19 +111,9 @@ export function logRoutes(context: RouteContext, definition: EventLogDefinition<
     },
     responses: {
       200: {
-        description: "The event is stored, or it is a duplicate of the event with this offset.",
-        json: {
-          type: "object",
-          properties: {
-            offset: { type: "integer" },
-            isNew: { type: "boolean", description: "False for a duplicate." },
-          },
-          required: ["offset", "isNew"],
-        },
-      },
-      204: {
         description:
-          "The answer to an array, and to a request with an Idempotency-Key: all events are stored, except for duplicates.",
+          "All events are stored, except for duplicates. An array gets an outcome for each event.",
+        json: { anyOf: [outcome, { type: "array", items: outcome }] },
       },
     },
     async answer(request) {
@@ -129,8 +133,10 @@ export function logRoutes(context: RouteContext, definition: EventLogDefinition<
         : [readEvent(body, [])];
       // `appendMany` could fail halfway, although a problem may say that the request had no effect.
       return writeOnce(keyed, signal, async (tx) => {
-        for (const { value, options } of events) await tx.open(definition).append(value, options);
-        return { status: 204, headers: {} };
+        const outcomes = await tx
+          .open(inTransaction)
+          .appendMany(events.map(({ value, options }) => ({ value, ...options })));
+        return jsonReply(200, Array.isArray(body) ? outcomes : outcomes[0]);
       });
     },
   };

@@ -25,11 +25,12 @@ export async function appendEvent(
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "act");
     const opened = await openLog(session, log);
-    const { offset, isNew } = await opened.append(event, { id, key, signal: session.deadline });
+    const appended = await opened.append(event, { id, key, signal: session.deadline });
+    const { offset, isNew, hasOtherValue } = appended;
     const text = isNew
       ? `appended the event at the offset ${offset}`
-      : `the event '${id}' is at the offset ${offset} already, so nothing was appended`;
-    printer.one({ log, offset, isNew }, () => [[{ text }]]);
+      : `the event '${id}' is at the offset ${offset} already${hasOtherValue ? ", with another value" : ""}, so nothing was appended`;
+    printer.one({ log, ...appended }, () => [[{ text }]]);
   });
 }
 

@@ -31,7 +31,7 @@ export interface TransactionEventLog<Input> {
   /**
    * Appends an event if, and only if, the transaction commits. Its offset is chosen at the commit,
    * so appending never causes a conflict. If the event is a duplicate, the transaction commits
-   * without it.
+   * without it, and logs a warning if its value differs from the original's.
    *
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `TypeError` or `RangeError` for a
    * bad option.

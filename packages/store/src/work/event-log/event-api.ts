@@ -33,7 +33,7 @@ export interface EventLogSettings {
 export interface EventOptions {
   /**
    * Makes the append safe to repeat: for the log's `duplicateWindowMs`, another event with this id
-   * is not appended. It has 1 to 256 characters.
+   * is not appended. If its value differs, the node also logs a warning. It has 1 to 256 characters.
    */
   readonly id?: string | undefined;
   /**

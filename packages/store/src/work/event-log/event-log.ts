@@ -58,6 +58,7 @@ export class EventLog<Value, Input = Value> {
    * Appends an event, and resolves once a majority of the data nodes has stored it. The appends of
    * one node get their offsets in the order of the calls, even if they are not awaited.
    *
+   * @returns Its `offset`, and `isNew`, which is false if its `id` was taken, so that nothing was appended.
    * @throws `INVALID_VALUE` if the event does not match the schema, `TOO_LARGE` if it exceeds
    * 500 KiB, and `QUOTA_EXCEEDED` if the key space is full.
    * @throws `UNKNOWN_OUTCOME` if it may or may not have been appended. With an `id`, it is safe to

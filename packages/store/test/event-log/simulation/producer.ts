@@ -32,8 +32,8 @@ export class Producer {
     const { sim, journal } = this.#stage;
     const { dice, clock, machine } = this.#process;
     const calls: Promise<void>[] = [];
-    const send = (events: EventFacts[]) =>
-      calls.push(inProcess(this.#process, () => this.#insist(events)));
+    const send = (events: EventFacts[], hasOtherValue = false) =>
+      calls.push(inProcess(this.#process, () => this.#insist(events, hasOtherValue)));
     const repeatable = () =>
       journal.events.filter(({ id, process }) => id !== undefined && process.machine === machine);
     // Like an outbox, it repeats what the processes before it have left in doubt.
@@ -46,7 +46,10 @@ export class Producer {
         const isBulky = !isInTransaction && count > 8 && count < 12 && dice.chance(0.3);
         send(Array.from({ length: count }, () => this.#invent(isInTransaction, isBulky)));
       }
-      if (dice.chance(0.2)) for (const event of dice.sample(repeatable(), 1)) send([event]);
+      // An event that is certainly there may be repeated with another value.
+      if (dice.chance(0.2))
+        for (const event of dice.sample(repeatable(), 1))
+          send([event], event.confirmedAt !== undefined && event.serial % 2 === 0);
       await sleep(clock, dice.between(0, 700));
     }
     await Promise.all(calls);
@@ -89,14 +92,14 @@ export class Producer {
   }
 
   /** Sends events, and repeats those that have ids until they are confirmed. */
-  async #insist(events: readonly EventFacts[]): Promise<void> {
+  async #insist(events: readonly EventFacts[], hasOtherValue = false): Promise<void> {
     const { sim, journal } = this.#stage;
     const { machine, clock } = this.#process;
     const what = `the events ${events.map(({ serial }) => serial)}`;
     sim.trace(`${machine.name} appends ${what}`);
     for (const event of events) event.calls++;
     try {
-      const outcomes = await this.#send(events);
+      const outcomes = await this.#send(events, hasOtherValue ? "y" : "x");
       sim.trace(`${machine.name} has appended ${what} at ${outcomes.map(({ offset }) => offset)}`);
       for (const [at, event] of events.entries()) {
         const outcome = outcomes[at];
@@ -104,6 +107,9 @@ export class Producer {
         if (outcome?.isNew === false) sim.count("duplicateEvents");
         if (outcome?.isNew === false && event.calls - event.refusals === 1)
           sim.violation(`event ${event.serial} was taken for a duplicate`);
+        if (outcome?.hasOtherValue) sim.count("eventsWithOtherValues");
+        if (outcome && (outcome.hasOtherValue ?? false) !== hasOtherValue && !journal.isRestored)
+          sim.violation(`the value of event ${event.serial} was misjudged when it was repeated`);
         event.confirmedAt ??= sim.now;
       }
     } catch (error) {
@@ -118,15 +124,15 @@ export class Producer {
       const repeatable = events.filter(({ id }) => id !== undefined);
       if (error === changeOfMind || repeatable.length === 0) return;
       await sleep(clock, 200);
-      await this.#insist(repeatable);
+      await this.#insist(repeatable, hasOtherValue);
     }
   }
 
   /** Makes one call. A transaction tells no offsets. */
-  async #send(events: readonly EventFacts[]): Promise<readonly Appended[]> {
+  async #send(events: readonly EventFacts[], letter: string): Promise<readonly Appended[]> {
     const { node, dice } = this.#process;
     const entries = events.map(({ serial, id, key, paddingLength }) => ({
-      value: { serial, padding: "x".repeat(paddingLength) },
+      value: { serial, padding: letter.repeat(paddingLength) },
       id,
       key,
     }));

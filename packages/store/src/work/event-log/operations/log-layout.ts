@@ -5,7 +5,7 @@
  * |---|---|
  * | `h` | the {@link LogHead}; readers follow it to learn of new events |
  * | `b` last offset | a {@link Block} |
- * | `i` id | the offset of the event with that id; it expires when the duplicate window ends |
+ * | `i` id | the offset and the fingerprint of the event with that id; it expires when the duplicate window ends |
  * | `s` run | how far a run of a stream's producer is recorded; it expires long after its last item |
  * | `g` name | nothing: a consumer group |
  * | `t` | nothing: it expires when the retention next has something to do |

@@ -1,3 +1,4 @@
+import { MosaikError } from "@mosaik/primitives";
 import { inBatches, type Layout, layout, traceBytesMax } from "@mosaik/primitives/internal";
 import { pageEntriesMax } from "../../../config.ts";
 import { boundWrites } from "../../../engine/bound-operations.ts";
@@ -12,10 +13,18 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../../../engine/operation.ts";
+import { need } from "../../../engine/rights.ts";
 import { counterKey, type Key, prefixRange, type Table, take } from "../../../engine/table.ts";
 import { change } from "../../jobs/queue/operations/change.ts";
 import { type Start, startLayout } from "../../jobs/queue/operations/feed-record.ts";
 import { counterLayout, encodedText, jobValueLayout } from "../../jobs/queue/operations/fields.ts";
+import {
+  differsFrom,
+  fingerprintLayout,
+  fingerprintOf,
+  needsToCompare,
+  otherValueWarning,
+} from "../../jobs/queue/operations/fingerprints.ts";
 import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
@@ -48,6 +57,8 @@ export interface Appended {
   readonly offset: number;
   /** False if the event was a duplicate, so that nothing was appended. */
   readonly isNew: boolean;
+  /** Set if the event was left out as a duplicate although its value differs from the original's. That is also logged. */
+  readonly hasOtherValue?: true | undefined;
 }
 
 /** The layout of a {@link NewEvent}. An event must fit into a job, which it becomes if its first run does not complete. */
@@ -59,7 +70,14 @@ export const newEventLayout: Layout<NewEvent> = layout.struct({
   opensWindow: layout.optional(layout.flag),
 });
 
-const appendedLayout = layout.struct({ offset: counterLayout, isNew: layout.flag });
+const appendedLayout = layout.struct({
+  offset: counterLayout,
+  isNew: layout.flag,
+  hasOtherValue: layout.optional(layout.constant(true)),
+});
+
+/** What is stored for an id during its duplicate window. */
+const originalLayout = layout.struct({ offset: counterLayout, fingerprint: fingerprintLayout });
 
 const blockLimits = {
   itemsMax: logLimits.batchEvents,
@@ -71,17 +89,21 @@ const blockLimits = {
 export const appendEvents: WriteOperation<readonly NewEvent[], readonly Appended[]> = defineWrite({
   name: "log.append",
   countAdded: (events) => events.length,
-  needs: "add",
+  needs: (events, { collection }) => [
+    need(collection, "add"),
+    ...needsToCompare(events, collection),
+  ],
   input: layout.list(newEventLayout, logLimits.batchEvents),
   output: layout.list(appendedLayout),
+  warning: (events, outcomes) => otherValueWarning("an event", events, outcomes),
   run: (table, events, context, log) => {
     const head = readLogHead(table);
     const fresh: NewEvent[] = [];
     const outcomes = events.map((event) => {
       const offset = head.next + fresh.length;
-      const original = takeId(table, event, offset, context.now);
-      if (original === undefined) fresh.push(event);
-      return { offset: original ?? offset, isNew: original === undefined };
+      const duplicate = takeId(table, event, offset, context);
+      if (duplicate === undefined) fresh.push(event);
+      return duplicate ?? { offset, isNew: true };
     });
     if (fresh.length === 0) return outcomes;
     const bytesBefore = head.bytes;
@@ -100,18 +122,55 @@ export const appendEvents: WriteOperation<readonly NewEvent[], readonly Appended
   },
 });
 
-/** Opens the duplicate window of an event's id. If it is open already, the result is the offset of the original. */
-function takeId(table: Table, event: NewEvent, offset: number, now: number): number | undefined {
-  const { id, opensWindow } = event;
+/** Opens the duplicate window of an event's id. If it is open already, the result is the outcome of the duplicate. */
+function takeId(
+  table: Table,
+  { id, value, opensWindow }: NewEvent,
+  offset: number,
+  context: WriteContext,
+): Appended | undefined {
   if (id === undefined) return undefined;
   const entry = table.get(logKeys.id + id);
   PLANTED: if (globalThis.plantedBug === "duplicate-event" && entry !== undefined) return undefined;
-  if (entry !== undefined) return layout.decode(counterLayout, entry.value);
+  if (entry !== undefined) {
+    const original = layout.decode(originalLayout, entry.value);
+    const differs = differsFrom(original.fingerprint, value, context);
+    return { offset: original.offset, isNew: false, ...(differs && { hasOtherValue: true }) };
+  }
   const duplicateWindowMs = opensWindow ? table.bound("duplicateWindowMs") : 0;
-  if (duplicateWindowMs > 0)
-    table.put(logKeys.id + id, layout.encode(counterLayout, offset), now + duplicateWindowMs);
+  if (duplicateWindowMs > 0) {
+    const original = { offset, fingerprint: fingerprintOf(value, context) };
+    const expiresAt = context.now + duplicateWindowMs;
+    table.put(logKeys.id + id, layout.encode(originalLayout, original), expiresAt);
+  }
   return undefined;
 }
+
+const idLayout = encodedText(queueLimits.idLength);
+
+/** Returns for each id whether it is taken. */
+export const findIds: ReadOperation<readonly Key[], readonly boolean[]> = defineRead({
+  name: "log.find-ids",
+  needs: "add",
+  input: layout.list(idLayout, logLimits.batchEvents),
+  output: layout.list(layout.flag),
+  run: (table, ids) => ids.map((id) => table.get(logKeys.id + id) !== undefined),
+});
+
+/** Refuses the commit of a transaction with `CONFLICT` if {@link findIds} would now give another answer. */
+export const checkIds: ReadOperation<readonly (readonly [id: Key, isTaken: boolean])[], void> =
+  defineRead({
+    name: "log.check-ids",
+    needs: "add",
+    input: layout.list(layout.tuple(idLayout, layout.flag), logLimits.batchEvents),
+    output: layout.nothing,
+    run: (table, ids) => {
+      if (ids.every(([id, isTaken]) => (table.get(logKeys.id + id) !== undefined) === isTaken))
+        return;
+      const message = "the id of an event was taken or freed during the transaction";
+      throw new MosaikError("CONFLICT", message);
+    },
+  });
 
 /** Tells the groups with a free slot about new events. Any other group looks for events when it gets a slot. */
 function offerToGroups(
@@ -236,7 +295,7 @@ export const eventLogKind: Kind = {
   name: "event-log",
   // The cost of an append depends on the groups and the retention of the log, which its client cannot influence.
   boundsOwnWork: true,
-  operations: [appendEvents, recordEvents, getLog, readEvents, ...boundWrites],
+  operations: [appendEvents, findIds, checkIds, recordEvents, getLog, readEvents, ...boundWrites],
   isTimer: (key) => key === logKeys.timer,
   expired: (table, _key, _entry, context, log) =>
     applyRetention(table, { ...readLogHead(table), wakeAt: 0 }, context, log),

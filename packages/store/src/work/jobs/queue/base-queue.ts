@@ -162,7 +162,7 @@ export class BaseQueue<Value, Result, Input> {
         : null;
       const isAdded = shared !== null && !("original" in shared);
       const output = isAdded ? shared : await this.#run(addJob, sent, options);
-      if ("record" in output) return { ...this.#format.job(output), isNew: false };
+      if ("existing" in output) return { ...this.#format.job(output.existing), isNew: false };
       return this.#format.added(job, output);
     } catch (error) {
       span?.fail(error);

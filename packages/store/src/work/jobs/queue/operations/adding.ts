@@ -24,6 +24,7 @@ import {
   priorityLayout,
   signedUpTo,
 } from "./fields.ts";
+import { differsFrom, fingerprintOf, needsToCompare, otherValueWarning } from "./fingerprints.ts";
 import { hasEnded, type JobRecord, jobSettingsLayout, jobStateLayout } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { type JobContent, type JobPlace, newRecord } from "./new-record.ts";
@@ -85,10 +86,19 @@ const receiptLayout: Layout<AddReceipt> = layout.struct({
 /** What the producer of a duplicate is told: the id of the job that was there first. */
 export interface Duplicate {
   readonly original: Key;
+  /** Set if the original has the same id, but another value. This is known only during its duplicate window. */
+  readonly hasOtherValue?: true | undefined;
 }
 
+/** What the producer of a single duplicate is told. */
+interface ExistingJob extends Omit<Duplicate, "original"> {
+  readonly existing: StoredJob;
+}
+
+const hasOtherValue = layout.optional(layout.constant(true));
+
 /** Adds a job. For a duplicate, the output is the job that was there first. */
-export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrite({
+export const addJob: WriteOperation<NewJob, AddReceipt | ExistingJob> = defineWrite({
   name: "queue.add",
   countAdded: () => 1,
   needs: (job, { collection }) => [
@@ -96,7 +106,12 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
     { ...need(collection, "read"), isOnlyForOutput: true },
   ],
   input: newJobLayout,
-  output: layout.either(storedJobLayout, receiptLayout, (output) => "record" in output),
+  output: layout.either(
+    layout.struct({ existing: storedJobLayout, hasOtherValue }),
+    receiptLayout,
+    (output) => "existing" in output,
+  ),
+  warning: (job, output) => otherValueWarning("a job", [job], [output]),
   run: (table, job, context, collection) => {
     const [outcome] = enqueueAll(table, [job], context, collection);
     invariant(outcome !== undefined, "each job has an outcome");
@@ -104,7 +119,7 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
     const existing = readJob(table, outcome.original) ?? removedJob(table, job);
     // The retention has removed the original at the end of this very write, so its id is free now.
     if (existing === undefined) return addJob.run(table, job, context, collection);
-    if (context.mayRead) return existing;
+    if (context.mayRead) return { ...outcome, existing };
     // A node that may only add could otherwise read any job by adding one with the same id.
     const record = {
       ...existing.record,
@@ -115,7 +130,7 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
       unique: null,
       decline: null,
     };
-    return { ...existing, record, value: job.value };
+    return { ...outcome, existing: { ...existing, record, value: job.value } };
   },
 });
 
@@ -136,15 +151,19 @@ export const addJobs: WriteOperation<readonly NewJob[], readonly (AddReceipt | D
   defineWrite({
     name: "queue.add-many",
     countAdded: (jobs) => jobs.length,
-    needs: (jobs, { collection }) => needsToAdd(jobs, collection),
+    needs: (jobs, { collection }) => [
+      ...needsToAdd(jobs, collection),
+      ...needsToCompare(jobs, collection),
+    ],
     input: batchOf(newJobLayout),
     output: batchOf(
       layout.either(
-        layout.struct({ original: keyLayout }),
+        layout.struct({ original: keyLayout, hasOtherValue }),
         receiptLayout,
         (output) => "original" in output,
       ),
     ),
+    warning: (jobs, outputs) => otherValueWarning("a job", jobs, outputs),
     run: enqueueAll,
   });
 
@@ -165,9 +184,14 @@ function enqueueAll(
     originals: jobs.map((job) => enqueue(queue, job)),
   }));
   // The states are read only now, because the end of the write may have started the jobs.
-  return jobs.map(({ id }, at) => {
+  return jobs.map(({ id, value }, at) => {
     const original = originals[at];
-    if (original !== undefined) return { original };
+    if (original !== undefined) {
+      // Jobs with one `unique` name are meant to have different values.
+      const window = original === id ? readWindow(table, id) : undefined;
+      const differs = window !== undefined && differsFrom(window.fingerprint, value, context);
+      return differs ? { original, hasOtherValue: true } : { original };
+    }
     const job = queue.indexedJob(id);
     const { state, atMs } = job.successorIn > 0 ? readSuccessor(table, id) : job;
     return { state, atMs, version: context.version };
@@ -222,7 +246,10 @@ export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
   }
   // This comes last, because the job may have the order of the one that it replaces, whose value has just been deleted.
   if (record.value === null) table.put(valueKey(record), job.value);
-  if (opensWindow) openWindow(table, id, { addedIn: context.version, atMs: context.now });
+  if (opensWindow) {
+    const fingerprint = fingerprintOf(job.value, context);
+    openWindow(table, id, { addedIn: context.version, atMs: context.now, fingerprint });
+  }
   return undefined;
 }
 

@@ -16,16 +16,20 @@ import {
   take,
 } from "../../../../engine/table.ts";
 import { batchOf } from "./fields.ts";
+import { type Fingerprint, fingerprintLayout } from "./fingerprints.ts";
 import { findJob, hasEnded, type JobRecord, jobStateLayout } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
 
 /** What is left of a job that the retention has removed before the end of its duplicate window. */
-export type WindowRecord = Pick<JobRecord, "state" | "addedIn" | "atMs">;
+export type WindowRecord = Pick<JobRecord, "state" | "addedIn" | "atMs"> & {
+  readonly fingerprint: Fingerprint;
+};
 
 const windowLayout: Layout<WindowRecord> = layout.struct({
   state: jobStateLayout,
   addedIn: layout.uint64,
   atMs: layout.uint64,
+  fingerprint: fingerprintLayout,
 });
 
 /**

@@ -1,0 +1,70 @@
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { defineQueue } from "../../src/work/jobs/index.ts";
+import { type Client, type Cluster, inCluster } from "../cluster.ts";
+import { collectWarnings } from "../warnings.ts";
+import { numbers } from "./setup.ts";
+
+const Events = numbers({ retain: { forMs: 1_000 } });
+const Jobs = defineQueue("jobs", { schema: z.number(), retain: { jobs: 0 } });
+const id = "A-7";
+
+/** The ways to add a value with the id. */
+const ways: Record<string, (node: Client, value: number) => Promise<unknown>> = {
+  append: async (node, value) => (await node.open(Events)).append(value, { id }),
+  appendMany: async (node, value) => (await node.open(Events)).appendMany([{ value, id }]),
+  "append in a transaction": (node, value) =>
+    node.transaction((tx) => tx.open(Events).append(value, { id })),
+  add: async (node, value) => (await node.open(Jobs)).add(value, { id }),
+  addMany: async (node, value) => (await node.open(Jobs)).addMany([{ value, id }]),
+  "add in a transaction": (node, value) =>
+    node.transaction((tx) => tx.open(Jobs).add(value, { id })),
+};
+
+async function startClient(cluster: Cluster) {
+  const { warnings, log } = collectWarnings();
+  return { node: await cluster.client({ log }), warnings };
+}
+
+test.for(Object.entries(ways))(
+  "%s warns of a repeated id only if its value differs, even after the retention has removed the original",
+  ([, add]) =>
+    inCluster(async (cluster) => {
+      await cluster.dataNode({ founders: 1 });
+      const first = await cluster.client();
+      (await first.open(Jobs)).work(() => {});
+      await add(first, 1);
+      await cluster.sleep(10_000);
+      const { node, warnings } = await startClient(cluster);
+      await add(node, 1);
+      expect(warnings).toEqual([]);
+      await add(node, 2);
+      expect(warnings).toEqual([expect.stringContaining('the original with the id "A-7"')]);
+    }),
+);
+
+test("jobs that are deduplicated by name or that replace each other cause no warning", () =>
+  inCluster(async (cluster) => {
+    await cluster.dataNode({ founders: 1 });
+    const { node, warnings } = await startClient(cluster);
+    const jobs = await node.open(Jobs);
+    for (const value of [1, 2]) {
+      await jobs.add(value, { id: `${value}`, unique: "name" });
+      await jobs.add(value, { id, replace: true });
+    }
+    expect(warnings).toEqual([]);
+  }));
+
+test("a node that may only append cannot find out the value of another node's event by guessing", () =>
+  inCluster(async (cluster) => {
+    const secretKey = new Uint8Array(32).fill(1);
+    const probe = await cluster.client({ secretKey, seededWith: "none", isListening: false });
+    await probe.close();
+    const grants = { "*": ["append:log:events"], [probe.peer]: ["keep:data"] } as const;
+    await cluster.dataNode({ founders: 1 }, { grants, secretKey });
+    const own = await (await cluster.client()).open(Events);
+    const other = await (await cluster.client()).open(Events);
+    await own.append(1, { id });
+    expect(await other.append(2, { id })).toEqual({ offset: 0, isNew: false });
+    expect(await own.append(2, { id })).toEqual({ offset: 0, isNew: false, hasOtherValue: true });
+  }));
