@@ -59,7 +59,6 @@ test("events are appended, and a group is moved and deleted", async () => {
   await golden(
     "refusals",
     remove,
-    [...move, "0", ...acting],
     [...move, "9", ...acting],
     ["log", "append", "order", "1", ...acting],
   );
@@ -75,7 +74,7 @@ test("events are appended, and a group is moved and deleted", async () => {
     "bob",
     ...acting,
   ]);
-  await golden("move", [...move, "1", "--discard-dead-letters", ...acting]);
+  await golden("move", [...move, "1", ...acting]);
   const orders = await node.open(Orders);
   expect((await orders.status()).groups).toMatchObject([{ nextOffset: 1, lag: 2, deadLetters: 0 }]);
   expect((await orders.read({ start: { offset: 2 }, follow: false }).next()).value).toMatchObject({

@@ -212,6 +212,7 @@ export {
 export {
   type Appended,
   type ConsumerGroup,
+  type ConsumerGroupMove,
   type ConsumerGroupStatus,
   type DeadLetter,
   defineEventLog,
@@ -229,7 +230,6 @@ export {
   type EventStart,
   type LoggedEvent,
   type LogRetention,
-  type MoveGroupOptions,
   type ReadEventsOptions,
   type TransactionEventLog,
   type WorkEventsOptions,
@@ -282,6 +282,7 @@ export {
   type RacedSignals,
   type RaceOptions,
   type RaceOutcome,
+  type RemovedJob,
   type Restarted,
   type RestartOptions,
   RetryLaterError,

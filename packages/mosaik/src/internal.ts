@@ -9,6 +9,7 @@ export { type JobSignal, signalsOf } from "@mosaik/store/internal";
 export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
 export {
   catchUpShare,
+  countOf,
   formatCatchUp,
   formatMargin,
   formatSpan,

@@ -189,9 +189,9 @@ it("an event log shows its events and the lag of a group, which is moved and del
   await link(page, "billing").click();
   await page.getByRole("combobox", { name: /^To/ }).selectOption("latest");
   await expectWellMade(page, "consumer-group");
-  await confirm(page, "Move the group", "37 events that it has not handled, and 1 dead letter");
-  await page.getByText("Moved.").waitFor();
-  expect(await group.status()).toMatchObject({ nextOffset: 40, lag: 0, deadLetters: 0 });
+  await confirm(page, "Move the group", "37 events that it has not handled");
+  await page.getByText("Moved, and discarded 37 events.").waitFor();
+  expect(await group.status()).toMatchObject({ nextOffset: 40, lag: 0, deadLetters: 1 });
 
   await confirm(page, "Delete the group", "the position of billing");
   await page.getByText("Discards payments with its 40 events.").waitFor();

@@ -706,7 +706,6 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<name>", logText)
         .argument("<group>", "name of the consumer group")
         .argument("<position>", "first, latest or an offset", parsePosition)
-        .option("--discard-dead-letters", "move it even though that discards its dead letters")
         .action(run(async () => (await import("./log/change.ts")).moveConsumerGroup)),
       command("delete-group", acting, "delete a consumer group that has no workers")
         .argument("<name>", logText)

@@ -2,12 +2,14 @@ import { boundWrites } from "../engine/bound-operations.ts";
 import { need } from "../engine/rights.ts";
 import { isWithin, prefixRange } from "../engine/table.ts";
 import { GroupExtension } from "./event-log/operations/group-extension.ts";
+import { continueMove } from "./event-log/operations/group-move.ts";
 import { detachGroup, groupOperations } from "./event-log/operations/group-operations.ts";
 import { addJob, addJobs } from "./jobs/queue/operations/adding.ts";
 import { change } from "./jobs/queue/operations/change.ts";
 import { checkRun } from "./jobs/queue/operations/completing.ts";
 import { expireDeclinedJobs } from "./jobs/queue/operations/declining.ts";
 import { checkOriginals, findOriginal } from "./jobs/queue/operations/duplicates.ts";
+import { endHold } from "./jobs/queue/operations/key-holds.ts";
 import { readJobIds, readJobPage } from "./jobs/queue/operations/listing.ts";
 import {
   cancelJobs,
@@ -91,8 +93,9 @@ export const queueKind: QueueKind = {
   needToRead: (range, queue) =>
     isWithin(range, prefixRange(queueKeys.mailbox)) ? need(queue, "work") : undefined,
   // The records of duplicate windows and the samples of the history expire too, but nothing follows from that.
-  isTimer: (key) => key === queueKeys.timer,
-  expired: (table, _key, _entry, context) => change(table, context, wake),
+  isTimer: (key) => key === queueKeys.timer || key.startsWith(queueKeys.hold),
+  expired: (table, key, entry, context) =>
+    change(table, context, key === queueKeys.timer ? wake : (queue) => endHold(queue, entry)),
   configured: (table, context) => change(table, context, expireEndedJobs),
   dropping: (table, context, queue) => {
     detachGroup(table, context, queue);
@@ -106,6 +109,7 @@ export const queueKind: QueueKind = {
 /** Does what has become due, now that the timer has expired, and sets the timer anew. */
 function wake(queue: QueueWrite): void {
   queue.head.wakeAt = 0;
+  continueMove(queue);
   queue.keys.review();
   failOverdueJobs(queue);
   for (const id of queue.dueJobs("delayed", 0)) {

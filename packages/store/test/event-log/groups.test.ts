@@ -3,7 +3,7 @@ import { z } from "zod";
 import { call } from "../../src/engine/operation.ts";
 import { defineMap } from "../../src/index.ts";
 import { groupRef } from "../../src/work/event-log/group-names.ts";
-import type { EventGap } from "../../src/work/event-log/index.ts";
+import type { EventGap, EventRun } from "../../src/work/event-log/index.ts";
 import { PermanentError } from "../../src/work/jobs/index.ts";
 import { setQueueMode } from "../../src/work/jobs/queue/operations/managing.ts";
 import { collect, hang } from "../jobs/setup.ts";
@@ -110,7 +110,7 @@ describe("a consumer group", () => {
       await cluster.sleep(10_000); // the log no longer has them
       await log.append(2, { key: "k" });
       const group = log.group("g");
-      expect([await group.retry([0]), await group.discard([1, 99])]).toEqual([1, 1]);
+      expect([await group.retry([0]), await group.discard([1, 99])]).toEqual([1, [1]]);
       await untilDone(log, cluster);
       expect(trace).toEqual(["start 2", "end 2", "start 0", "end 0"]);
       expect((await group.status())?.deadLetters).toBe(0);
@@ -178,6 +178,30 @@ describe("acknowledging in a transaction", () => {
       await untilDone(log, cluster);
       expect(await (await node.open(Sums)).get("all")).toBe(111);
       expect((await log.group("g").status())?.deadLetters).toBe(0);
+    }));
+
+  it("is waited for if the handler does not await it, and fails the attempt if it fails", () =>
+    withLog({}, async (log, cluster, node) => {
+      log.work("g", async (value, run) => {
+        void run.acknowledge((tx) => {
+          if (value > 1 && run.attempt === 1) throw new Error("not yet");
+          return tx.open(Sums).increment("all", value);
+        });
+        // This one fails long before its handler returns.
+        if (value === 100) await cluster.sleep(100);
+      });
+      await append(log, [1, 10, 100]);
+      await untilDone(log, cluster);
+      expect(await (await node.open(Sums)).get("all")).toBe(111);
+    }));
+
+  it("is refused once the handler has returned", () =>
+    withLog({}, async (log, cluster) => {
+      const runs: EventRun[] = [];
+      log.work("g", (_, run) => runs.push(run));
+      await log.append(1);
+      await untilDone(log, cluster);
+      await expect(runs[0]?.acknowledge(() => {})).rejects.toThrow("after its handler had ended");
     }));
 
   it("writes nothing for a run that has lost its event", () =>
@@ -256,7 +280,7 @@ describe("managing a group", () => {
       expect(seen).toEqual([1]);
     }));
 
-  it("moves it under its running workers, but does not discard dead letters unasked", () =>
+  it("moves it under its running workers, and keeps the dead letters before the position", () =>
     withLog({}, async (log, cluster) => {
       const seen: number[] = [];
       log.work("g", (value) => {
@@ -266,14 +290,85 @@ describe("managing a group", () => {
       await append(log, range(0, 4));
       await untilDone(log, cluster);
       const group = log.group("g");
-      await expect(group.move({ offset: 2 })).rejects.toThrow("discard its 1 dead letters");
       await expect(log.group("typo").move("first")).rejects.toMatchObject({ code: "NOT_FOUND" });
-      await group.move({ offset: 2 }, { discardDeadLetters: true });
+      expect(await group.move({ offset: 2 })).toEqual({ from: 4, to: 2, discarded: 0 });
       await untilDone(log, cluster);
       expect(seen).toEqual([1, 2, 3, 2, 3]);
       expect((await log.status()).groups).toMatchObject([
-        { name: "g", workers: 1, deadLetters: 0 },
+        { name: "g", workers: 1, deadLetters: 1 },
       ]);
+    }));
+
+  it("carries the pending events before the position over a move back, and repeats the others in order", () =>
+    withLog({}, async (log, cluster) => {
+      const seen: number[] = [];
+      let isDown = true;
+      log.work("g", (value) => {
+        if (value === 3 && isDown) throw new Error("the bank is down");
+        if (value % 2 === 1) seen.push(value);
+      });
+      // More events wait for the key of the failing event than one write can remove.
+      await append(log, range(0, 700), (value) => `${value % 2}`);
+      const group = log.group("g");
+      while ((await group.status())?.lag !== 349) await cluster.sleep(100);
+      expect(await group.move({ offset: 15 })).toEqual({ from: 700, to: 15, discarded: 0 });
+      isDown = false;
+      await untilDone(log, cluster);
+      expect(seen).toEqual(range(0, 350).map((half) => 2 * half + 1));
+    }));
+
+  it("keeps the events that only the group still has, and handles its later dead letters again", () =>
+    withLog({ retain: { forMs: 5_000 } }, async (log, cluster) => {
+      const seen: (number | EventGap)[] = [];
+      let isDown = true;
+      const handler = (value: number) => {
+        if (!isDown) return void seen.push(value);
+        if (value === 0) throw new Error("the bank is down");
+        if (value === 2) throw new PermanentError("no");
+      };
+      log.work("g", handler, { onGap: (gap) => seen.push(gap) });
+      await append(log, [0, 1]);
+      await cluster.sleep(10_000);
+      await log.append(2);
+      await cluster.sleep(100);
+      isDown = false;
+      await log.group("g").move({ offset: 0 });
+      await untilDone(log, cluster);
+      expect(seen).toEqual([{ from: 1, to: 2 }, 2, 0]);
+      expect((await log.group("g").status())?.deadLetters).toBe(0);
+    }));
+
+  it("says what skipping forward and deleting discard", () =>
+    withLog({}, async (log, cluster) => {
+      const worker = log.work("g", (value) => {
+        throw value === 0 ? new PermanentError("no") : new Error("not yet");
+      });
+      await append(log, [0, 1, 2]);
+      await cluster.sleep(500);
+      await worker.close();
+      await append(log, [3, 4, 5]);
+      const group = log.group("g");
+      expect(await group.move({ offset: 5 })).toEqual({ from: 3, to: 5, discarded: 4 });
+      expect(await group.delete()).toMatchObject({ lag: 1, pending: 0, deadLetters: 1 });
+    }));
+
+  it("replays a key only when its aborted handler has returned", () =>
+    withLog({}, async (log, cluster) => {
+      const writes: number[] = [];
+      let slowWrite: Promise<void> | undefined;
+      const handler = async (value: number) => {
+        if (value === 1 && slowWrite === undefined) {
+          slowWrite = cluster.sleep(8_000);
+          await slowWrite;
+        }
+        writes.push(value);
+      };
+      log.work("g", handler, { concurrency: 4 });
+      await append(log, [0, 1, 2], () => "order");
+      await cluster.until(() => slowWrite !== undefined);
+      await log.group("g").move("first");
+      await untilDone(log, cluster);
+      expect(writes).toEqual([0, 1, 0, 1, 2]);
     }));
 
   it("keeps a pause across a move, and discards an event whose handler hangs", () =>
@@ -282,7 +377,7 @@ describe("managing a group", () => {
       log.work("g", (_, { signal }) => signals.push(signal) && hang(), { concurrency: 2 });
       await log.append(0);
       await cluster.until(() => signals.length > 0);
-      expect(await log.group("g").discard([0])).toBe(1);
+      expect(await log.group("g").discard([0])).toEqual([0]);
       await cluster.until(() => signals[0]?.aborted === true);
       await node.data.client.run(call(groupRef(numbers(), "g"), setQueueMode, "paused"));
       await log.group("g").move("first");
@@ -297,7 +392,10 @@ describe("managing a group", () => {
       await expect(log.group("g").delete()).rejects.toThrow("close them first");
       await expect(node.data.drop("events")).rejects.toThrow("close them first");
       for (const worker of workers) await worker.close();
-      expect([await log.group("g").delete(), await log.group("g").delete()]).toEqual([true, false]);
+      expect([await log.group("g").delete(), await log.group("g").delete()]).toMatchObject([
+        { name: "g", lag: 0 },
+        undefined,
+      ]);
       expect((await log.status()).groups.map(({ name }) => name)).toEqual(["other"]);
       await node.data.drop("events");
       expect(await node.data.list()).toEqual([]);

@@ -145,7 +145,7 @@ export function GroupScreen({ log, name }: { readonly log: string; readonly name
             <MoveGroup group={group} />
             <ActionButton
               label="Delete the group"
-              discards={`the position of ${sanitize(name, 60)} and its ${formatCountOf(group.deadLetters, "dead letter")}`}
+              discards={`the position of ${sanitize(name, 60)}, ${formatCountOf(group.lag, "event")} that it has not handled and its ${formatCountOf(group.deadLetters, "dead letter")}`}
               disabledBecause={
                 whyReadOnly.value ??
                 (group.workers > 0
@@ -165,34 +165,27 @@ export function GroupScreen({ log, name }: { readonly log: string; readonly name
 }
 
 function MoveGroup({ group }: { readonly group: Group }) {
-  const { log, name, lag, deadLetters, running, pending } = group;
+  const { log, name, lag, nextOffset, running, pending } = group;
   const place = useSignal("first");
   const offset = useSignal("");
   const to =
     place.value === "first" || place.value === "latest" ? place.value : Number(offset.value);
   const lacksOffset = typeof to === "number" && !/^\d{1,15}$/.test(offset.value);
-  const losses = ["its position"];
-  if (to === "latest") losses.push(`${formatCountOf(lag, "event")} that it has not handled`);
-  else if (running + pending > 0)
-    losses.push(`its copies of ${formatCountOf(running + pending, "unfinished event")}`);
-  if (typeof to === "number" && to > 0)
-    losses.push(`every unhandled event before the offset ${to}`);
-  if (deadLetters > 0) losses.push(formatCountOf(deadLetters, "dead letter"));
+  const skipsTo = typeof to === "number" && to > nextOffset ? to : undefined;
+  const skipped = skipsTo === undefined ? lag : skipsTo - nextOffset + running + pending;
+  const losses =
+    to === "latest" || skipsTo !== undefined
+      ? `its position and ${formatCountOf(skipped, "event")} that it has not handled`
+      : "its position, but no unfinished event";
   return (
     <ActionButton
       label="Move the group"
-      discards={new Intl.ListFormat("en").format(losses)}
-      question="Its running handlers are aborted. It then handles every event from the new position on, even those that it has handled before."
+      discards={losses}
+      question="It then handles every event from the new position on, even those that it has handled before. Dead letters before that position stay."
       disabledBecause={whyReadOnly.value ?? (lacksOffset ? "Type an offset." : undefined)}
       run={async () => {
-        // If the first dead letter appears after the question was asked, the data nodes refuse the move.
-        await change("log.moveGroup", {
-          log,
-          group: name,
-          to,
-          discardDeadLetters: deadLetters > 0,
-        });
-        return "Moved.";
+        const { discarded } = await change("log.moveGroup", { log, group: name, to });
+        return `Moved, and discarded ${formatCountOf(discarded, "event")}.`;
       }}
     >
       <label>

@@ -1,11 +1,13 @@
 import { isMosaikError } from "@mosaik/primitives";
 import {
+  type CollectionReport,
   describeCollection,
   dropByName,
   type EntryEdit,
   removeEntry,
   writeEntries,
 } from "@mosaik/store/internal";
+import { countOf } from "mosaik/internal";
 import { readArgument, readLines } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -109,17 +111,29 @@ export async function dropWholeCollection(
     }
     const found = reports.find((report) => report !== undefined);
     if (found === undefined) throw noCollection(name);
-    const { kind, size } = found;
+    const { kind } = found;
+    const contents = contentsOf(found);
     const [space] = holders;
     const where = all.length > 1 ? ` of the space '${space}'` : "";
     await confirm(
       environment,
       options,
-      `drop the ${kind} '${name}'${where} and everything in it (${size})? This cannot be undone`,
+      `drop the ${kind} '${name}'${where} with ${contents}? This cannot be undone`,
     );
     await dropByName(data, name, { space, signal: session.deadline });
-    printer.one({ collection: name }, () => [[{ text: `dropped ${name}` }]]);
+    printer.one({ collection: name }, () => [[{ text: `dropped ${name} with ${contents}` }]]);
   });
+}
+
+/** What dropping a collection discards. */
+function contentsOf({ size, queue, group, log }: CollectionReport): string {
+  if (log) return `${countOf(size, "event")} and ${countOf(log.groups, "consumer group")}`;
+  if (queue === undefined) return `${size} ${size === 1 ? "entry" : "entries"}`;
+  const { waiting, delayed, running, sleeping, declined, failed } = queue.counts;
+  const unfinished = group
+    ? countOf(group.lag, "unhandled event")
+    : countOf(waiting + delayed + running + sleeping + declined, "unfinished job");
+  return `${unfinished} and ${countOf(failed, "dead letter")}`;
 }
 
 /**

@@ -3,6 +3,7 @@ import {
   describeCollection,
   parseTypedValue,
 } from "@mosaik/store/internal";
+import { countOf } from "mosaik/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -34,36 +35,35 @@ export async function appendEvent(
   });
 }
 
-/** Lets a consumer group begin anew at another position. */
+/** Moves a consumer group to another position, and prints how many events that has discarded. */
 export async function moveConsumerGroup(
   environment: Environment,
   log: string,
   group: string,
   to: "first" | "latest" | number,
-  options: ActFlags & { readonly discardDeadLetters?: boolean | undefined },
+  options: ActFlags,
 ): Promise<void> {
-  const { discardDeadLetters = false } = options;
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "act");
     const opened = await openLog(session, log);
     const { nextOffset } = await opened.status({ signal: session.deadline });
-    const { deadLetters } = await getGroup(session, log, group);
+    const status = await getGroup(session, log, group);
     if (typeof to === "number" && to > nextOffset) throw noOffset(log, to, nextOffset);
-    if (deadLetters > 0 && !discardDeadLetters) {
-      throw new CliError("REJECTED", `moving '${group}' would discard its dead letters`, {
-        hint: `see mosaik queue jobs '${log}#${group}', or pass --discard-dead-letters`,
-      });
-    }
-    const question = `move '${group}' to ${to}? It skips the events before that, and handles all later events, even again`;
-    await confirm(environment, options, question);
+    const skips = to === "latest" || (to !== "first" && to > status.nextOffset);
+    const skipped = to === "latest" ? status.lag : status.lag - (nextOffset - Number(to));
+    const effect = skips
+      ? `It discards ${countOf(skipped, "event")} that it has not handled`
+      : "It handles all events from there on again";
+    await confirm(environment, options, `move '${group}' to ${to}? ${effect}`);
     const start = typeof to === "number" ? { offset: to } : to;
-    await opened.group(group).move(start, { discardDeadLetters, signal: session.deadline });
-    printer.one({ log, group, to }, () => [[{ text: `moved '${group}' to ${to}` }]]);
+    const move = await opened.group(group).move(start, { signal: session.deadline });
+    const text = `moved '${group}' from ${move.from} to ${move.to}, and discarded ${countOf(move.discarded, "unhandled event")}`;
+    printer.one({ log, group, ...move }, () => [[{ text }]]);
   });
 }
 
-/** Deletes a consumer group with its position and its dead letters. */
+/** Deletes a consumer group, and prints what that has discarded. */
 export async function deleteConsumerGroup(
   environment: Environment,
   log: string,
@@ -73,15 +73,24 @@ export async function deleteConsumerGroup(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "act");
-    if ((await getGroup(session, log, group)).workers > 0) {
+    const status = await getGroup(session, log, group);
+    if (status.workers > 0) {
       const message = `'${group}' has workers, which would create it again`;
       throw new CliError("REJECTED", message, { hint: "stop its workers first" });
     }
-    const question = `delete '${group}' with its position and its dead letters? This cannot be undone`;
+    const question = `delete '${group}' with ${workOf(status)}? This cannot be undone`;
     await confirm(environment, options, question);
-    await (await openLog(session, log)).group(group).delete({ signal: session.deadline });
-    printer.one({ log, group }, () => [[{ text: `deleted '${group}'` }]]);
+    const opened = await openLog(session, log);
+    const last = await opened.group(group).delete({ signal: session.deadline });
+    // Somebody else may have deleted it while the question was open.
+    const { lag = 0, deadLetters = 0 } = last ?? {};
+    const text = `deleted '${group}' with ${workOf({ lag, deadLetters })}`;
+    printer.one({ log, group, lag, deadLetters }, () => [[{ text }]]);
   });
+}
+
+function workOf({ lag, deadLetters }: Pick<ConsumerGroupReport, "lag" | "deadLetters">): string {
+  return `${countOf(lag, "unhandled event")} and ${countOf(deadLetters, "dead letter")}`;
 }
 
 async function getGroup(

@@ -1,5 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { type NamedQueue, parseTypedValue, signalsOf } from "@mosaik/store/internal";
+import type { RemovedJob } from "mosaik";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -31,12 +32,22 @@ export function changeJobs(change: keyof typeof jobChanges) {
       if (change === "remove")
         await confirm(environment, options, `remove ${countOf(ids.length)} from '${name}'?`);
       // Each of the many writes has a time limit of its own.
-      const { count, leftOut = [] } = await applyChange(queue, change, ids, session.signal);
+      const {
+        count,
+        leftOut = [],
+        removed,
+      } = await applyChange(queue, change, ids, session.signal);
       const { done, jobs } = jobChanges[change];
       const undone = `${countOf(leftOut.length)} left out, whose steps were undone or discarded: ${listOf(leftOut)}`;
-      const facts = { queue: name, count, ...(leftOut.length > 0 && { leftOut }) };
+      const facts = {
+        queue: name,
+        count,
+        ...(leftOut.length > 0 && { leftOut }),
+        ...(removed && { removed }),
+      };
       new Printer(environment, options).one(facts, () => [
         [{ text: `${countOf(count)} ${done}` }],
+        ...(removed ?? []).map((job) => [{ text: `  ${describeRemoved(job)}` }]),
         ...(ids.length === 0 && leftOut.length > 0 ? [[{ text: undone }]] : []),
       ]);
       if (ids.length > 0 && leftOut.length > 0) {
@@ -49,18 +60,33 @@ export function changeJobs(change: keyof typeof jobChanges) {
     });
 }
 
-/** Returns the number of changed jobs, and for a retry the ids of those that can only be restarted. */
+function describeRemoved({ id, state, hadSuccessor, signals, hadStepsToUndo }: RemovedJob): string {
+  return [
+    `'${id}' was ${state === "failed" ? "a dead letter" : state}`,
+    ...(hadSuccessor ? ["its replacement was discarded too"] : []),
+    ...(signals > 0 ? [`it had not received ${signals} of its signals`] : []),
+    ...(hadStepsToUndo ? ["its steps were not undone"] : []),
+  ].join("; ");
+}
+
+/** Returns the number of changed jobs, for a retry the ids of those that can only be restarted, and for a removal what is gone. */
 async function applyChange(
   queue: NamedQueue,
   change: keyof typeof jobChanges,
   ids: readonly string[],
   signal: AbortSignal,
-): Promise<{ readonly count: number; readonly leftOut?: readonly string[] }> {
+): Promise<{
+  readonly count: number;
+  readonly leftOut?: readonly string[];
+  readonly removed?: readonly RemovedJob[];
+}> {
   switch (change) {
     case "cancel":
       return { count: await queue.cancelMany(ids, { signal }) };
-    case "remove":
-      return { count: await queue.removeMany(ids, { signal }) };
+    case "remove": {
+      const removed = await queue.removeMany(ids, { signal });
+      return { count: removed.length, removed };
+    }
     case "promote": {
       let count = 0;
       for (const id of ids) if (await queue.promote(id, { signal })) count++;

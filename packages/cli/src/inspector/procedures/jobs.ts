@@ -108,7 +108,7 @@ export const jobProcedures = {
   "job.change": defineMutation(
     v.object({ ...place, change: v.picklist(["retry", "promote", "cancel", "remove"]) }),
     async ({ queue, id, change }, context) =>
-      (await openQueue(context, queue))[change](id, { signal: context.signal }),
+      Boolean(await (await openQueue(context, queue))[change](id, { signal: context.signal })),
   ),
 
   "job.restart": defineMutation(

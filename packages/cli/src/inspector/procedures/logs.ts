@@ -77,12 +77,11 @@ export const logProcedures = {
       log,
       group,
       to: v.union([v.picklist(["first", "latest"]), offset]),
-      discardDeadLetters: v.boolean(),
     }),
-    async ({ log, group, to, discardDeadLetters }, { node, signal }) => {
+    async ({ log, group, to }, { node, signal }) => {
       const handle = await openLogByName(node.data, log, { signal });
       const start = typeof to === "number" ? { offset: to } : to;
-      await handle.group(group).move(start, { discardDeadLetters, signal });
+      return handle.group(group).move(start, { signal });
     },
   ),
   "log.deleteGroup": defineMutation(

@@ -151,9 +151,10 @@ export const queueProcedures = {
         const options = { limit: jobsPerChangedPage, cursor: done.cursor, signal };
         const page = await queue.page(filter, options);
         const ids = page.jobs.filter(({ atMs }) => atMs <= untilMs).map(({ id }) => id);
-        const changed = await (change === "retry"
-          ? queue.retryMany(ids, { signal })
-          : queue.removeMany(ids, { ifState: "failed", signal })); // Someone may have retried one just now.
+        const changed =
+          change === "retry"
+            ? await queue.retryMany(ids, { signal })
+            : (await queue.removeMany(ids, { ifState: "failed", signal })).length; // Someone may have retried one just now.
         done.changed += changed;
         done.leftOut += ids.length - changed;
         // All dead letters are listed by the time of their failure, but those of a group are not.

@@ -37,7 +37,7 @@ export class CallFailures {
         if (typeof member !== "function" || name === "constructor") return member;
         return (...args: unknown[]) => {
           const result: unknown = member.apply(target, args);
-          return result instanceof Promise ? this.#watch(result) : result;
+          return result instanceof Promise ? this.watch(result) : result;
         };
       },
     });
@@ -59,7 +59,8 @@ export class CallFailures {
     if (failure !== undefined) throw failure.error;
   }
 
-  #watch<Value>(promise: Promise<Value>): Promise<Value> {
+  /** Watches the promise of one call, and returns the promise to give to the callback. */
+  watch<Value>(promise: Promise<Value>): Promise<Value> {
     if (this.#phase === "ended") return promise;
     const watched = new WatchedPromise<Value>((resolve, reject) => promise.then(resolve, reject));
     let isObserved = false;
@@ -71,7 +72,7 @@ export class CallFailures {
     // A `then` without a handler for errors only passes the failure on, so the derived promise is watched too.
     watched.onDerived = (derived) => {
       isObserved = true;
-      return this.#watch(derived);
+      return this.watch(derived);
     };
     return watched;
   }

@@ -15,7 +15,12 @@ import { decodeJobId } from "../jobs/queue/job-format.ts";
 import { readJobPage } from "../jobs/queue/operations/listing.ts";
 import { type JobSelection, removeJobs, retryJobs } from "../jobs/queue/operations/managing.ts";
 import type { StoredJob } from "../jobs/queue/operations/reading.ts";
-import type { ConsumerGroupStatus, DeadLetter, EventStart } from "./event-api.ts";
+import type {
+  ConsumerGroupMove,
+  ConsumerGroupStatus,
+  DeadLetter,
+  EventStart,
+} from "./event-api.ts";
 import { decodeName, type EventFormat, readStart } from "./event-format.ts";
 import { groupRef } from "./group-names.ts";
 import { jobIdOf } from "./operations/feed.ts";
@@ -27,12 +32,6 @@ import {
 } from "./operations/group-operations.ts";
 import { logLimits } from "./operations/limits.ts";
 import { getLog } from "./operations/log-operations.ts";
-
-/** Options of {@link ConsumerGroup.move}. */
-export interface MoveGroupOptions extends WaitOptions {
-  /** Whether the dead letters of the group may be discarded. Default: false. */
-  readonly discardDeadLetters?: boolean | undefined;
-}
 
 /** Returns the queue of a group. @throws `TypeError` or `RangeError` if a text cannot be the name of a group. */
 export function groupOf(log: CollectionRef, name: string): CollectionRef {
@@ -107,50 +106,69 @@ export class ConsumerGroup<Value> {
   /**
    * Gives dead letters all their attempts again, and resolves with their number. Other offsets are
    * ignored. Later events with the same key may have been handled meanwhile.
-   */
-  retry(offsets: Iterable<number>, options?: WaitOptions): Promise<number> {
-    return this.#change("retry()", retryJobs, offsets, options);
-  }
-
-  /**
-   * Gives up dead letters, pending events or running events for good, and resolves with their number.
-   * The signal of a running handler aborts with `JOB_CANCELLED`. The events stay in the log.
-   */
-  discard(offsets: Iterable<number>, options?: WaitOptions): Promise<number> {
-    return this.#change("discard()", removeJobs, offsets, options);
-  }
-
-  /**
-   * Lets the group begin anew at another position, to handle events again or to skip them. Its
-   * pending events are forgotten, and its running handlers are aborted. Its workers go on by themselves.
    *
-   * @throws `NOT_FOUND` if there is no such group or offset, and `REJECTED` if the group has dead
-   * letters and `discardDeadLetters` is not set.
+   * @throws `REJECTED` in the moment after a {@link move} of a group with many unfinished events.
    */
-  async move(start: EventStart, options?: MoveGroupOptions): Promise<void> {
-    checkOptions("move()", options, { discardDeadLetters: "boolean", ...waitOptions });
-    const { discardDeadLetters = false, signal } = options ?? {};
-    const moving = call(this.#queue, moveGroup, { start: readStart(start), discardDeadLetters });
-    await this.#client.run(moving, { signal });
+  async retry(offsets: Iterable<number>, options?: WaitOptions): Promise<number> {
+    const counts = await this.#change("retry()", retryJobs, offsets, options);
+    return counts.reduce((sum, count) => sum + count, 0);
   }
 
   /**
-   * Deletes the group with its position and its dead letters, and resolves with false if there was
-   * no such group.
+   * Gives up dead letters, pending events or running events for good. The signal of a running
+   * handler aborts with `JOB_CANCELLED`. The events stay in the log.
    *
+   * @returns The offsets of the events that were given up. Other offsets are ignored.
+   */
+  async discard(offsets: Iterable<number>, options?: WaitOptions): Promise<number[]> {
+    const removed = await this.#change("discard()", removeJobs, offsets, options);
+    return removed.flat().map(({ id }) => Number(decodeJobId(id)));
+  }
+
+  /**
+   * Moves the group to another position, from which it handles every event, even those that it has
+   * handled before. Its workers keep running. Dead letters before the position stay, and those from
+   * the position on are handled again. A handler whose event starts over or is skipped is aborted
+   * with `JOB_CANCELLED`, and keeps its key until it returns, for up to `leaseMs`.
+   *
+   * - **Moving back** loses nothing: pending and running events before the position go on.
+   * - **Skipping forward**, which is a move to `"latest"` or beyond the group's `nextOffset`, discards
+   *   all unfinished events before the position. The result says how many.
+   *
+   * @throws `NOT_FOUND` if there is no such group or offset.
+   * @example
+   * ```ts
+   * const logins = await node.open(defineEventLog("logins", { schema: z.string() }));
+   *
+   * async function skipBacklog() {
+   *   const { discarded } = await logins.group("audit").move("latest");
+   *   console.warn(`${discarded} logins will not be audited`);
+   * }
+   * ```
+   */
+  async move(start: EventStart, options?: WaitOptions): Promise<ConsumerGroupMove> {
+    checkOptions("move()", options, waitOptions);
+    return this.#client.run(call(this.#queue, moveGroup, readStart(start)), options);
+  }
+
+  /**
+   * Deletes the group with its position, its unfinished events and its dead letters.
+   *
+   * @returns Its last status, whose `lag` and `deadLetters` say what was discarded, or `undefined`
+   * if there was no such group.
    * @throws `REJECTED` while the group has workers, because they would create it again.
    */
-  async delete(options?: WaitOptions): Promise<boolean> {
+  async delete(options?: WaitOptions): Promise<ConsumerGroupStatus | undefined> {
     checkOptions("delete()", options, waitOptions);
     return this.#client.run(call(this.#queue, deleteGroup, null), options);
   }
 
-  async #change(
+  async #change<Output>(
     owner: string,
-    operation: Operation<JobSelection, number>,
+    operation: Operation<JobSelection, Output>,
     offsets: Iterable<number>,
     options: WaitOptions | undefined,
-  ): Promise<number> {
+  ): Promise<Output[]> {
     checkOptions(owner, options, waitOptions);
     checkType(`the offsets of ${owner}`, "a list", offsets, typeof offsets === "object");
     const ids = [...offsets].map((offset) => {
@@ -161,15 +179,13 @@ export class ConsumerGroup<Value> {
       ids,
       oneWrite((id) => id.length),
     );
-    let changed = 0;
+    const outputs: Output[] = [];
     await this.#client.runSeries(
       [...batches].map((batch) => call(this.#queue, operation, { ids: batch })),
-      (count) => {
-        changed += count;
-      },
+      (output) => void outputs.push(output),
       options,
     );
-    return changed;
+    return outputs;
   }
 
   #deadLetter({ id: jobId, record, value: bytes }: StoredJob): DeadLetter<Value> {

@@ -122,7 +122,9 @@ export interface EventRun extends EventInfo {
    * writes take effect exactly once: if it commits, the event never runs again, whatever the handler
    * does afterwards. The next event with the same key still waits until the handler has returned.
    *
-   * @throws `LEASE_LOST` or the reason of `signal` if the run has lost its event, and `ALREADY_EXISTS`
+   * If the handler does not await the call, the run waits for it, and fails if it fails.
+   *
+   * @throws `LEASE_LOST` or the reason of `signal` if the run has ended or lost its event, and `ALREADY_EXISTS`
    * if it has acknowledged the event before. Nothing was written in these cases. It can also throw
    * the errors of `node.transaction`.
    * @example
@@ -180,6 +182,18 @@ export interface ConsumerGroupStatus {
   /** The number of events that the retention has removed before the group came to them. */
   readonly missed: number;
   readonly workers: number;
+}
+
+/** What {@link ConsumerGroup.move} has done. */
+export interface ConsumerGroupMove {
+  /** The offset of the next event that the group takes from the log, before and after the move. */
+  readonly from: number;
+  readonly to: number;
+  /**
+   * The number of events that the group has given up: those from `from` up to `to`, and those that
+   * were pending or running. A gap that was pending counts as one. It is 0 after a move back.
+   */
+  readonly discarded: number;
 }
 
 /** An event log at a glance. */

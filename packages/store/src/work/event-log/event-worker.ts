@@ -16,6 +16,7 @@ import type { EventFacts } from "../jobs/queue/operations/feed-record.ts";
 import { defaultQueueRules } from "../jobs/queue/operations/limits.ts";
 import { readSettings } from "../jobs/queue/settings.ts";
 import { type RunFormat, unlessAborted } from "../jobs/worker/run.ts";
+import { lateWrite, RunWrites } from "../jobs/worker/run-writes.ts";
 import { readWorkOptions, Worker } from "../jobs/worker/worker.ts";
 import type { JobRun, JobWorker } from "../jobs/worker/worker-api.ts";
 import type { EventHandler, EventRun, WorkEventsOptions } from "./event-api.ts";
@@ -110,6 +111,16 @@ async function handle<Value>(
   { id, attempt, token, signal }: JobRun,
 ): Promise<void> {
   let isAcknowledged = false;
+  let hasEnded = false;
+  let writes: RunWrites | undefined;
+  const acknowledge: EventRun["acknowledge"] = async (callback, options) => {
+    const isFunction = typeof callback === "function";
+    checkType("the callback of acknowledge()", "a function", callback, isFunction);
+    const fence = call(queue, acknowledgeEvent, { id: encodeJobId(id), token });
+    const result = await runTransaction(client, unlessAborted(signal, callback), options, [fence]);
+    isAcknowledged = true;
+    return result;
+  };
   const run: EventRun = {
     offset: Number(id),
     atMs: facts.atMs,
@@ -120,24 +131,24 @@ async function handle<Value>(
     attempt,
     token,
     signal,
-    acknowledge: async (callback, options) => {
-      const isFunction = typeof callback === "function";
-      checkType("the callback of acknowledge()", "a function", callback, isFunction);
-      const fence = call(queue, acknowledgeEvent, { id: encodeJobId(id), token });
-      const result = await runTransaction(client, unlessAborted(signal, callback), options, [
-        fence,
-      ]);
-      isAcknowledged = true;
-      return result;
+    acknowledge: (callback, options) => {
+      if (hasEnded)
+        return Promise.reject(signal.reason ?? lateWrite("run.acknowledge()", "handler"));
+      writes ??= new RunWrites(client.context.clock);
+      return writes.add(acknowledge(callback, options));
     },
   };
   try {
     await handler(value, run);
+    if (writes !== undefined) await writes.finish();
   } catch (error) {
+    await writes?.settled();
     if (!isAcknowledged) throw error;
     client.context.log.error(
       "a handler has failed after it had acknowledged its event, so the event will not run again",
       { queue: queue.name, id, error: inspectable(error) },
     );
+  } finally {
+    hasEnded = true;
   }
 }

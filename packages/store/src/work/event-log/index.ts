@@ -7,7 +7,7 @@
  * @module
  */
 
-export type { ConsumerGroup, MoveGroupOptions } from "./consumer-group.ts";
+export type { ConsumerGroup } from "./consumer-group.ts";
 export {
   defineEventLog,
   type EventLogDefinition,
@@ -15,6 +15,7 @@ export {
   type TransactionEventLog,
 } from "./define-event-log.ts";
 export type {
+  ConsumerGroupMove,
   ConsumerGroupStatus,
   DeadLetter,
   EventGap,

@@ -39,8 +39,6 @@ export const prefetchMax = 512;
 export const prefetchStallMs = 250;
 /** The weight of the latest handler in the average duration from which a worker computes its turn. */
 export const latestRunWeight = 1 / 16;
-/** A handler that ignores its aborted signal for this long appears in the health verdict, in milliseconds. */
-export const longStuckMs = 60_000;
 /** The shortest time between two warnings of a worker about the jobs that it declines, in milliseconds. */
 export const declineLogMs = 60_000;
 /**

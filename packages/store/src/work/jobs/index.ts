@@ -41,6 +41,7 @@ export type { FailureGroup } from "./queue/operations/failure-groups.ts";
 export type { QueueMinute } from "./queue/operations/history.ts";
 export type { JobLog, JobLogLine } from "./queue/operations/job-log.ts";
 export type { JobState } from "./queue/operations/job-record.ts";
+export type { RemovedJob } from "./queue/operations/managing.ts";
 export type {
   JobCounts,
   QueueMode,

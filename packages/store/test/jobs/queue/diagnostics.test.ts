@@ -89,7 +89,7 @@ it("handlers that are each stuck for a moment are no trouble, however long they 
   inCluster(async (cluster) => {
     const { queue, tool } = await start(cluster);
     const stuck = async () => (await tool.read(DataNodeSection))[0]?.troubledQueues?.[0]?.stuck;
-    queue.work((ms) => cluster.sleep(ms), { concurrency: 4 });
+    queue.work((ms) => cluster.sleep(ms), { concurrency: 4, leaseMs: 60_000 });
     for (const ms of [30_000, 30_000, 100_000, 30_000]) {
       await queue.add(ms, { retry: { attempts: 1 } });
       await cluster.sleep(20_000);

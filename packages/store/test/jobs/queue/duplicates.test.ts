@@ -65,7 +65,7 @@ describe("the duplicate window", () => {
       const worker = queue.work(echo);
       const isNew = async () => (await queue.add(1, { id: "a" })).isNew;
       await run(queue, 1, "a");
-      expect(await queue.remove("a")).toBe(false);
+      expect(await queue.remove("a")).toBeUndefined();
       expect(await isNew()).toBe(true);
       await cluster.sleep(4_000);
       expect(await queue.waitFor(await queue.add(2, { id: "a", replace: true }))).toBe(2);

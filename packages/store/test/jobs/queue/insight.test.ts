@@ -164,7 +164,7 @@ describe("a change of many jobs", () => {
       await queue.cancel("a");
       const misspelt = { ifState: "canceled" as "cancelled" };
       await expect(queue.removeMany(["a", "b"], misspelt)).rejects.toThrow(RangeError);
-      expect(await queue.removeMany(["a", "b"], { ifState: "cancelled" })).toBe(1);
+      expect(await queue.removeMany(["a", "b"], { ifState: "cancelled" })).toHaveLength(1);
       expect(await queue.counts()).toMatchObject({ waiting: 1, cancelled: 0 });
     }));
 });
@@ -194,7 +194,7 @@ describe("failures", () => {
       ]);
       const failure = groups[0]?.id ?? "";
       expect(await pagedIds(queue, { failure }, 2, true)).toEqual(["2", "1", "0"]);
-      expect(await queue.removeMany({ failure })).toBe(3);
+      expect(await queue.removeMany({ failure })).toHaveLength(3);
       await queue.add(0, { id: "3", replace: true, delayMs: 60_000 });
       expect(await queue.failures()).toEqual([groups[1]]);
     }));

@@ -60,7 +60,8 @@ it.each(["cancelMany", "removeMany"] as const)("%s starts none of its jobs", (me
     await queue.addMany(range(600).map((value) => ({ value, id: `${value}`, key: "ann" })));
     queue.work((value) => started.push(value) && hang(), { concurrency: 5 });
     await cluster.until(() => started.length === 1);
-    expect(await queue[method](range(600).map(String))).toBe(600);
+    const ended = await queue[method](range(600).map(String));
+    expect(typeof ended === "number" ? ended : ended.length).toBe(600);
     await cluster.sleep(100);
     expect(started).toEqual([0]);
   }),

@@ -121,7 +121,7 @@ it("a large output cannot be addressed as if it were a job", () =>
     await queue.waitFor(await queue.add(1, { id: "a" }));
     const ids = [outputKey(encodeJobId("a")).slice(queueKeys.job.length)];
     const { client } = (await cluster.client()).data;
-    expect(await client.run(call(numbers(), removeJobs, { ids }))).toBe(0);
+    expect(await client.run(call(numbers(), removeJobs, { ids }))).toEqual([]);
     expect(await queue.waitFor("a")).toBe(largeOutput);
   }));
 

@@ -264,7 +264,7 @@ it("a removed job is aborted and keeps its slot, and its run cannot report on a 
     });
     await queue.add(1, { id: "same" });
     await cluster.until(() => worker.running === 1);
-    expect(await queue.remove("same")).toBe(true);
+    expect(await queue.remove("same")).toMatchObject({ id: "same" });
     const job = await queue.add(2, { id: "same" });
     await cluster.sleep(500);
     expect([runs.length, runs[0]?.signal.reason.code]).toEqual([1, "JOB_CANCELLED"]);

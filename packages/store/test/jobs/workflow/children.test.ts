@@ -339,7 +339,7 @@ it.each<[string, (family: Family) => Promise<unknown>]>([
     children.work((n) => started.push(n) && hang(), { concurrency: 5 });
     await cluster.until(() => started.length === 1);
     await end(family);
-    await cluster.sleep(1_000);
+    await cluster.sleep(16_000); // the handler that hangs keeps the key for a lease period
     expect(started).toEqual([0, -1]);
     expect(await children.counts()).toMatchObject({ cancelled: 300, running: 1 });
     for await (const { value, attempt } of children.jobs("cancelled"))

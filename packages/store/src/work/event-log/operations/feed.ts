@@ -87,7 +87,6 @@ export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, s
   const table = queue.context.table(log);
   const head = readLogHead(table);
   const key = logKeys.group + encodeKey(names.group);
-  // A group that is being moved is listed already.
   if (table.get(key) === undefined && ++head.groups > logLimits.groups) {
     const message = `an event log can have ${logLimits.groups} consumer groups; delete a group that is no longer used`;
     throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
@@ -95,7 +94,7 @@ export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, s
   table.put(key, noValue);
   storeLogHead(table, head);
   const cursor = offsetOf(table, head, start);
-  queue.head.feed = { log, cursor, missed: 0, heldBytes: 0, loans: [] };
+  queue.head.feed = { log, cursor, missed: 0, heldBytes: 0, loans: [], sweep: null };
   queue.head.rules = defaultQueueRules;
 }
 
@@ -151,6 +150,7 @@ export class GroupFeed {
 
   /** Moves the cursor past the removed events, and leaves a job that tells a worker about them. */
   skipGap(): void {
+    if (!this.#passKeptJobs()) return;
     const { cursor } = this.#record;
     const { first, trimmedAtMs } = this.#head;
     this.#record.missed += first - cursor;
@@ -243,6 +243,22 @@ export class GroupFeed {
     const keyHash = hashOf(key);
     this.#keyHashes ??= new Set(this.#record.loans.map((loan) => loan.keyHash));
     if (this.#keyHashes.delete(keyHash)) this.recall((loan) => loan.keyHash === keyHash);
+  }
+
+  /**
+   * After a move to an offset that the log no longer has, the group may still have jobs at the cursor. It has not missed
+   * their events. Returns whether the cursor is at the start of a gap now.
+   */
+  #passKeptJobs(): boolean {
+    const queue = this.#queue;
+    for (let left = queueLimits.batchJobs; left > 0; left--) {
+      if (!this.isOvertaken) return false;
+      const kept = queue.job(jobIdOf(this.#record.cursor));
+      if (kept === undefined) return true;
+      this.#record.cursor = kept.settings?.event?.gapEnd ?? this.#record.cursor + 1;
+    }
+    queue.wakeBy(queue.context.now);
+    return false;
   }
 
   #count({ bytes }: Loan, sign: 1 | -1): void {

@@ -1,3 +1,4 @@
+import { MosaikError } from "@mosaik/primitives";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import type {
   FreeSlots,
@@ -43,6 +44,12 @@ export class GroupExtension implements QueueExtension {
   }
 
   retrying({ key }: JobRecord): void {
+    // The move would take the job for one of those that it has to remove.
+    if (this.#queue.head.feed?.sweep) {
+      const message =
+        "the consumer group is being moved, so nothing was retried; try again in a moment";
+      throw new MosaikError("REJECTED", message, { data: { reason: "moving" } });
+    }
     if (key !== null) feedOf(this.#queue)?.recallKey(key);
   }
 

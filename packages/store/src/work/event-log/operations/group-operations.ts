@@ -15,12 +15,12 @@ import type { Key, ReadonlyTable } from "../../../engine/table.ts";
 import { change } from "../../jobs/queue/operations/change.ts";
 import { type Start, startLayout } from "../../jobs/queue/operations/feed-record.ts";
 import { counterLayout, runFields } from "../../jobs/queue/operations/fields.ts";
-import { setMode } from "../../jobs/queue/operations/managing.ts";
-import { readQueueHead, readQueueStatus } from "../../jobs/queue/operations/queue-head.ts";
+import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { heldJob } from "../../jobs/queue/operations/workers.ts";
-import type { ConsumerGroupStatus } from "../event-api.ts";
+import type { ConsumerGroupMove, ConsumerGroupStatus } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
 import { amendGroup, attachGroup, feedOf } from "./feed.ts";
+import { beginMove } from "./group-move.ts";
 import { type LogHead, logKeys, readLogHead, storeLogHead } from "./log-layout.ts";
 
 /** How far a consumer group has come, as far as that can be told without its log. */
@@ -39,6 +39,17 @@ const progressLayout: Layout<GroupProgress> = layout.struct({
   running: counterLayout,
   pending: counterLayout,
   deadLetters: counterLayout,
+  workers: counterLayout,
+});
+
+const statusLayout: Layout<ConsumerGroupStatus> = layout.struct({
+  name: layout.text(),
+  nextOffset: counterLayout,
+  lag: counterLayout,
+  running: counterLayout,
+  pending: counterLayout,
+  deadLetters: counterLayout,
+  missed: counterLayout,
   workers: counterLayout,
 });
 
@@ -94,49 +105,30 @@ export const createGroup: WriteOperation<Start, void> = defineWrite({
     change(table, context, (queue) => attachGroup(queue, group, start)),
 });
 
-/**
- * Lets a group begin anew at another place. Its workers find their mailboxes gone, abort their runs and register again.
- *
- * @throws `NOT_FOUND` if there is no such group, and `REJECTED` if it has dead letters that are not to be discarded.
- */
-export const moveGroup: WriteOperation<
-  { readonly start: Start; readonly discardDeadLetters: boolean },
-  void
-> = defineWrite({
+/** Moves a group to another place in its log. @throws `NOT_FOUND` if there is no such group or offset. */
+export const moveGroup: WriteOperation<Start, ConsumerGroupMove> = defineWrite({
   name: "group.move",
   needs: "manage",
   allowance: "always",
-  input: layout.struct({ start: startLayout, discardDeadLetters: layout.flag }),
-  output: layout.nothing,
-  run: (table, { start, discardDeadLetters }, context, group) => {
-    const progress = readProgress(table);
-    if (progress === undefined)
-      throw new MosaikError("NOT_FOUND", "the event log has no consumer group with this name");
-    if (progress.deadLetters > 0 && !discardDeadLetters) {
-      const message =
-        `moving the group would discard its ${progress.deadLetters} dead letters; ` +
-        "retry or discard them first, or pass discardDeadLetters: true";
-      throw new MosaikError("REJECTED", message, { data: { reason: "dead-letters" } });
-    }
-    const { mode } = readQueueStatus(table, context.now);
-    table.clear();
-    change(table, context, (queue) => {
-      setMode(queue, mode);
-      attachGroup(queue, group, start);
-    });
-  },
+  input: startLayout,
+  output: layout.struct({ from: counterLayout, to: counterLayout, discarded: counterLayout }),
+  run: (table, start, context) => beginMove(table, context, start),
 });
 
-/** Deletes a group, and returns false if there is none. @throws `REJECTED` while it has workers. */
-export const deleteGroup: WriteOperation<null, boolean> = defineWrite({
+/** Deletes a group, and returns its last status if there was one. @throws `REJECTED` while it has workers. */
+export const deleteGroup: WriteOperation<null, ConsumerGroupStatus | undefined> = defineWrite({
   name: "group.delete",
   needs: "manage",
   input: noInput,
-  output: layout.flag,
+  output: layout.optional(statusLayout),
   run: (table, _input, context, group) => {
-    if (readProgress(table) === undefined) return false;
+    const { feed } = readQueueHead(table);
+    const progress = readProgress(table);
+    const names = parseGroupName(group.name);
+    if (feed === null || progress === undefined || names === undefined) return undefined;
+    const log = readLogHead(context.table(feed.log));
     context.drop(group);
-    return true;
+    return consumerGroupStatus(names.group, progress, log);
   },
 });
 

@@ -48,6 +48,7 @@ import {
   cancelJobs,
   type JobSelection,
   promoteJobs,
+  type RemovedJob,
   removeJobs,
   retryJobs,
   setQueueMode,
@@ -506,7 +507,7 @@ export class BaseQueue<Value, Result, Input> {
    * ```
    */
   retryMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
-    return this.#changeJobs("retryMany()", retryJobs, jobs, options);
+    return this.#changeJobs("retryMany()", retryJobs, jobs, options).then(sumOf);
   }
 
   /**
@@ -523,7 +524,7 @@ export class BaseQueue<Value, Result, Input> {
    * ```
    */
   async promote(id: string, options?: WaitOptions): Promise<boolean> {
-    return (await this.#changeJobs("promote()", promoteJobs, [id], options)) === 1;
+    return sumOf(await this.#changeJobs("promote()", promoteJobs, [id], options)) === 1;
   }
 
   /**
@@ -531,7 +532,7 @@ export class BaseQueue<Value, Result, Input> {
    * long as `retain` says.
    *
    * If the job is running, `run.signal` aborts with `JOB_CANCELLED` and the handler's result is
-   * ignored. This call does not wait for the handler to stop. The job's unfinished children are
+   * ignored. This call does not wait for the handler to stop, but the job's key does. The job's unfinished children are
    * cancelled too. If its steps have compensations, a worker runs them first, and the job becomes
    * `cancelled` only afterwards. A replacement that waits for the job is deleted.
    *
@@ -548,7 +549,7 @@ export class BaseQueue<Value, Result, Input> {
    * ```
    */
   async cancel(id: string, options?: WaitOptions): Promise<boolean> {
-    return (await this.#changeJobs("cancel()", cancelJobs, [id], options)) === 1;
+    return sumOf(await this.#changeJobs("cancel()", cancelJobs, [id], options)) === 1;
   }
 
   /**
@@ -563,7 +564,7 @@ export class BaseQueue<Value, Result, Input> {
    * ```
    */
   cancelMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
-    return this.#changeJobs("cancelMany()", cancelJobs, jobs, options);
+    return this.#changeJobs("cancelMany()", cancelJobs, jobs, options).then(sumOf);
   }
 
   /**
@@ -571,14 +572,15 @@ export class BaseQueue<Value, Result, Input> {
    * `run.signal` aborts. If it is unfinished, its children are cancelled, but **its compensations do
    * not run**. The duplicate window of the id ends, even if the retention has removed the job.
    *
-   * @returns False if the job does not exist.
+   * @returns What was discarded, or `undefined` if the job does not exist.
    * @example
    * ```ts
-   * await mails.remove("welcome:ann"); // the id can now be used again
+   * const removed = await mails.remove("welcome:ann"); // the id can now be used again
+   * if (removed?.state === "waiting") console.log("Ann gets no mail");
    * ```
    */
-  async remove(id: string, options?: WaitOptions): Promise<boolean> {
-    return (await this.#changeJobs("remove()", removeJobs, [id], options)) === 1;
+  async remove(id: string, options?: WaitOptions): Promise<RemovedJob | undefined> {
+    return removedJobs(await this.#changeJobs("remove()", removeJobs, [id], options))[0];
   }
 
   /**
@@ -588,7 +590,7 @@ export class BaseQueue<Value, Result, Input> {
    * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
    * @param options - With `ifState`, a job is removed only if it is in that state at the time of the
    * write. Use it with ids that you have listed earlier.
-   * @returns The number of jobs that were deleted.
+   * @returns What was discarded, with one entry for each job that was deleted.
    * @example
    * ```ts
    * await mails.removeMany({ state: "waiting" });
@@ -598,11 +600,13 @@ export class BaseQueue<Value, Result, Input> {
   async removeMany(
     jobs: Iterable<string> | JobFilter,
     options?: WaitOptions & { readonly ifState?: JobState | undefined },
-  ): Promise<number> {
+  ): Promise<RemovedJob[]> {
     checkOptions("removeMany()", options, { ifState: true, ...waitOptions });
     const { ifState, signal } = options ?? {};
     if (ifState !== undefined) checkState(ifState);
-    return this.#changeJobs("removeMany()", removeJobs, jobs, { signal }, ifState);
+    return removedJobs(
+      await this.#changeJobs("removeMany()", removeJobs, jobs, { signal }, ifState),
+    );
   }
 
   /**
@@ -768,13 +772,14 @@ export class BaseQueue<Value, Result, Input> {
     }
   }
 
-  async #changeJobs(
+  /** Returns the output of each write. */
+  async #changeJobs<Output>(
     owner: string,
-    operation: Operation<JobSelection, number>,
+    operation: Operation<JobSelection, Output>,
     jobs: Iterable<string> | JobFilter,
     options: WaitOptions | undefined,
     ifState?: JobState,
-  ): Promise<number> {
+  ): Promise<Output[]> {
     checkOptions(owner, options, waitOptions);
     // A string is iterable too, and each of its characters would be taken for an id.
     const isObject = typeof jobs === "object" && jobs !== null;
@@ -799,19 +804,17 @@ export class BaseQueue<Value, Result, Input> {
     // A job that ends frees its slot and its key, which a job of a later batch would take. So a first pass ends the
     // jobs that free nothing. It goes backwards, so that a job which starts meanwhile has skipped no earlier one.
     const needsTwoPasses =
-      batches.length > 1 && (operation === cancelJobs || operation === removeJobs);
+      batches.length > 1 && [cancelJobs.name, removeJobs.name].includes(operation.name);
     const firstPass = needsTwoPasses
       ? batches.toReversed().map((batch) => ({ ids: batch, state, sparesBlocking: true }))
       : [];
-    let changed = 0;
+    const outputs: Output[] = [];
     await this.#client.runSeries(
       [...firstPass, ...selections].map((selection) => call(this.#queue, operation, selection)),
-      (count) => {
-        changed += count;
-      },
+      (output) => void outputs.push(output),
       options,
     );
-    return changed;
+    return outputs;
   }
 
   async #setMode(owner: string, mode: QueueMode, options?: WaitOptions): Promise<boolean> {
@@ -826,6 +829,14 @@ export class BaseQueue<Value, Result, Input> {
   ): Promise<Out> {
     return this.#client.run(call(this.#queue, operation, input), { signal: options?.signal });
   }
+}
+
+function sumOf(counts: readonly number[]): number {
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+function removedJobs(batches: readonly (readonly RemovedJob[])[]): RemovedJob[] {
+  return batches.flat().map((job) => ({ ...job, id: decodeJobId(job.id) }));
 }
 
 function sizeOf({ id, key, unique, value, trace }: NewJob): number {

@@ -4,8 +4,11 @@ import { change } from "../queue/operations/change.ts";
 import { applyReports, type Report, reportLayout } from "../queue/operations/completing.ts";
 import { batchOf, counterLayout, runFields } from "../queue/operations/fields.ts";
 import { appendLines, type LogReport, logReportLayout } from "../queue/operations/job-log.ts";
+import { reviewHolds } from "../queue/operations/key-holds.ts";
+import { queueLimits } from "../queue/operations/limits.ts";
 import type { QueueWrite } from "../queue/operations/queue-write.ts";
 import { confirmStart, type StartedRun } from "../queue/operations/rate-limit.ts";
+import { leaveRuns } from "../queue/operations/rescuing.ts";
 import {
   checkWorker,
   checkWorkerQuota,
@@ -33,6 +36,10 @@ export const reportRuns: WriteOperation<
     readonly reports: readonly Report[];
     readonly steps: readonly StepReport[];
     readonly logs?: readonly LogReport[] | undefined;
+    /** The tokens of all its aborted runs whose handlers have not returned. */
+    readonly stopping?: readonly number[] | undefined;
+    /** Whether it has aborted all its runs, and will start no more under this number. */
+    readonly hasLeft?: boolean | undefined;
   },
   {
     readonly isRegistered: boolean;
@@ -51,6 +58,8 @@ export const reportRuns: WriteOperation<
     reports: batchOf(reportLayout),
     steps: batchOf(layout.struct({ ...runFields, change: layout.optional(stepLogChangeLayout) })),
     logs: layout.optional(batchOf(logReportLayout)),
+    stopping: layout.optional(layout.list(counterLayout, queueLimits.concurrency)),
+    hasLeft: layout.optional(layout.flag),
   }),
   output: layout.struct({
     isRegistered: layout.flag,
@@ -58,8 +67,10 @@ export const reportRuns: WriteOperation<
     receipts: batchOf(layout.nullable(stepReceiptLayout)),
     refused: batchOf(counterLayout),
   }),
-  run: (table, { worker, state, started, reports, steps, logs = [] }, context) =>
+  run: (table, input, context) =>
     change(table, context, (queue) => {
+      const { worker, state, started, reports, steps, logs = [], hasLeft = false } = input;
+      const stopping = new Set(input.stopping);
       checkWorker(table, worker, context.peer);
       if (storesData(reports, steps)) checkWorkerQuota(context);
       for (const run of started) confirmStart(queue, run);
@@ -68,7 +79,13 @@ export const reportRuns: WriteOperation<
       const deferred = deferredRuns(steps, receipts);
       const due =
         deferred.size === 0 ? reports : reports.filter(({ token }) => !deferred.has(token));
-      const refused = applyReports(queue, worker, due);
+      const refused = applyReports(queue, worker, due, stopping);
+      if (hasLeft) leaveRuns(queue, worker, stopping);
+      reviewHolds(queue, worker, (token, isExpiring) => {
+        if (stopping.has(token)) return "stopping";
+        const hasEnded = due.some((report) => report.token === token && report.kind !== "progress");
+        return isExpiring || hasLeft || hasEnded ? "gone" : "unaware";
+      });
       return {
         isRegistered: queue.workers.update(worker, state, context.payer),
         now: context.now,

@@ -68,8 +68,7 @@ export class Registration {
         {
           changes: (changes) => {
             for (const change of changes) {
-              if (change.kind === "cleared")
-                this.lease.lose("its queue was dropped, or its consumer group was moved");
+              if (change.kind === "cleared") this.lease.lose("its queue was dropped");
               else if (change.kind === "put") this.#see(change.entry);
               else if (change.key === mailboxPrefix(this.number))
                 this.lease.lose("the data nodes have ended it");
@@ -122,7 +121,8 @@ export class Registration {
         this.isMoving = true;
         return;
       case "revoked": {
-        const message = "the job was cancelled, replaced or removed";
+        const message =
+          "the job was cancelled, replaced or removed, or its consumer group was moved";
         return this.#listener.revoked(mail.token, new MosaikError("JOB_CANCELLED", message));
       }
       case "overdue": {

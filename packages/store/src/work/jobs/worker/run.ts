@@ -2,7 +2,11 @@ import { MosaikError, type Span, type Timer } from "@mosaik/primitives";
 import { checkType, detached, inspectable } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { callAs, currentCaller, RunScope } from "../../../client/run-scope.ts";
-import { runTransaction, type Transaction } from "../../../client/transaction/transaction.ts";
+import {
+  runTransaction,
+  type Transaction,
+  type TransactionOptions,
+} from "../../../client/transaction/transaction.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import {
@@ -34,6 +38,7 @@ import { type Pause, StepLog } from "../workflow/step-log.ts";
 import { handlerEnded, Steps } from "../workflow/steps.ts";
 import { Waits } from "../workflow/waits.ts";
 import { formatLine, RunLog } from "./run-log.ts";
+import { lateWrite, RunWrites } from "./run-writes.ts";
 import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
 
 const handedOver = new MosaikError(
@@ -91,7 +96,7 @@ export interface JobRunListener<Value> {
   logged(log: RunLog): void;
   emit(event: WorkerEvent): void;
   /** The run has ended, although its handler has not returned. */
-  outlived(token: number): void;
+  outlived(token: number, id: string): void;
   /** The handler has returned, thrown or been suspended, which may be long after the run has ended. */
   returned(token: number, tookMs: number): void;
 }
@@ -126,6 +131,8 @@ export class Run<Value> {
   #failure: { readonly error: unknown } | undefined;
   /** It is created when it is first needed, because most jobs have no steps. */
   #workflow: Workflow | undefined;
+  /** It is created with the first transaction. */
+  #writes: RunWrites | undefined;
   /** When the handler took its slot; `undefined` once the slot is free again. */
   #startedMs: number | undefined;
   /** It is created with the first line. */
@@ -179,8 +186,10 @@ export class Run<Value> {
     try {
       if (this.#assignment.hasRecords) await this.#openWorkflow().stepLog.load();
       const result = await detached(span === undefined ? handle : () => span.run(handle));
+      this.#writes?.handlerEnded();
       // A step that is under way would otherwise run again, or have an effect that is never recorded.
       if (this.#workflow !== undefined) await this.#workflow.steps.finish("returned");
+      if (this.#writes !== undefined) await this.#writes.finish();
       this.#complete(result);
     } catch (thrown) {
       const { steps } = this.#workflow ?? {};
@@ -190,6 +199,7 @@ export class Run<Value> {
         const attempts = this.#settings.attempts ?? retryDefaults.attempts;
         if (isFinal || this.#assignment.failures + 1 >= attempts) await steps.storeThrown(thrown);
       }
+      if (this.#writes !== undefined) await this.#writes.settled();
       this.#fail(thrown, isFinal);
     }
     this.#release();
@@ -303,6 +313,8 @@ export class Run<Value> {
       waits,
       children: new Children({ ...shared, stepLog, steps }),
     };
+    // The job must not sleep during a transaction that has begun before its first step or wait.
+    if (this.#writes?.isBusy) void stepLog.busy(this.#writes.settled());
     if (this.#isLeaving) stepLog.leave();
     if (this.#hasEnded) this.#closeWorkflow();
     return this.#workflow;
@@ -395,12 +407,12 @@ export class Run<Value> {
   }
 
   #abortHandler(reason: unknown): void {
-    this.#listener.outlived(this.#token);
+    this.#listener.outlived(this.#token, this.#id);
     detached(() => this.#controller.abort(reason));
   }
 
   #forHandler(): JobRun {
-    const { client, queue, format } = this.#init;
+    const { client, format } = this.#init;
     const id = this.#key;
     const { signal } = this.#controller;
     const scheduledMs = this.#assignment.settings?.scheduledMs;
@@ -424,29 +436,39 @@ export class Run<Value> {
       startChild: (name, queue, value, options) =>
         this.#openWorkflow().children.start(name, queue, value, options),
       waitForChild: (child) => this.#openWorkflow().children.waitFor(child),
-      transaction: async (callback, options) => {
-        if (this.#workflow?.steps.isInStep) {
-          throw new TypeError(
-            "run.transaction() cannot be used while a step is running, because it would not commit together with " +
-              "the step; write run.step(name, (step) => step.transaction(…))",
-          );
-        }
-        checkType(
-          "the callback of transaction()",
-          "a function",
-          callback,
-          typeof callback === "function",
-        );
-        if (this.#isSuspended) await this.#workflow?.stepLog.awake();
-        const fence = call(queue, checkRun, { id, token: this.#token });
-        const committing = runTransaction(client, unlessAborted(signal, callback), options, [
-          fence,
-        ]);
-        return this.#workflow?.stepLog.busy(committing) ?? committing;
+      transaction: (callback, options) => {
+        if (this.#hasEnded)
+          return Promise.reject(signal.reason ?? lateWrite("run.transaction()", "handler"));
+        this.#writes ??= new RunWrites(client.context.clock);
+        return this.#writes.add(this.#transact(callback, options));
       },
     };
     this.#jobRun = jobRun;
     return jobRun;
+  }
+
+  async #transact<Result>(
+    callback: (tx: Transaction) => Result | PromiseLike<Result>,
+    options: TransactionOptions | undefined,
+  ): Promise<Result> {
+    const { client, queue } = this.#init;
+    if (this.#workflow?.steps.isInStep) {
+      throw new TypeError(
+        "run.transaction() cannot be used while a step is running, because it would not commit together with " +
+          "the step; write run.step(name, (step) => step.transaction(…))",
+      );
+    }
+    checkType(
+      "the callback of transaction()",
+      "a function",
+      callback,
+      typeof callback === "function",
+    );
+    if (this.#isSuspended) await this.#workflow?.stepLog.awake();
+    const fence = call(queue, checkRun, { id: this.#key, token: this.#token });
+    const fenced = unlessAborted(this.#controller.signal, callback);
+    const committing = runTransaction(client, fenced, options, [fence]);
+    return this.#workflow?.stepLog.busy(committing) ?? committing;
   }
 
   #addLine(values: readonly unknown[]): void {

@@ -30,11 +30,14 @@ export interface JobRun extends JobSteps {
    * - `JOB_CANCELLED`: the job was cancelled, replaced or removed.
    * - `LEASE_LOST`: the job may be running elsewhere.
    * - `CLOSED`: the worker or its node is closing.
+   *
+   * The key of the job stays taken until the handler has returned, but at most for the worker's
+   * `leaseMs`. After that the worker logs a warning, and other jobs of the key can overlap with it.
    */
   readonly signal: AbortSignal;
   /**
    * Reports progress, which other nodes see as `job.progress`. If you report several times in quick
-   * succession, only the last value is stored.
+   * succession, only the last value is stored. Progress ends with the run, so later calls do nothing.
    *
    * @param value - Anything that superjson can encode, up to 256 KiB.
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value.
@@ -75,7 +78,9 @@ export interface JobRun extends JobSteps {
    * the transaction check whether its work is already done. In a workflow, this transaction runs
    * again on every resume. Use {@link Step.transaction} there, which commits exactly once.
    *
-   * @throws `LEASE_LOST` or the reason of `signal` if the run has lost its job, in which case
+   * If the handler does not await the call, the run waits for it, and fails if it fails.
+   *
+   * @throws `LEASE_LOST` or the reason of `signal` if the run has ended or lost its job, in which case
    * nothing is written. `TypeError` if a step is running. It can also throw the errors of
    * `node.transaction`.
    * @example
@@ -107,7 +112,8 @@ export interface WorkOptions {
    * 1,000 to 10 minutes. A job may take longer than this, because the worker renews its lease. If a
    * handler blocks the event loop for that long, its job runs again under a lease that is four
    * times as long, up to 10 minutes. If the process dies while its machine stays up, its jobs move
-   * without waiting for the lease. Default: 15,000.
+   * without waiting for the lease. It is also how long an aborted handler keeps its key at most, so a
+   * job with a key can take twice as long to leave a worker that stays silent. Default: 15,000.
    */
   readonly leaseMs?: number | undefined;
   /**

@@ -22,7 +22,6 @@ import {
   closeTimeoutMsDefault,
   jobBatchBytes,
   latestRunWeight,
-  longStuckMs,
   prefetchMax,
   turnMs,
   workerBackoff,
@@ -88,6 +87,12 @@ interface Held<Value> {
   parked: Run<Value> | undefined;
 }
 
+/** What a request says about the aborted runs under one number of the worker. */
+interface Stops {
+  readonly stopping: readonly number[];
+  readonly hasLeft: boolean;
+}
+
 /** A report about a step that the data nodes have not confirmed. */
 interface PendingStep {
   readonly worker: number;
@@ -100,7 +105,7 @@ interface PendingStep {
  *
  * 1. A handler starts only while the lease is held under which its job was assigned, and only soon after that.
  * 2. A handler keeps its slot until it returns. If it has outlived its run, it is stuck, and the worker asks for one job
- *    less.
+ *    less. Each request names these handlers, so that they keep their keys.
  * 3. One request is under way at a time. Reports that arise meanwhile share the next one, and are sent until they are
  *    confirmed; the queue counts each of them once.
  * 4. A parked handler has no slot. When its job wakes, it gets the next free slot before any new job does. If none
@@ -117,9 +122,16 @@ export class Worker<Value> implements JobWorker {
   readonly #lulled = new Map<number, Run<Value>>();
   /** Starts the jobs that have woken while all slots were taken, in the order of their assignments. */
   readonly #woken = new Set<{ readonly timer: Timer; start(): void }>();
-  /** For each stuck handler, the timer after which its token counts among those that have been stuck for long. */
-  readonly #stuckTimers = new Map<number, Timer>();
+  /**
+   * For each stuck handler, the number under which its run was assigned, and the timer after which its token counts
+   * among those that have been stuck for long.
+   */
+  readonly #stuck = new Map<number, { readonly worker: number; readonly timer: Timer }>();
   readonly #longStuck = new Set<number>();
+  /** The numbers under which the queue may hold keys for handlers that are gone, or has yet to hear of stuck handlers. */
+  readonly #unreportedStops = new Set<number>();
+  /** Whether the closing worker has aborted its last runs. */
+  #hasGivenUp = false;
   /** The latest report of each run, by its token. */
   readonly #reports = new Map<number, PendingReport>();
   /** The reports about steps, in the order in which they have arisen. */
@@ -242,6 +254,9 @@ export class Worker<Value> implements JobWorker {
       const jobs = this.#abortAll(
         new MosaikError("CLOSED", "the worker was closed before the job had finished"),
       );
+      this.#hasGivenUp = true;
+      if (this.#registration !== undefined) this.#unreportedStops.add(this.#registration.number);
+      this.#changed();
       log.warn("a worker has closed before its jobs had finished, so they will run again", {
         queue,
         jobs,
@@ -258,6 +273,7 @@ export class Worker<Value> implements JobWorker {
       reportsMs,
       () =>
         this.#reports.size + this.#steps.size + this.#logs.size + this.#held.size === 0 &&
+        !(this.#hasGivenUp && this.#unreportedStops.size > 0) &&
         hasHeardAll(),
     );
     if (this.#reports.size > 0) {
@@ -278,8 +294,9 @@ export class Worker<Value> implements JobWorker {
     this.#work[Symbol.dispose]();
     this.#pause?.cancel();
     void this.#init.threads?.close();
-    for (const timer of this.#stuckTimers.values()) timer.cancel();
+    for (const { timer } of this.#stuck.values()) timer.cancel();
     this.#dropReports();
+    this.#reportLastStops();
     for (const stream of [...this.#streams]) stream.end();
     this.#changed();
   }
@@ -358,7 +375,9 @@ export class Worker<Value> implements JobWorker {
     const [firstReport] = this.#reports.values();
     const [firstStep] = this.#steps;
     const [workerOfFirstLog] = this.#logs.values();
-    const reporter = firstReport?.worker ?? firstStep?.worker ?? workerOfFirstLog;
+    const [workerOfFirstStop] = this.#unreportedStops;
+    const reporter =
+      firstReport?.worker ?? firstStep?.worker ?? workerOfFirstLog ?? workerOfFirstStop;
     let request: Promise<void>;
     if (reporter !== undefined) request = this.#report(reporter);
     else if (registration === undefined && this.#state === "working") {
@@ -454,10 +473,13 @@ export class Worker<Value> implements JobWorker {
 
   #leaseEnded(reason: unknown): void {
     const isMoving = this.#registration?.isMoving;
+    const worker = this.#registration?.number;
     this.#registration = undefined;
     const abortedRuns = this.#abortAll(reason);
     // A lease is released only when the worker or its node closes.
     if (isMosaikError(reason, "CLOSED")) return this.#end();
+    // The queue holds the keys of all jobs that it has assigned, even of those that never arrived here.
+    if (worker !== undefined) this.#unreportedStops.add(worker);
     if (isMoving && abortedRuns === 0) return this.#changed();
     this.#emit({ kind: "lease-lost", reason });
     this.#init.client.context.log.warn("a worker has lost its lease, and will register again", {
@@ -520,10 +542,14 @@ export class Worker<Value> implements JobWorker {
     const state = this.#ownState();
     this.#confirmed = undefined;
     for (const pending of batch) pending.sends++;
+    const stops = this.#stopsOf(worker);
+    const input = { worker, state, started, reports, steps, logs: [...logs.values()], ...stops };
     const { isRegistered, now, receipts, refused } = await client.run(
-      call(queue, reportRuns, { worker, state, started, reports, steps, logs: [...logs.values()] }),
+      call(queue, reportRuns, input),
     );
     answered(now);
+    if (this.#unreportedStops.has(worker) && areSameStops(stops, this.#stopsOf(worker)))
+      this.#unreportedStops.delete(worker);
     for (const [log, report] of logs) {
       log.confirm(report);
       // A log that has grown meanwhile goes to the end of the line, so that it keeps no other log waiting.
@@ -546,6 +572,23 @@ export class Worker<Value> implements JobWorker {
     if (this.#registration?.number !== worker) return;
     if (isRegistered) this.#confirmed = state;
     else this.#registration.lease.lose("the queue no longer knows this worker");
+  }
+
+  #stopsOf(worker: number): Stops {
+    const stopping: number[] = [];
+    for (const [token, stuck] of this.#stuck) if (stuck.worker === worker) stopping.push(token);
+    return { stopping, hasLeft: this.#hasGivenUp || this.#registration?.number !== worker };
+  }
+
+  /** A closed worker tries only once to free the keys of its handlers. If that fails, they are free after a lease period. */
+  #reportLastStops(): void {
+    const { client, queue } = this.#init;
+    for (const worker of this.#unreportedStops) {
+      const nothing = { worker, state: this.#ownState(), started: [], reports: [], steps: [] };
+      const { stopping } = this.#stopsOf(worker);
+      client.run(call(queue, reportRuns, { ...nothing, stopping, hasLeft: true })).catch(() => {});
+    }
+    this.#unreportedStops.clear();
   }
 
   #receive(
@@ -664,13 +707,11 @@ export class Worker<Value> implements JobWorker {
         this.#changed();
       },
       emit: (event) => this.#emit(event),
-      outlived: (token) => this.#watchStuck(token),
+      outlived: (token, id) => this.#watchStuck(worker, token, id),
       returned: (token, tookMs) => {
         this.#averageRunMs += latestRunWeight * (tookMs - this.#averageRunMs);
         this.#handlers.delete(token);
-        this.#stuckTimers.get(token)?.cancel();
-        this.#stuckTimers.delete(token);
-        this.#longStuck.delete(token);
+        if (this.#stuck.size > 0) this.#forgetStuck(token);
         if (this.#woken.size > 0 || this.#prefetch) microtasks.soon(() => this.#startWaiting());
         this.#changed();
       },
@@ -678,13 +719,28 @@ export class Worker<Value> implements JobWorker {
   }
 
   /** Each handler has its own timer, because many handlers that are slow to stop may overlap without any being stuck for long. */
-  #watchStuck(token: number): void {
-    if (this.#state === "closed") return;
-    const timer = this.#init.client.context.clock.after(longStuckMs, () => {
+  #watchStuck(worker: number, token: number, id: string): void {
+    if (this.#state === "closed" || !this.#handlers.has(token)) return;
+    const { client, queue, leaseMs } = this.#init;
+    const timer = client.context.clock.after(leaseMs, () => {
+      const message =
+        "a handler has not returned one lease period after its signal aborted. It can no longer commit with its run, " +
+        "but other runs of its job or its key may now overlap with it; pass run.signal to what it waits for";
+      client.context.log.warn(message, { queue: queue.name, id, leaseMs });
       this.#longStuck.add(token);
       this.#changed();
     });
-    this.#stuckTimers.set(token, timer);
+    this.#stuck.set(token, { worker, timer });
+  }
+
+  #forgetStuck(token: number): void {
+    const stuck = this.#stuck.get(token);
+    if (stuck === undefined) return;
+    stuck.timer.cancel();
+    this.#stuck.delete(token);
+    this.#longStuck.delete(token);
+    this.#unreportedStops.add(stuck.worker);
+    if (this.#state === "closed") this.#reportLastStops();
   }
 
   #giveBack(token: number): void {
@@ -710,6 +766,10 @@ export class Worker<Value> implements JobWorker {
     this.#reports.set(report.token, { worker: registration.number, report, attempt, sends: 0 });
     this.#changed();
   }
+}
+
+function areSameStops(a: Stops, b: Stops): boolean {
+  return a.hasLeft === b.hasLeft && a.stopping.join() === b.stopping.join();
 }
 
 function dismissal(): MosaikError {

@@ -23,12 +23,12 @@ export interface Step {
   /**
    * Runs a transaction that commits together with the record of this step, so its writes take
    * effect **exactly once**. The commit completes the step, so make it the last thing that the step
-   * does.
+   * does. If the step does not await the call, its attempt waits for it, and fails if it fails.
    *
    * @returns What the callback returns. This also becomes the result of the step.
-   * @throws `LEASE_LOST` if the run has lost its job, and `ALREADY_EXISTS` if the step has already
-   * committed a transaction. In both cases nothing is written. It can also throw the errors of
-   * `node.transaction`.
+   * @throws `LEASE_LOST` if the attempt has ended or the run has lost its job, and `ALREADY_EXISTS`
+   * if the step has already committed a transaction. In these cases nothing is written. It can also
+   * throw the errors of `node.transaction`.
    * @example
    * ```ts
    * orders.work(async ({ item }, run) => {

@@ -32,6 +32,7 @@ import type { JobSettings } from "../queue/operations/job-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import { mergeSettings, readSettings, retryDelayMs } from "../queue/settings.ts";
 import { jobIdAttribute, stepSpan } from "../spans.ts";
+import { lateWrite, RunWrites } from "../worker/run-writes.ts";
 import { checkStepName, StepValues } from "./define-signal.ts";
 import type { StepKind } from "./operations/step-layout.ts";
 import { commitStep } from "./operations/step-operations.ts";
@@ -107,6 +108,8 @@ interface Attempt {
   controller: AbortController | undefined;
   /** The encoded result with which a transaction has completed the step. */
   committed: Uint8Array | undefined;
+  /** It is created with the first transaction, and is `ended` once the attempt accepts no more. */
+  writes: RunWrites | "ended" | undefined;
 }
 
 const stepOptions: OptionNames<StepOptions> = { retry: true, timeoutMs: true, compensate: true };
@@ -463,6 +466,7 @@ export class Steps {
         startedMs: this.#init.client.context.clock.monotonic(),
         controller: undefined,
         committed: undefined,
+        writes: undefined,
       };
       await this.#call(attempt).then(
         (result) => this.#storeResult(attempt, result),
@@ -494,12 +498,25 @@ export class Steps {
     this.#running.add(attempt);
     try {
       return await inSpan(span, () => {
-        const run = () =>
-          callAs({ scope, step: step.name }, () => step.run(this.#forFunction(attempt)));
+        const run = () => callAs({ scope, step: step.name }, () => this.#runFunction(attempt));
         return step.timeoutMs === undefined ? run() : this.#within(step.timeoutMs, attempt, run);
       });
     } finally {
       this.#running.delete(attempt);
+    }
+  }
+
+  /** Calls the function of a step, and waits for the transactions that it has not awaited. */
+  async #runFunction(attempt: Attempt): Promise<unknown> {
+    try {
+      const result = await attempt.step.run(this.#forFunction(attempt));
+      if (attempt.writes instanceof RunWrites) await attempt.writes.finish();
+      return result;
+    } catch (thrown) {
+      if (attempt.writes instanceof RunWrites) await attempt.writes.settled();
+      throw thrown;
+    } finally {
+      attempt.writes = "ended";
     }
   }
 
@@ -625,9 +642,12 @@ export class Steps {
     const generation = attempt.before?.generation ?? this.#stepLog.generation;
     const identity = [queue.name, id, stepLogNumber, generation, attempt.step.name];
     PLANTED: if (globalThis.plantedBug === "key-per-attempt") identity.push(attempt.number);
-    return new StepContext(attempt, identity, (callback, options) =>
-      this.#transact(attempt, callback, options),
-    );
+    return new StepContext(attempt, identity, (callback, options) => {
+      if (attempt.writes === "ended")
+        return Promise.reject(lateWrite("step.transaction()", "step"));
+      attempt.writes ??= new RunWrites(this.#init.client.context.clock);
+      return attempt.writes.add(this.#transact(attempt, callback, options));
+    });
   }
 
   async #transact<Value>(

@@ -356,7 +356,7 @@ class Story implements WorkloadRun {
       await this.#sim.sleep(afterMs === "hanging" ? this.#dice.between(0, 50) : afterMs);
       this.#sim.trace(`${kind} workflow ${serial}`);
       journal.interventions.add(serial);
-      if ((await insist(this.#sim, () => queue[kind](id))) && kind === "cancel")
+      if ((await insist<unknown>(this.#sim, () => queue[kind](id))) && kind === "cancel")
         journal.cancelled.add(serial);
     };
     this.#track(intervene());

@@ -14,6 +14,7 @@ import {
 } from "./fields.ts";
 import { deleteOutput } from "./job-output.ts";
 import { type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
+import { holdKey } from "./key-holds.ts";
 import { deleteNotice, isRunRevoked } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { withdrawStart } from "./rate-limit.ts";
@@ -95,11 +96,14 @@ export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number 
 /**
  * Applies the reports of a worker, and frees their slots. Returns the tokens of the `completed` and `suspended` reports
  * that came from runs which no longer had their jobs.
+ *
+ * @param stopping - the tokens of the aborted runs whose handlers have not returned.
  */
 export function applyReports(
   queue: QueueWrite,
   worker: number,
   reports: readonly Report[],
+  stopping: ReadonlySet<number>,
 ): number[] {
   const freed: number[] = [];
   const refused: number[] = [];
@@ -114,6 +118,7 @@ export function applyReports(
     }
     const job = queue.job(id);
     const ownJob = job?.token === token && job.worker === worker ? job : undefined;
+    if (ownJob?.state === "running" && stopping.has(token)) holdKey(queue, ownJob);
     if (applyReport(queue, worker, ownJob, report)) freed.push(token);
     if (ownJob === undefined && (kind === "completed" || kind === "suspended")) refused.push(token);
   }

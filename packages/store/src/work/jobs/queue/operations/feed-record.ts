@@ -14,6 +14,18 @@ export interface FeedRecord {
   heldBytes: number;
   /** In the order of their offsets. */
   loans: Loan[];
+  /** It is set while a move is still removing jobs; see event-log/operations/group-move.ts. */
+  sweep: MoveSweep | null;
+}
+
+/** The jobs that a move of a group has yet to remove. */
+export interface MoveSweep {
+  /** The jobs from this offset on go, because the group will take their events from the log again. */
+  readonly fromOffset: number;
+  /** Whether all other unfinished jobs go too, because the group has skipped forward. */
+  readonly skips: boolean;
+  /** The id at which the search goes on. */
+  readonly next: Key;
 }
 
 /** The first run of an event, for which no job is stored; see event-log/operations/feed.ts. */
@@ -46,6 +58,9 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
   cursor: counterLayout,
   missed: counterLayout,
   heldBytes: counterLayout,
+  sweep: layout.nullable(
+    layout.struct({ fromOffset: counterLayout, skips: layout.flag, next: keyLayout }),
+  ),
   loans: {
     write(writer, loans: Loan[]) {
       writer.u16(loans.length);

@@ -52,9 +52,10 @@ interface LinesInit {
  * 1. The waiting jobs of a key stand in its line: first those that hold the key, then the others, each in the order of
  *    adding. Parked jobs go before all of them. Only the first job of a line can start.
  * 2. A job holds its key from its first start until it ends. No more jobs take a key than its concurrency allows.
+ *    An aborted run counts like one more holder until its handler has returned; see key-holds.ts.
  * 3. A key whose first job may start has one entry in the index of turns, so keys that must wait are never searched.
  *    Each start sends the key to the end of that index. The jobs without a key together have one turn too.
- * 4. A key without a waiting job, a holder or a start that counts against its rate limit has no entry at all.
+ * 4. A key without a waiting job, a holder, a hold or a start that counts against its rate limit has no entry at all.
  */
 export class KeyLines {
   readonly #init: LinesInit;
@@ -94,6 +95,14 @@ export class KeyLines {
     if (line.firstStored?.entry === entry) line.firstStored = undefined;
   }
 
+  /** Counts the hold of an aborted run in or out. */
+  countHold(key: Key, change: 1 | -1): void {
+    const line = this.#line(key);
+    line.holds += change;
+    this.#init.head.keys.holds += change;
+    this.#unsettled.add(line);
+  }
+
   /**
    * Merges the first waiting jobs without a key with the first jobs of the keys whose turn it is. It yields keys that
    * have the form of the index of waiting jobs, and the caller must start each job before it asks for the next.
@@ -123,10 +132,10 @@ export class KeyLines {
     }
   }
 
-  /** Whether a job holds a key or waits for it. */
+  /** Whether a job or an aborted run holds a key, or a job waits for it. */
   isInUse(key: Key): boolean {
     const line = this.#lines.get(key);
-    if (line !== undefined) return line.waiting + line.holders > 0;
+    if (line !== undefined) return line.waiting + line.holders + line.holds > 0;
     return this.#init.table.get(queueKeys.keyRecord + key) !== undefined;
   }
 
@@ -140,6 +149,7 @@ export class KeyLines {
     const line = this.#line(key);
     const { keyRateJobs } = this.#init.rules;
     if (keyRateJobs > 0 && line.recentStarts >= keyRateJobs) return false;
+    if (this.#awaitsHandlers(line)) return false;
     const first = this.#firstPlace(line);
     return first === undefined || lineKey(line, id, job) < first.entry;
   }
@@ -238,7 +248,7 @@ export class KeyLines {
         head.keys.turns++;
       }
       const entry = queueKeys.keyRecord + line.key;
-      if (line.waiting + line.holders + line.recentStarts > 0)
+      if (line.waiting + line.holders + line.holds + line.recentStarts > 0)
         table.put(entry, layout.encode(keyRecordLayout, line));
       else if (line.wasStored) table.delete(entry);
     }
@@ -268,6 +278,7 @@ export class KeyLines {
       number: record?.number ?? this.#init.context.nextToken(),
       waiting: record?.waiting ?? 0,
       holders: record?.holders ?? 0,
+      holds: record?.holds ?? 0,
       recentStarts: record?.recentStarts ?? 0,
       rank: record?.rank ?? 0,
       turn: record?.turn ?? 0,
@@ -300,11 +311,17 @@ export class KeyLines {
     const { keyConcurrency, keyRateJobs } = this.#init.rules;
     if (keyRateJobs > 0 && line.recentStarts >= keyRateJobs) return undefined;
     const first = this.#firstPlace(line);
-    if (first === undefined || line.holders < keyConcurrency) return first;
+    if (first === undefined || line.holders + line.holds < keyConcurrency) return first;
+    if (this.#awaitsHandlers(line)) return undefined;
     PLANTED: if (globalThis.plantedBug === "key-concurrency" && line.holders === keyConcurrency)
       return first;
     // A job that runs again needs no further share of the key, and the others are waiting for it to end.
     return first.entry < lineRange(line).holdersEnd ? first : undefined;
+  }
+
+  /** Whether even a job that holds the key has to wait, because it would run beside too many aborted handlers. */
+  #awaitsHandlers({ holders, holds }: Line): boolean {
+    return holds > 0 && holders + holds > this.#init.rules.keyConcurrency;
   }
 
   #settleAll(): void {

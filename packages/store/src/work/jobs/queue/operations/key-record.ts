@@ -19,6 +19,8 @@ export interface KeyRecord {
   /** The number of its waiting jobs, and of the jobs that hold it. A job can be both. */
   waiting: number;
   holders: number;
+  /** The number of aborted runs that hold it, because their handlers may not have returned. */
+  holds: number;
   /** The number of runs that count against its rate limit. */
   recentStarts: number;
   /** The rank of its first job, and its place among the keys of that rank. Both are 0 if that job may not start. */
@@ -33,6 +35,7 @@ export const keyRecordLayout: Layout<KeyRecord> = layout.struct({
   number: counterLayout,
   waiting: counterLayout,
   holders: counterLayout,
+  holds: counterLayout,
   recentStarts: counterLayout,
   rank: counterLayout,
   turn: counterLayout,

@@ -10,6 +10,7 @@ import { closeWindow } from "./duplicates.ts";
 import { batchOf, counterLayout } from "./fields.ts";
 import {
   hasEnded,
+  hasStepsInEffect,
   type JobState,
   jobStateLayout,
   mustRestart,
@@ -94,18 +95,37 @@ export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite({
     ),
 });
 
-/** Removes jobs, and returns the number of those that existed. */
-export const removeJobs: WriteOperation<JobSelection, number> = defineWrite({
+/** A job that was removed, and what has gone with it. */
+export interface RemovedJob {
+  readonly id: string;
+  /** The state in which it was. Unless that is `completed`, its work was not done. */
+  readonly state: JobState;
+  /** Whether a replacement was waiting for it, which was discarded too. */
+  readonly hadSuccessor: boolean;
+  /** The number of signals that it had accepted, and had not received. */
+  readonly signals: number;
+  /** Whether it had steps with compensations, which stay in effect although the job has not completed. */
+  readonly hadStepsToUndo: boolean;
+}
+
+/** Removes jobs, and returns those that existed, with their encoded ids. */
+export const removeJobs: WriteOperation<JobSelection, readonly RemovedJob[]> = defineWrite({
   name: "queue.remove",
   needs: "manage",
   allowance: "always",
   input: selectionLayout,
-  output: counterLayout,
+  output: batchOf(
+    layout.struct({
+      id: keyLayout,
+      state: jobStateLayout,
+      hadSuccessor: layout.flag,
+      signals: counterLayout,
+      hadStepsToUndo: layout.flag,
+    }),
+  ),
   run: (table, jobs: JobSelection, context) =>
-    change(
-      table,
-      context,
-      (queue) => idsToEnd(queue, jobs).filter((id) => remove(queue, id)).length,
+    change(table, context, (queue) =>
+      idsToEnd(queue, jobs).flatMap((id) => remove(queue, id) ?? []),
     ),
 });
 
@@ -194,14 +214,18 @@ function cancel(queue: QueueWrite, id: Key): boolean {
   return true;
 }
 
-/** Removes a job and its successor, and frees the id. Returns whether there was a job. */
-function remove(queue: QueueWrite, id: Key): boolean {
+/** Removes a job and its successor, and frees the id. Returns `undefined` if there was no job. */
+function remove(queue: QueueWrite, id: Key): RemovedJob | undefined {
   closeWindow(queue.table, id);
   const job = queue.job(id);
-  if (job === undefined) return false;
-  if (job.successorIn > 0) deleteSuccessor(queue.table, id);
+  if (job === undefined) return undefined;
+  const { state, flow } = job;
+  const hadSuccessor = job.successorIn > 0;
+  if (hadSuccessor) deleteSuccessor(queue.table, id);
   queue.remove(id, job);
-  return true;
+  PLANTED: if (globalThis.plantedBug === "silent-removal" && state === "waiting") return undefined;
+  const hadStepsToUndo = hasEnded(state) ? hasStepsInEffect(job) : (flow?.compensations ?? 0) > 0;
+  return { id, state, hadSuccessor, signals: flow?.signals ?? 0, hadStepsToUndo };
 }
 
 function idsToEnd(queue: QueueWrite, selection: JobSelection): readonly Key[] {

@@ -1,16 +1,14 @@
 import { failAttempt } from "./attempts.ts";
-import { isParked, withoutRun } from "./job-record.ts";
-import { postNotice } from "./mailbox.ts";
+import { withoutRun } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
 
 /** Fails a batch of the jobs whose deadlines have come, and sets the timer for the next. */
 export function failOverdueJobs(queue: QueueWrite): void {
-  const { table, context } = queue;
+  const { context } = queue;
   for (const id of queue.dueInIndex(queueKeys.deadline, 0)) {
     const job = queue.indexedJob(id);
-    if (job.state === "running") postNotice(table, job, "overdue");
-    else if (isParked(job)) queue.dismiss(job);
+    queue.revoke(job, "overdue");
     const error = `the job did not end within its deadlineMs of ${job.deadline?.ms} ms, and was ${job.state} at the deadline`;
     const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: context.now });
     queue.move(id, job, { ...failed, ...withoutRun, state: "failed", atMs: context.now });

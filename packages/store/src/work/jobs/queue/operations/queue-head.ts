@@ -72,7 +72,7 @@ export interface QueueHead {
   workers: number;
   /** The worker that was given a job last. Workers take turns. */
   lastWorker: number;
-  /** The stuck handlers of all workers, and those among them that have been stuck for a minute. */
+  /** The stuck handlers of all workers, and those among them that have been stuck for a lease period. */
   stuck: number;
   longStuck: number;
   /** The number of waiting jobs that are parked. They continue even if no worker takes new jobs. */
@@ -100,6 +100,8 @@ interface KeyCounters {
   turns: number;
   /** The turn of the jobs without a key. */
   plainTurn: number;
+  /** The number of aborted runs that hold a key. */
+  holds: number;
   /** The number of runs that count against the rate limits of their keys. */
   recentStarts: number;
 }
@@ -154,6 +156,7 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
     waiting: counterLayout,
     turns: counterLayout,
     plainTurn: counterLayout,
+    holds: counterLayout,
     recentStarts: counterLayout,
   }),
   rules: layout.nullable(queueRulesLayout),
@@ -198,7 +201,7 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
     declinedIn: 0,
     wakeAt: 0,
     pausedUntil: 0,
-    keys: { waiting: 0, turns: 0, plainTurn: 0, recentStarts: 0 },
+    keys: { waiting: 0, turns: 0, plainTurn: 0, holds: 0, recentStarts: 0 },
     rules: null,
     feed: null,
   };

@@ -25,6 +25,7 @@
  * | `X` or `Y`, … | a page of an index by which declined jobs are offered; see declining.ts |
  * | `V` version, worker | nothing: the index of workers by the version up to which they were offered the declined jobs |
  * | `K` key | the `KeyRecord` of a key that is in use |
+ * | `A` worker, token | the key that the handler of an aborted run still holds; see key-holds.ts |
  * | `T` rank, turn, key | nothing: the index of the keys whose first job may start |
  * | `R` time, token | the key of a run that has started by then, while it counts against the rate limit of that key |
  * | `L` | the next key to which changed limits have to be applied |
@@ -74,6 +75,7 @@ export const queueKeys = {
   lease: "l",
   starts: "r",
   keyRecord: "K",
+  hold: "A",
   turn: "T",
   keyStarts: "R",
   review: "L",

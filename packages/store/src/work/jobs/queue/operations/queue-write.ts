@@ -27,6 +27,7 @@ import {
   readJobRecord,
   withoutRun,
 } from "./job-record.ts";
+import { holdKey } from "./key-holds.ts";
 import { KeyLines } from "./key-lines.ts";
 import { defaultQueueRules, queueLimits } from "./limits.ts";
 import { postNotice } from "./mailbox.ts";
@@ -199,7 +200,7 @@ export class QueueWrite {
   /** Cancels a job, and returns false if there is none, or it has ended or is undoing its steps. */
   cancel(id: Key, job: JobRecord | undefined = this.job(id)): boolean {
     if (job === undefined || hasEnded(job.state) || isCompensating(job)) return false;
-    this.#revoke(job);
+    this.revoke(job);
     this.move(id, job, { ...job, ...withoutRun, state: "cancelled", atMs: this.context.now });
     return true;
   }
@@ -342,7 +343,7 @@ export class QueueWrite {
 
   /** Ends the run of a job that is being removed or replaced, and deletes what the job has beside its record. */
   #discard(job: JobRecord): void {
-    this.#revoke(job);
+    this.revoke(job);
     if (job.value === null) this.table.delete(valueKey(job));
     deleteAttempts(this.table, job);
     deleteLog(this.table, job);
@@ -390,10 +391,12 @@ export class QueueWrite {
     if (state === "declined") for (const offer of offerKeys(id, job)) this.index.remove(offer);
   }
 
-  /** Takes a running job from its worker. The run keeps its slot, because the handler may take a while to stop. */
-  #revoke(job: JobRecord): void {
-    if (job.state === "running") postNotice(this.table, job, "revoked");
-    else if (isParked(job)) this.dismiss(job);
+  /** Takes a running job from its worker. The run keeps its slot and its key, because the handler may take a while to stop. */
+  revoke(job: JobRecord, notice: "revoked" | "overdue" = "revoked"): void {
+    if (job.state === "running") {
+      postNotice(this.table, job, notice);
+      holdKey(this, job);
+    } else if (isParked(job)) this.dismiss(job);
   }
 
   /** Tells a worker that a parked handler of it will never continue. */

@@ -4,6 +4,7 @@ import {
   findOwnLease,
   leaseIdLayout,
   leasesCollection,
+  readLease,
 } from "../../../../engine/lock/lease-operations.ts";
 import {
   type CollectionRef,
@@ -51,13 +52,13 @@ export const registerWorker: WriteOperation<
   }),
   output: layout.struct({ worker: counterLayout, now: counterLayout }),
   run: (table, { lease, state, rules, isNew, start, profile }, context, collection) => {
-    checkWorkerLease(lease, collection, context);
+    const leaseMs = checkWorkerLease(lease, collection, context);
     return change(table, context, (queue) => {
       const { version: worker, now } = context;
       for (const extension of queue.extensions)
         extension.registering?.(collection, start ?? { kind: "first" });
       setRules(queue, rules, isNew);
-      queue.workers.add(worker, lease);
+      queue.workers.add(worker, lease, leaseMs);
       if (profile) storeProfile(table, worker, { ...profile, peer: context.peer, sinceMs: now });
       queue.workers.update(worker, state, context.payer);
       return { worker, now };
@@ -81,10 +82,11 @@ export const changeWorkerLease: WriteOperation<
   },
 });
 
-/** Without a lease for this very queue, nothing would ever remove a worker. */
-function checkWorkerLease(id: string, collection: CollectionRef, context: WriteContext): void {
+/** Returns the duration of a lease. Without a lease for this very queue, nothing would ever remove a worker. */
+function checkWorkerLease(id: string, collection: CollectionRef, context: WriteContext): number {
   const leases = context.table(leasesCollection);
-  if (findOwnLease(leases, { id, collection, key: "" }, context) !== undefined) return;
+  const entry = findOwnLease(leases, { id, collection, key: "" }, context);
+  if (entry !== undefined) return readLease(entry).leaseMs;
   throw new MosaikError("LEASE_LOST", "a worker needs a lease for its queue");
 }
 

@@ -3,6 +3,7 @@ import { type Key, prefixRange } from "../../../../engine/table.ts";
 import { failAttempt } from "./attempts.ts";
 import { idInIndex, runningPrefix } from "./job-index.ts";
 import { finalError, type JobRecord, withoutRun } from "./job-record.ts";
+import { holdKey, reviewHolds } from "./key-holds.ts";
 import { queueLimits } from "./limits.ts";
 import { postMoving } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -12,13 +13,34 @@ import { workerOfLease } from "./workers.ts";
 export function rescueJobs(queue: QueueWrite, lease: EndedLease): void {
   const number = workerOfLease(queue.table, lease.id);
   if (number === undefined) return;
-  queue.recall({ worker: number });
-  for (const key of queue.index.read(prefixRange(runningPrefix(number)), queueLimits.concurrency)) {
-    const id = idInIndex(key);
-    giveBack(queue, id, queue.indexedJob(id), lease);
+  // After a crash there are no handlers. A worker that leaves by itself has named those that have not returned.
+  const isSilent = lease.reason === "expired" || queue.table.isLeaving;
+  const mayHaveHandlers = isSilent && !queue.workers.get(number).hasLeft;
+  for (const [id, job] of runningJobs(queue, number)) {
+    if (mayHaveHandlers) holdKey(queue, job);
+    giveBack(queue, id, job, lease);
   }
+  reviewHolds(queue, number, (_token, isExpiring) =>
+    mayHaveHandlers || isExpiring ? "stopping" : "gone",
+  );
   if (queue.table.isLeaving) postMoving(queue.table, number);
   queue.workers.remove(number, lease.id);
+}
+
+/** Notes that a worker has given up all its runs ahead of the end of its lease. Those in `stopping` keep their keys. */
+export function leaveRuns(queue: QueueWrite, worker: number, stopping: ReadonlySet<number>): void {
+  if (queue.workers.find(worker)?.hasLeft !== false) return;
+  for (const [, job] of stopping.size === 0 ? [] : runningJobs(queue, worker))
+    if (stopping.has(job.token)) holdKey(queue, job);
+  queue.workers.noteLeaving(worker);
+}
+
+function* runningJobs(queue: QueueWrite, worker: number): Generator<readonly [Key, JobRecord]> {
+  queue.recall({ worker });
+  for (const key of queue.index.read(prefixRange(runningPrefix(worker)), queueLimits.concurrency)) {
+    const id = idInIndex(key);
+    yield [id, queue.indexedJob(id)];
+  }
 }
 
 /** A job that waits again keeps the token of its run, so that a result which is on its way still counts. */

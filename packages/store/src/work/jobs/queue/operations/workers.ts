@@ -27,7 +27,7 @@ export interface WorkerState {
   readonly slots: number;
   /** The number of its handlers that have not returned since their signal aborted. */
   readonly stuck: number;
-  /** The number of those that have been stuck for a minute. */
+  /** The number of those that have been stuck for a lease period. */
   readonly longStuck: number;
   /** How long after an assignment it may still start the handler, in milliseconds. */
   readonly startWithinMs: number;
@@ -49,6 +49,10 @@ export interface OfferCursor {
 export interface WorkerRecord {
   /** Its process, as the id of the holder of its lease. */
   readonly holder: Key;
+  /** The duration of the lease under which it has registered, in milliseconds. */
+  readonly leaseMs: number;
+  /** Whether it has given up all its runs, and has said which of their handlers have not returned. */
+  hasLeft: boolean;
   /** Its node and the quota that it had at its last request, if it had one. */
   payer?: Payer | undefined;
   /** The number of assignments that it wants at a time. */
@@ -93,6 +97,8 @@ export const workerStateLayout: Layout<WorkerState> = layout.struct({
 
 const workerLayout: Layout<WorkerRecord> = layout.struct({
   holder: keyLayout,
+  leaseMs: counterLayout,
+  hasLeft: layout.flag,
   payer: layout.optional(layout.struct({ peer: layout.text(), quotaBytes: layout.uint() })),
   slots: counterLayout,
   assigned: counterLayout,
@@ -132,7 +138,7 @@ export class QueueWorkers {
   }
 
   /** Registers a worker under its lease. It has no slots until {@link update} is called. */
-  add(number: number, lease: string): void {
+  add(number: number, lease: string, leaseMs: number): void {
     if (workerOfLease(this.#table, lease) !== undefined || this.find(number) !== undefined) {
       throw new MosaikError("ALREADY_EXISTS", "a lease or a write can register only one worker");
     }
@@ -141,6 +147,8 @@ export class QueueWorkers {
     openMailbox(this.#table, number);
     this.#changed.set(number, {
       holder: holderOf(lease),
+      leaseMs,
+      hasLeft: false,
       slots: 0,
       assigned: 0,
       suspectToken: 0,
@@ -224,6 +232,12 @@ export class QueueWorkers {
       if (!tokens.includes(worker.suspectToken)) return;
       worker.suspectToken = 0;
       worker.isReserved = false;
+    });
+  }
+
+  noteLeaving(number: number): void {
+    this.#change(number, (worker) => {
+      worker.hasLeft = true;
     });
   }
 

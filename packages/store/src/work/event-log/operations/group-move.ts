@@ -1,0 +1,77 @@
+/**
+ * How a consumer group moves to another place in its log.
+ *
+ * 1. The jobs from the new position on are removed, whatever their state, and the group takes their events from the log
+ *    again. If they stayed, they would run before the earlier events of their keys.
+ * 2. The jobs before the position stay. Only a move forward discards those that are unfinished, and says how many.
+ * 3. A group may have more jobs than one write can remove. The timer continues, and no job starts until it is done.
+ *
+ * @module
+ */
+
+import { MosaikError } from "@mosaik/primitives";
+import { decodeKey } from "../../../engine/encoding/key-format.ts";
+import type { WriteContext } from "../../../engine/operation.ts";
+import { prefixRange, type Table, take } from "../../../engine/table.ts";
+import { change } from "../../jobs/queue/operations/change.ts";
+import type { Start } from "../../jobs/queue/operations/feed-record.ts";
+import { hasEnded } from "../../jobs/queue/operations/job-record.ts";
+import { queueLimits } from "../../jobs/queue/operations/limits.ts";
+import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
+import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
+import type { ConsumerGroupMove } from "../event-api.ts";
+import { amendGroup, feedOf } from "./feed.ts";
+import { offsetOf, readLogHead } from "./log-layout.ts";
+
+/** Moves the cursor of a group, and begins to remove jobs. @throws `NOT_FOUND` if there is no such group or offset. */
+export function beginMove(table: Table, context: WriteContext, start: Start): ConsumerGroupMove {
+  // The search for jobs reads stored records, so the loans need theirs first.
+  amendGroup(table, context, (queue) => feedOf(queue)?.recall(() => true));
+  return change(table, context, (queue) => {
+    const { feed, counts } = queue.head;
+    if (feed === null)
+      throw new MosaikError("NOT_FOUND", "the event log has no consumer group with this name");
+    const log = context.table(feed.log);
+    const head = readLogHead(log);
+    const [from, to] = [feed.cursor, offsetOf(log, head, start)];
+    // "first" lies ahead of a group that the retention has overtaken, but does not ask to give up what the group has.
+    const skips = start.kind === "latest" || to > Math.max(from, head.first);
+    const unfinished = counts.waiting + counts.delayed + counts.declined + counts.running;
+    // A job has the only copy of an event that the log no longer has.
+    const fromOffset = Math.max(to, head.first);
+    feed.cursor = to;
+    feed.missed = 0;
+    // An earlier move may not be done yet.
+    feed.sweep = {
+      fromOffset: Math.min(fromOffset, feed.sweep?.fromOffset ?? fromOffset),
+      skips: skips || feed.sweep?.skips === true,
+      next: "",
+    };
+    PLANTED: if (globalThis.plantedBug === "rewind-drops-pending")
+      feed.sweep = { ...feed.sweep, skips: true };
+    continueMove(queue);
+    return { from, to, discarded: Math.max(0, to - from) + (skips ? unfinished : 0) };
+  });
+}
+
+/** Removes the next batch of jobs, if the queue is a group that is being moved. */
+export function continueMove(queue: QueueWrite): void {
+  const { feed } = queue.head;
+  if (!feed?.sweep) return;
+  const { fromOffset, skips, next } = feed.sweep;
+  const range = { ...prefixRange(queueKeys.job), start: queueKeys.job + next };
+  const found = take(queue.table, range, queueLimits.batchJobs + 1);
+  for (const [at, [key]] of found.entries()) {
+    const id = key.slice(queueKeys.job.length);
+    if (at === queueLimits.batchJobs || (at > 0 && queue.context.isBudgetLow())) {
+      feed.sweep = { fromOffset, skips, next: id };
+      return queue.wakeBy(queue.context.now);
+    }
+    // A large result has an entry among the records.
+    const job = queue.job(id);
+    if (job === undefined) continue;
+    if (Number(decodeKey(id)) >= fromOffset || (skips && !hasEnded(job.state)))
+      queue.remove(id, job);
+  }
+  feed.sweep = null;
+}

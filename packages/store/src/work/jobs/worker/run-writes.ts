@@ -1,0 +1,58 @@
+import { type Clock, MosaikError } from "@mosaik/primitives";
+import { CallFailures } from "../../../client/transaction/call-failures.ts";
+
+/**
+ * The transactions of one call of a handler, or of the function of a step. That call is over only when they are, whether
+ * or not it has awaited them. It fails if one of them has failed without its knowledge.
+ */
+export class RunWrites {
+  readonly #clock: Clock;
+  readonly #failures = new CallFailures();
+  readonly #pending = new Set<Promise<unknown>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Whether a transaction is under way. */
+  get isBusy(): boolean {
+    return this.#pending.size > 0;
+  }
+
+  /** Follows a transaction, and returns the promise to give to the handler. */
+  add<Value>(write: Promise<Value>): Promise<Value> {
+    const forget = (): void => void this.#pending.delete(write);
+    this.#pending.add(write);
+    write.then(forget, forget);
+    return this.#failures.watch(write);
+  }
+
+  /** Notes that the handler has returned or thrown, so that it cannot handle any further failure. */
+  handlerEnded(): void {
+    this.#failures.callbackReturned();
+  }
+
+  /** Waits for the transactions, including those that their continuations begin at once. It never rejects. */
+  async settled(): Promise<void> {
+    PLANTED: if (globalThis.plantedBug === "write-not-awaited") return;
+    while (this.isBusy) {
+      await Promise.allSettled(this.#pending);
+      await new Promise<void>((resolve) => this.#clock.soon(resolve));
+    }
+  }
+
+  /** Call it when the handler has returned or thrown. @throws the first error that the handler has not handled. */
+  async finish(): Promise<void> {
+    this.handlerEnded();
+    await this.settled();
+    this.#failures.throwIfUnhandled();
+  }
+}
+
+/** The error of a transaction that begins when its run or its step is over. */
+export function lateWrite(method: string, owner: "handler" | "step"): MosaikError {
+  const message =
+    `${method} was called after its ${owner} had ended, so nothing was written; ` +
+    `await the code that calls it before the ${owner} returns`;
+  return new MosaikError("LEASE_LOST", message);
+}

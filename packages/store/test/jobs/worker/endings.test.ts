@@ -1,0 +1,174 @@
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { defineMap } from "../../../src/index.ts";
+import type { JobOptions, JobRun, JobWorker, Queue, Step } from "../../../src/work/jobs/index.ts";
+import { type Client, type Cluster, inCluster } from "../../cluster.ts";
+import { hang, numbers, recordingLogger, untilWorkers, withQueue } from "../setup.ts";
+
+const Sums = defineMap("sums", { schema: z.number() });
+
+function withSums(
+  test: (queue: Queue<number>, cluster: Cluster, sum: () => Promise<unknown>) => Promise<void>,
+) {
+  return inCluster(async (cluster) => {
+    await cluster.dataNodes(1);
+    const node = await cluster.client();
+    const sums = await node.open(Sums);
+    await test(await node.open(numbers()), cluster, () => sums.get("all"));
+  });
+}
+
+describe("a transaction that nobody awaits", () => {
+  const count = (owner: JobRun | Step, fails = false) =>
+    owner.transaction((tx) => {
+      if (fails) throw new Error("not yet");
+      return tx.open(Sums).increment("all", 1);
+    });
+
+  it("commits before its job completes, and so does one that follows it", () =>
+    withSums(async (queue, _cluster, sum) => {
+      queue.work((_, run) => void count(run).then(() => count(run)));
+      await queue.waitFor(await queue.add(0));
+      expect(await sum()).toBe(2);
+    }));
+
+  it.each([0, 100])("fails the attempt if it fails, when the handler takes %i ms", (ms) =>
+    withSums(async (queue, cluster, sum) => {
+      queue.work(async (_, run) => {
+        void count(run, run.attempt === 1);
+        if (ms > 0) await cluster.sleep(ms);
+        return run.attempt;
+      });
+      expect([await queue.waitFor(await queue.add(0)), await sum()]).toEqual([2, 1]);
+    }),
+  );
+
+  it("differs from one whose failure the handler has caught", () =>
+    withSums(async (queue) => {
+      queue.work((_, run) => count(run, true).catch(() => run.attempt));
+      expect(await queue.waitFor(await queue.add(0))).toBe(1);
+    }));
+
+  it("commits before its job sleeps", () =>
+    withSums(async (queue, cluster, sum) => {
+      queue.work(async (_, run) => {
+        void count(run);
+        await run.sleep("nap", 60_000);
+      });
+      await queue.add(0);
+      await cluster.sleep(1_000);
+      expect([(await queue.counts()).sleeping, await sum()]).toEqual([1, 1]);
+    }));
+
+  it("completes its step, or fails the attempt of that step", () =>
+    withSums(async (queue, _cluster, sum) => {
+      queue.work((_, run) => run.step("count", (step) => void count(step, step.attempt === 1)));
+      expect([await queue.waitFor(await queue.add(0)), await sum()]).toEqual([1, 1]);
+    }));
+
+  it("is refused if it begins after its step or its handler has ended", () =>
+    withSums(async (queue, _cluster, sum) => {
+      const owners: (JobRun | Step)[] = [];
+      queue.work((_, run) => run.step("leak", (step) => owners.push(run, step)));
+      await queue.waitFor(await queue.add(0));
+      for (const owner of owners)
+        await expect(count(owner)).rejects.toThrow("had ended, so nothing");
+      expect([owners.length, await sum()]).toEqual([2, undefined]);
+    }));
+});
+
+describe("the key of an aborted handler", () => {
+  interface Scene {
+    readonly queue: Queue<number>;
+    readonly cluster: Cluster;
+    readonly node: Client;
+    readonly worker: JobWorker;
+  }
+  const causes: Record<string, { options?: JobOptions; abort?(scene: Scene): unknown }> = {
+    "a cancellation": { abort: ({ queue }) => queue.cancel("first") },
+    "a removal": { abort: ({ queue }) => queue.remove("first") },
+    "a timeout with a retry": { options: { timeoutMs: 1_000 } },
+    "a final timeout": { options: { timeoutMs: 1_000, retry: { attempts: 1 } } },
+    "a deadline": { options: { deadlineMs: 1_000 } },
+    "a restart": { abort: ({ queue }) => queue.cancel("first").then(() => queue.restart("first")) },
+    "a replacement": {
+      options: { timeoutMs: 1_000 },
+      abort: ({ queue }) => queue.add(2, { id: "first", key: "ann", replace: true }),
+    },
+    "closing its worker": { abort: ({ worker }) => worker.close({ timeoutMs: 0 }) },
+    "the loss of its lease": {
+      abort: async ({ cluster, node }) => {
+        cluster.pause(node);
+        await cluster.sleep(16_000);
+        cluster.resume(node);
+      },
+    },
+  };
+
+  /** Returns how long after the abort the next handler of the key starts, and the warnings of the first worker. */
+  async function nextStart(cause: string, returnsAfterMs: number | "never") {
+    const { options, abort } = causes[cause] ?? {};
+    const { log, lines } = recordingLogger();
+    let afterMs = 0;
+    await withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client({ log });
+      const clock = cluster.world.clock();
+      let abortedMs: number | undefined;
+      const starts: number[] = [];
+      const handler = async (_: number, { signal }: JobRun) => {
+        if (starts.push(clock.monotonic()) > 1) return;
+        await new Promise((resolve) => signal.addEventListener("abort", resolve));
+        abortedMs = clock.monotonic();
+        await (returnsAfterMs === "never" ? hang() : cluster.sleep(returnsAfterMs));
+      };
+      const worker = (await node.open(numbers())).work(handler, { concurrency: 2 });
+      await untilWorkers(queue, cluster, 1);
+      await queue.add(0, { id: "first", key: "ann", ...options });
+      await queue.add(1, { key: "ann" });
+      await cluster.until(() => starts.length === 1);
+      queue.work(handler);
+      await abort?.({ queue, cluster, node, worker });
+      await cluster.until(() => starts.length > 1, 60_000);
+      afterMs = (starts[1] ?? 0) - (abortedMs ?? Number.NaN);
+    });
+    return { seconds: Math.floor(afterMs / 1_000), warnings: lines.map(([message]) => message) };
+  }
+
+  it.each(Object.keys(causes))(
+    "stays taken after %s until the handler has returned",
+    async (cause) => {
+      const { seconds, warnings } = await nextStart(cause, 5_000);
+      expect(seconds).toBe(5);
+      expect(warnings.join()).not.toContain("has not returned");
+    },
+  );
+
+  it.each(["a cancellation", "a final timeout"])(
+    "is free one lease period after %s, and the handler is reported",
+    async (cause) => {
+      const { seconds, warnings } = await nextStart(cause, "never");
+      expect(seconds).toBe(15);
+      expect(warnings.join()).toContain(
+        "has not returned one lease period after its signal aborted",
+      );
+    },
+  );
+});
+
+it("a removal says what has gone with each job", () =>
+  withQueue({}, async (queue, cluster) => {
+    queue.work(async (_, run) => {
+      await run.step("charge", () => {}, { compensate: () => {} });
+      await run.sleep("nap", 60_000);
+    });
+    await queue.add(0, { id: "order" });
+    await queue.add(0, { id: "later", delayMs: 60_000 });
+    await cluster.sleep(1_000);
+    await queue.signal("order", "paid", undefined);
+    await queue.add(1, { id: "order", replace: true });
+    await cluster.sleep(1_000);
+    expect(await queue.removeMany(["order", "later", "unknown"])).toEqual([
+      { id: "order", state: "sleeping", hadSuccessor: true, signals: 1, hadStepsToUndo: true },
+      { id: "later", state: "delayed", hadSuccessor: false, signals: 0, hadStepsToUndo: false },
+    ]);
+  }));
