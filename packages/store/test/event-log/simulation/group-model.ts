@@ -8,7 +8,7 @@ import {
   type RunFacts,
   type Stage,
 } from "./journal.ts";
-import type { Behaviour, GroupName } from "./plan.ts";
+import { type Behaviour, type GroupName, settings } from "./plan.ts";
 
 /** The behaviours with which an event earns its dead letter. */
 const guilty: readonly Behaviour[] = ["throws", "permanent", "kills"];
@@ -34,11 +34,18 @@ export function* checkGroup(stage: Stage, name: GroupName, ending: Ending): Gene
     (at: number) => move === undefined || at < move.from,
     (at: number) => move !== undefined && at > move.to,
   ];
-  for (const isInEra of eras) {
+  for (const [era, isInEra] of eras.entries()) {
     const runs = group.runs.filter(({ startedAt }) => isInEra(startedAt));
     yield* checkRuns(runs);
-    yield* checkGaps(distinct(group.gaps.filter(({ reportedAt }) => isInEra(reportedAt))), runs);
+    const gaps = distinct(group.gaps.filter(({ reportedAt }) => isInEra(reportedAt)));
+    // A gap in a replay says what cannot be repeated. The group may still be finishing those events from before.
+    const replayEnd = era === 0 ? 0 : (move?.result?.from ?? Number.POSITIVE_INFINITY);
+    yield* checkGaps(
+      gaps.filter(({ from }) => from >= replayEnd),
+      runs,
+    );
   }
+  yield* checkHandlers(group.runs);
   yield* checkOutcomes(stage, name, ending);
   if (!ending.isCalm) return;
   for (const [offset, error] of group.errors) {
@@ -51,12 +58,12 @@ export function* checkGroup(stage: Stage, name: GroupName, ending: Ending): Gene
 
 /** A restore takes runs and acknowledgements back, so it only remains that the events which the log now has are handled. */
 export function* checkRestoredGroup(
-  { runs, move, end }: GroupFacts,
+  { runs, move, end, discarded }: GroupFacts,
   log: ReadonlyMap<number, EventFacts>,
 ): Generator<string> {
   for (const [offset, event] of move === undefined ? log : []) {
     const hasRun = runs.some((run) => run.offset === offset && run.event === event);
-    if (!hasRun && !end?.deadLetters.has(offset))
+    if (!hasRun && !end?.deadLetters.has(offset) && !discarded.has(offset))
       yield `${offset} has neither run nor is a dead letter after the restore`;
   }
 }
@@ -79,6 +86,21 @@ function* checkRuns(runs: readonly RunFacts[]): Generator<string> {
   }
 }
 
+/** Whatever has aborted a handler, even a move, it keeps its key until it returns, or for one lease period. */
+function* checkHandlers(runs: readonly RunFacts[]): Generator<string> {
+  for (const [key, line] of Map.groupBy(runs, ({ event }) => event.key)) {
+    for (const [at, { offset, startedAt }] of key === undefined ? [] : line.entries()) {
+      for (const earlier of line.slice(0, at)) {
+        const { abortedAt = Number.POSITIVE_INFINITY, goneAt = Number.POSITIVE_INFINITY } = earlier;
+        // The data nodes agree on the time only nearly.
+        const freeAt = Math.min(goneAt, abortedAt + settings.leaseMs - 20);
+        if (freeAt > startedAt && !overlaps(earlier.process.pauses, earlier.startedAt, startedAt))
+          yield `${offset} has started at ${startedAt}, before the handler of ${earlier.offset} had returned`;
+      }
+    }
+  }
+}
+
 /** A gap is reported again if its run is lost. */
 function distinct(gaps: readonly EventGap[]): EventGap[] {
   return [...new Map(gaps.map((gap) => [`${gap.from} ${gap.to}`, gap])).values()];
@@ -95,28 +117,52 @@ function* checkGaps(gaps: readonly EventGap[], runs: readonly RunFacts[]): Gener
   }
 }
 
-/** Every event was handled, is a dead letter or lies in a reported gap, and each acknowledgement took effect once. */
+/**
+ * Every event was handled, is a dead letter, lies in a reported gap or was reported as discarded. From the position of a
+ * move on, it was handled again. Each acknowledgement took effect once.
+ */
 function* checkOutcomes({ journal }: Stage, name: GroupName, ending: Ending): Generator<string> {
-  const { runs, gaps, move, end } = journal.groups[name];
-  const { from: movedAt = 0, offset: firstOffset = 0, calls: moves = 0 } = move ?? {};
-  const ownGaps = distinct(gaps.filter(({ reportedAt }) => reportedAt >= movedAt));
-  const ownRuns = runs.filter(({ startedAt }) => startedAt >= movedAt);
-  const succeeded = new Set(ownRuns.filter((run) => run.hasSucceeded).map((run) => run.offset));
-  for (let offset = firstOffset; offset < ending.nextOffset; offset++) {
+  const { runs, gaps: allGaps, move, end, discarded } = journal.groups[name];
+  const { from: movedAt = 0, offset: position = 0, calls = 0, result } = move ?? {};
+  const gaps = distinct(allGaps);
+  const removedBefore = Math.max(0, ...journal.removals.map(({ before }) => before));
+  // A run from before the move counts too if it may have had the only copy of its event, and was carried over.
+  const counts = ({ offset, startedAt }: RunFacts): boolean =>
+    offset < position || startedAt >= movedAt - (offset < removedBefore ? settings.hangMs : 0);
+  const succeeded = new Set(
+    runs.filter((run) => run.hasSucceeded && counts(run)).map((run) => run.offset),
+  );
+  const skipped: number[] = [];
+  for (let offset = 0; offset < ending.nextOffset; offset++) {
+    const moves = offset < position ? 0 : calls;
     const effects = ending.effects.get(`${name} ${offset}`) ?? 0;
     const acknowledges = journal.log.get(offset)?.behaviour.startsWith("acknowledges") === true;
     if (effects > 1 + moves) yield `the transaction of ${offset} took effect ${effects} times`;
-    const isHandled = acknowledges ? effects > 0 : succeeded.has(offset);
-    if (!isHandled && !end?.deadLetters.has(offset) && !ownGaps.some((gap) => isInGap(offset, gap)))
-      yield `${offset} was not handled, is no dead letter and lies in no gap`;
     if (effects > moves && end?.deadLetters.has(offset))
       yield `${offset} was acknowledged, but is a dead letter`;
+    const isHandled = acknowledges ? effects > 0 : succeeded.has(offset);
+    if (isHandled || end?.deadLetters.has(offset) || discarded.has(offset)) continue;
+    if (gaps.some((gap) => isInGap(offset, gap))) continue;
+    if (offset < position) skipped.push(offset);
+    else yield `${offset} was not handled, is no dead letter, lies in no gap and was not discarded`;
   }
-  const missed = ownGaps.reduce((sum, { from, to }) => sum + to - from, 0);
+  const missed = gaps.reduce((sum, { from, to }) => sum + to - from, 0);
   if (move === undefined && end?.status.missed !== missed)
     yield `its gaps have ${missed} events, but its status says ${end?.status.missed}`;
-  const skipped = runs.find((run) => move && run.startedAt > move.to && run.offset < firstOffset);
-  if (skipped) yield `${skipped.offset} has run after the move to ${firstOffset}`;
+  if (move === undefined || result === undefined) return;
+  // A pending gap that a move discards counts as one event, however many it stands for.
+  const counted = skipped.filter((offset) => result.discarded === 0 || offset >= removedBefore);
+  if (counted.length > result.discarded)
+    yield `the move has reported ${result.discarded} events as discarded, but [${counted}] were never handled`;
+  const hasDiscardedAll = result.discarded > Math.max(0, result.to - result.from);
+  const late = runs.find(
+    ({ offset, startedAt, isRetried }) =>
+      startedAt > move.to &&
+      offset < position &&
+      !isRetried &&
+      (hasDiscardedAll || offset >= result.from),
+  );
+  if (late) yield `${late.offset} has run after the move to ${position} had discarded it`;
 }
 
 /** Nothing holds back an event without a key that all releases can read, so later events do not overtake it for long. */

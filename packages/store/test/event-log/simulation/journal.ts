@@ -2,6 +2,7 @@ import type { Period, Process, Simulation } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineMap } from "../../../src/index.ts";
 import {
+  type ConsumerGroupMove,
   type ConsumerGroupStatus,
   defineEventLog,
   type EventGap,
@@ -72,6 +73,9 @@ export interface RunFacts {
   readonly isRetried: boolean;
   /** When it returned or threw, its signal aborted or its process ended. */
   endedAt?: number;
+  /** When its signal aborted, and when its handler was gone, which may be much later. */
+  abortedAt?: number;
+  goneAt?: number;
   /** Whether it has returned before its signal aborted. */
   hasSucceeded?: boolean;
   /** Whether `run.acknowledge` has resolved, or its worker has emitted `completed`. */
@@ -87,8 +91,12 @@ export class GroupFacts {
   /** The errors of all events that were ever seen as dead letters, by their offsets. */
   readonly errors = new Map<number, string>();
   readonly retried = new Set<number>();
+  /** The offsets that `discard` has reported, or was given in a call whose answer was lost. */
+  readonly discarded = new Set<number>();
   /** It lasts until no run that was assigned before the move can start any more. */
-  move: (Period & { readonly offset: number; calls: number }) | undefined;
+  move:
+    | (Period & { readonly offset: number; calls: number; result?: ConsumerGroupMove })
+    | undefined;
   /** Its status and the offsets of its dead letters in the end. */
   end: { status: ConsumerGroupStatus; deadLetters: ReadonlySet<number> } | undefined;
 }

@@ -19,6 +19,8 @@ const behaviours = [
   "blocks",
   /** It writes with `run.acknowledge`, and may then throw or hang. */
   "acknowledges",
+  /** It calls `run.acknowledge`, and returns without waiting for it. */
+  "acknowledges-and-returns",
   /** In the first group, it kills its process in every run. The second kind acknowledges before that. */
   "kills",
   "acknowledges-and-kills",
@@ -26,7 +28,7 @@ const behaviours = [
 /** One of {@link behaviours}. */
 export type Behaviour = (typeof behaviours)[number];
 
-/** The consumer groups. `audit` has no `onGap`, and `replay` is moved. */
+/** The consumer groups. `audit` has no `onGap`, and `replay` is moved. The others have events discarded. */
 export const groupNames = ["billing", "audit", "replay"] as const;
 export type GroupName = (typeof groupNames)[number];
 

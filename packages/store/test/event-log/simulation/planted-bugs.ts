@@ -36,4 +36,15 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a view hands out the values that it cannot freeze, instead of copies",
     seed: 1,
   },
+  {
+    name: "rewind-drops-pending",
+    bug: "moving a group back forgets its unfinished events",
+    seed: 1,
+  },
+  {
+    name: "write-not-awaited",
+    bug: "an event completes without the acknowledgement that its handler has not awaited",
+    needs: ({ behaviours }) => behaviours.includes("acknowledges-and-returns"),
+    seed: 3,
+  },
 ];

@@ -26,7 +26,10 @@ export class WorkerProcess implements Program {
   }
 
   ended(): void {
-    for (const run of this.#runs) run.endedAt ??= this.#stage.sim.now;
+    for (const run of this.#runs) {
+      run.endedAt ??= this.#stage.sim.now;
+      run.goneAt ??= this.#stage.sim.now;
+    }
   }
 
   async #work(release: Release): Promise<void> {
@@ -78,12 +81,14 @@ export class WorkerProcess implements Program {
     signal.addEventListener("abort", () => {
       this.#trace(`aborts ${offset} in ${group}: ${signal.reason}`);
       facts.endedAt ??= sim.now;
+      facts.abortedAt = sim.now;
     });
     try {
       await this.#behave(group, facts, run);
       facts.hasSucceeded = !signal.aborted;
     } finally {
       facts.endedAt ??= sim.now;
+      facts.goneAt ??= sim.now;
     }
   }
 
@@ -93,8 +98,13 @@ export class WorkerProcess implements Program {
     const { behaviour } = facts.event;
     const isFirst = run.attempt === 1;
     if (behaviour.startsWith("acknowledges")) {
-      await run.acknowledge((tx) => tx.open(Effects).increment(`${group} ${run.offset}`, 1));
-      facts.isAcknowledged = true;
+      const acknowledging = run
+        .acknowledge((tx) => tx.open(Effects).increment(`${group} ${run.offset}`, 1))
+        .then(() => {
+          facts.isAcknowledged = true;
+        });
+      if (behaviour === "acknowledges-and-returns") return;
+      await acknowledging;
     }
     switch (behaviour) {
       case "quick":

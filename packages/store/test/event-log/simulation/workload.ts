@@ -8,6 +8,7 @@ import {
   Commits,
   defineLog,
   Effects,
+  type GroupFacts,
   inProcess,
   Journal,
   type Stage,
@@ -40,7 +41,7 @@ export const events: Workload<Plan> = {
 class Story implements WorkloadRun {
   readonly #stage: Stage;
   readonly #dice: Dice;
-  /** The machine that retries dead letters, moves a group, and looks at everything in the end. */
+  /** The machine that retries dead letters, discards events, moves a group, and looks at everything in the end. */
   readonly #operator: Machine;
   /** The machines that append and read, each with the place of its follower. */
   readonly #applications = new Map<Machine, Bookmark>();
@@ -132,6 +133,7 @@ class Story implements WorkloadRun {
       sim.count("eventRuns", group.runs.length);
       sim.count("deadEvents", group.errors.size);
       sim.count("retriedEvents", group.retried.size);
+      sim.count("discardedEvents", group.discarded.size + (group.move?.result?.discarded ?? 0));
       sim.count("gapsOfGroups", group.gaps.length);
     }
     sim.count("events", end.nextOffset);
@@ -193,13 +195,23 @@ class Story implements WorkloadRun {
   async #move(log: EventLog<Value>): Promise<void> {
     const { sim, journal } = this.#stage;
     await sim.sleep(this.#dice.between(0, settings.busyMs));
-    const [offset = 0] = this.#dice.sample([...journal.log.keys()], 1);
-    const move = { offset, calls: 0, from: sim.now, to: Number.POSITIVE_INFINITY };
+    // A move near the end leaves unfinished events on both sides of its position.
+    const offsets = [...journal.log.keys()].slice(this.#dice.chance(0.5) ? -20 : 0);
+    const [offset = 0] = this.#dice.sample(offsets, 1);
+    const move: GroupFacts["move"] = {
+      offset,
+      calls: 0,
+      from: sim.now,
+      to: Number.POSITIVE_INFINITY,
+    };
     journal.groups.replay.move = move;
-    await insist(sim, () => {
+    await insist(sim, async () => {
       sim.trace(`move replay to ${offset}`);
       move.calls++;
-      return log.group("replay").move({ offset }, { discardDeadLetters: true });
+      const result = await log.group("replay").move({ offset });
+      sim.trace(`the move has done ${JSON.stringify(result)}`);
+      // An earlier call whose answer was lost may have discarded more.
+      if (move.calls === 1) move.result = result;
     }).catch((error: unknown) => {
       if (!journal.isRestored || !isMosaikError(error, "NOT_FOUND")) throw error;
     });
@@ -207,12 +219,13 @@ class Story implements WorkloadRun {
     move.to = sim.now + settings.leaseMs;
   }
 
-  /** Watches what the retention removes, and retries some dead letters. */
+  /** Watches what the retention removes, discards unfinished events, and retries some dead letters. */
   async #operate(log: EventLog<Value>): Promise<void> {
     const { sim, journal } = this.#stage;
     for (; sim.isStormy; await sim.sleep(300)) {
       journal.seeRemoval((await insist(sim, () => log.status())).firstOffset);
       const name = this.#dice.pick(groupNames);
+      if (name !== "replay" && this.#dice.chance(0.5)) await this.#discard(log, name);
       // Each retry of a killer would cost five more processes.
       const offsets = this.#dice
         .some(await this.#deadLetters(log, name), 0.5)
@@ -220,8 +233,27 @@ class Story implements WorkloadRun {
       if (offsets.length === 0) continue;
       sim.trace(`retry ${offsets} in ${name}`);
       for (const offset of offsets) journal.groups[name].retried.add(offset);
-      await insist(sim, () => log.group(name).retry(offsets));
+      await insist(sim, () => log.group(name).retry(offsets)).catch((error: unknown) => {
+        if (!isMosaikError(error) || error.data["reason"] !== "moving") throw error;
+      });
     }
+  }
+
+  /** Gives up a few events that are running or have failed. */
+  async #discard(log: EventLog<Value>, name: GroupName): Promise<void> {
+    const { sim, journal } = this.#stage;
+    const { runs, discarded } = journal.groups[name];
+    const unfinished = runs.slice(-30).filter(({ hasSucceeded }) => !hasSucceeded);
+    const offsets = this.#dice.sample(unfinished, 2).map(({ offset }) => offset);
+    // After a restore, such an offset may have become that of a gap.
+    if (offsets.length === 0 || journal.isRestored) return;
+    sim.trace(`discard ${offsets} in ${name}`);
+    let calls = 0;
+    const reported = await insist(sim, () => {
+      calls++;
+      return log.group(name).discard(offsets);
+    });
+    for (const offset of calls === 1 ? reported : offsets) discarded.add(offset);
   }
 
   /** Notes the dead letters of a group in the journal, and returns their offsets. */

@@ -17,9 +17,9 @@ export function isSuperseded(journal: Journal, addition: Addition): boolean {
   return (
     replaces &&
     (journal.additions.some((other) => other.id === id && other.replaces && mayBeLater(other)) ||
-      journal.changes.some(
-        (change) => change.id === id && (change.kind === "cancel" || change.kind === "remove"),
-      ))
+      journal.changes.some((change) => change.id === id && change.kind === "cancel") ||
+      journal.removed.some((job) => job.id === id && job.hadSuccessor) ||
+      journal.perhapsRemoved.has(id ?? ""))
   );
 }
 

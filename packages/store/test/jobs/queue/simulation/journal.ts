@@ -1,5 +1,5 @@
 import type { Period } from "@mosaik/simulator";
-import type { JobStatus, WorkerEvent } from "../../../../src/work/jobs/index.ts";
+import type { JobStatus, RemovedJob, WorkerEvent } from "../../../../src/work/jobs/index.ts";
 import type { Behaviour, JobChange } from "./plan.ts";
 
 /** The value of a job. Ids are used again and again, but each call of `add` has its own serial number. */
@@ -95,6 +95,9 @@ export interface Step {
 export class Journal {
   readonly additions: Addition[] = [];
   readonly changes: { readonly kind: JobChange; readonly id: string; readonly atMs: number }[] = [];
+  /** What removals have said that they discarded, and the ids of the removals whose answers were lost. */
+  readonly removed: RemovedJob[] = [];
+  readonly perhapsRemoved = new Set<string>();
   readonly workers: WorkerFacts[] = [];
   readonly runs: RunFacts[] = [];
   readonly steps: Step[] = [];

@@ -1,6 +1,7 @@
 // What a queue promises about keys, stated over the journal of a seed. Nothing here looks inside the queue.
+import { overlaps } from "@mosaik/simulator";
 import type { JobStatus } from "../../../../src/work/jobs/index.ts";
-import type { Journal, Step } from "./journal.ts";
+import { isDeadlineFailure, type Journal, type Step } from "./journal.ts";
 import type { KeyPlan } from "./plan.ts";
 
 /** An unfinished job. */
@@ -28,9 +29,12 @@ export function* checkKeys(
   mayBeDeclined: (serial: number) => boolean,
 ): Generator<string> {
   yield* checkRates(journal, plan);
+  yield* checkHandlers(journal, plan);
   const addedIn = versionsOfSuccessors(journal);
   /** For each job that could start, the keys that have had their turn since. */
   const passedBy = new Map<number, Set<string | undefined>>();
+  /** The keys that the handler of an aborted run may still hold. A watch does not show when it lets go. */
+  const held = new Set<string | undefined>();
   let before: Jobs = new Map();
   for (const steps of Map.groupBy(journal.steps, ({ version }) => version).values()) {
     const after = new Map(before);
@@ -38,6 +42,7 @@ export function* checkKeys(
     for (const step of steps) {
       const { serial, version, after: job } = step;
       addedIn.set(serial, addedIn.get(serial) ?? version);
+      if (step.before?.key !== undefined && isAbort(step, journal)) held.add(step.before.key);
       const hasStarted = after.get(serial)?.hasStarted ?? false;
       after.delete(serial);
       if (job === undefined || ["completed", "failed", "cancelled"].includes(job.state)) continue;
@@ -51,7 +56,9 @@ export function* checkKeys(
     }
     yield* checkStarts(starts, before, after, plan);
     // The model cannot tell to the millisecond whether a rate limit holds a key back.
-    if (plan.rate === undefined) yield* checkTurns(starts, before, after, plan, passedBy);
+    if (plan.rate === undefined) yield* checkTurns(starts, before, after, plan, passedBy, held);
+    // If a key has room for only one, a start shows that no handler holds it any more.
+    if (plan.concurrency === 1) for (const { job } of starts) held.delete(job.key);
     before = after;
   }
 }
@@ -77,6 +84,36 @@ export function isStart({ before, after }: Step): boolean {
   return (
     before?.state !== "running" || before.attempt !== after.attempt || before.atMs !== after.atMs
   );
+}
+
+/** Whether a step takes a job from a run that has not ended by itself. */
+function isAbort(step: Step, journal: Journal): boolean {
+  const { serial, version, before, after } = step;
+  if (before?.state !== "running" || (after?.state === "running" && !isStart(step))) return false;
+  if (after === undefined && step.replacedBy === undefined) return true;
+  if (after?.state === "cancelled" || isDeadlineFailure(step)) return true;
+  if (after !== undefined && after.losses > before.losses) return true;
+  const run = journal.runOf(serial, before.attempt, version);
+  return run?.abortedMs !== undefined || overlaps(journal.moves, step.seenMs - 1_000, step.seenMs);
+}
+
+/** No more handlers of a key run than its concurrency allows. An aborted handler counts for one lease period. */
+function* checkHandlers(journal: Journal, { concurrency }: KeyPlan): Generator<string> {
+  const byKey = Map.groupBy(journal.runs, (run) => journal.additions[run.serial]?.key);
+  for (const [key, runs] of byKey) {
+    for (const [at, { serial, startedMs }] of key === undefined ? [] : runs.entries()) {
+      const others = runs.slice(0, at).filter(({ worker, returnedMs, abortedMs }) => {
+        // A process that stands still aborts nothing, and one that does not listen can be taken for dead.
+        if (worker.hasStoodStill || !(worker.isListening || journal.isCalm)) return false;
+        // The data nodes agree on the time only nearly.
+        const fencedMs = abortedMs === undefined ? undefined : abortedMs + worker.leaseMs - 20;
+        const ends = [returnedMs, worker.killedMs, fencedMs];
+        return ends.every((ms) => ms === undefined || ms > startedMs);
+      });
+      if (others.length >= concurrency)
+        yield `job ${serial} has started while the handlers of [${others.map((run) => run.serial)}] had the key "${key}"`;
+    }
+  }
 }
 
 /** Sorts the jobs of a key: those that hold it come first, and then the order of adding counts. */
@@ -135,10 +172,14 @@ function* checkTurns(
   after: Jobs,
   plan: KeyPlan,
   passedBy: Map<number, Set<string | undefined>>,
+  held: ReadonlySet<string | undefined>,
 ): Generator<string> {
   const wasReady = new Set(readyJobs(before, plan).map(({ serial }) => serial));
   const passed = readyJobs(after, plan).filter(
-    ({ serial, job }) => wasReady.has(serial) && starts.every((start) => start.job.key !== job.key),
+    ({ serial, job }) =>
+      wasReady.has(serial) &&
+      !held.has(job.key) &&
+      starts.every((start) => start.job.key !== job.key),
   );
   for (const serial of passedBy.keys())
     if (!passed.some((entry) => entry.serial === serial)) passedBy.delete(serial);

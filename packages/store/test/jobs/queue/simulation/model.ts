@@ -33,6 +33,7 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
     ...checkDeclines(journal, plan),
     ...checkLimits(journal, plan),
     ...checkAdditions(journal),
+    ...checkRemovals(journal),
     ...checkAdding(journal, plan),
     ...checkOrder(journal),
     ...checkWrites(journal),
@@ -166,7 +167,8 @@ function* checkRuns(journal: Journal): Generator<string> {
     if (isDeadlineFailure(lastStep) && run.abortCode === "JOB_CANCELLED")
       yield `${nameOf(run)} was told of a cancellation instead of its deadline`;
     const hasFailed = run.outcome === "threw" || run.abortCode === "TIMEOUT";
-    if (lastStep.replacedBy !== undefined && !hasFailed)
+    // A job that waits for its next run is replaced in the very write that ends this one.
+    if (lastStep.replacedBy !== undefined && !hasFailed && run.outcome !== "postponed")
       yield `${nameOf(run)} was replaced before it had finished`;
     const lateMs = run.startedMs - lastStep.seenMs;
     if (lateMs > staleStartMs) yield `${nameOf(run)} started ${lateMs} ms after it was taken away`;
@@ -348,6 +350,19 @@ function* checkAdditions(journal: Journal): Generator<string> {
     if (waited !== expected && !isForgotten)
       yield `the wait for the completed job ${serial} ended with ${waited}`;
   }
+}
+
+/** Whoever removes an unfinished job is told so, with the state in which it was, and is told of no other. */
+function* checkRemovals({ steps, removed, perhapsRemoved }: Journal): Generator<string> {
+  const reports = removed.filter(({ state }) => !isEnded(state));
+  for (const { id, serial, before, after, replacedBy } of steps) {
+    if (after !== undefined || replacedBy !== undefined || isEnded(before?.state)) continue;
+    const at = reports.findIndex((job) => job.id === id && job.state === before?.state);
+    if (at >= 0) reports.splice(at, 1);
+    else if (!perhapsRemoved.has(id))
+      yield `job ${serial} was removed while it was ${before?.state}, and nobody was told`;
+  }
+  for (const { id, state } of reports) yield `a removal has reported "${id}" as ${state} in error`;
 }
 
 /** The adds of one node are applied in the order of the calls, whether or not they share a write. */

@@ -80,6 +80,8 @@ export interface Plan {
   /** Whether the seed begins with many quick jobs, after which the workers ask for longer turns. */
   readonly hasRush: boolean;
   readonly keys: KeyPlan | undefined;
+  /** Whether an operator removes unfinished jobs and retries dead letters. */
+  readonly hasOperator: boolean;
   /** Whether some jobs have deadlines. */
   readonly hasDeadlines: boolean;
   /**
@@ -141,5 +143,6 @@ export function planOf(dice: Dice): Plan {
     hasDeadlines: dice.chance(0.35),
     duplicateWindowMs: dice.pick([0, 2_000, 3_600_000]),
     deploy: dice.pick(["none", "none", "none", "mixed", "rollback"] as const),
+    hasOperator: dice.chance(0.4),
   };
 }

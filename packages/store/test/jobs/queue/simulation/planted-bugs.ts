@@ -22,4 +22,17 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: ({ changes, behaviours }) => changes.includes("debounce") && behaviours.includes("slow"),
     seed: 20,
   },
+  {
+    name: "abort-frees-key",
+    bug: "the next job of a key starts beside a handler that was aborted",
+    needs: ({ keys, behaviours }) =>
+      keys?.concurrency === 1 && (behaviours.includes("deaf") || behaviours.includes("hangs")),
+    seed: 7,
+  },
+  {
+    name: "silent-removal",
+    bug: "a removal does not report the waiting jobs that it discards",
+    needs: ({ hasOperator }) => hasOperator,
+    seed: 17,
+  },
 ];

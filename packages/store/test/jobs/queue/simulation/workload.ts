@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { isMosaikError } from "@mosaik/primitives";
 import type { FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
 import { jobStates } from "../../../../src/internal.ts";
-import type { JobOptions, Queue } from "../../../../src/work/jobs/index.ts";
+import type { JobOptions, JobState, Queue } from "../../../../src/work/jobs/index.ts";
 import { collect } from "../../setup.ts";
 import {
   affects,
@@ -119,6 +119,7 @@ class Story implements WorkloadRun {
   async act(): Promise<void> {
     const { sim, plan, dice } = this.#stage;
     const strict = await this.#node.open(defineJobs(plan, true));
+    if (plan.hasOperator) this.#pending.push(this.#operate(strict));
     const crowd = dice.sample(plan.keys?.names ?? [], plan.keys?.names.length ?? 0);
     for (const [at, key] of crowd.entries()) {
       for (let left = at === 0 ? settings.crowdJobs : 3; left > 0; left--)
@@ -195,6 +196,7 @@ class Story implements WorkloadRun {
       "lostRuns",
       steps.filter(({ before, after }) => before && after && after.losses > before.losses).length,
     );
+    sim.count("removedJobs", journal.removed.length);
     sim.count("postponements", steps.filter(isPostponement).length);
     sim.count("missedDeadlines", steps.filter(isDeadlineFailure).length);
     sim.count("declines", journal.workers.flatMap(({ declined }) => declined).length);
@@ -313,10 +315,45 @@ class Story implements WorkloadRun {
     if (kind === "unique") return this.#add(queue, { unique: "the one" });
     if (kind === "debounce") return this.#debounce(queue, id);
     sim.trace(`${kind} ${id}`);
-    journal.changes.push({ kind, id, atMs: sim.now });
-    const changing = queue[kind](id).catch((error) => this.#failed(kind, error));
+    if (kind !== "remove") journal.changes.push({ kind, id, atMs: sim.now });
+    const changing =
+      kind === "remove"
+        ? this.#remove(queue, [id])
+        : queue[kind](id).catch((error) => this.#failed(kind, error));
     const isReused = kind === "remove" && dice.chance(0.7);
     await Promise.all([changing, isReused && this.#add(queue, { id })]);
+  }
+
+  /** Removes jobs whose work is not done, above all running jobs, and retries dead letters. */
+  async #operate(queue: Queue<Task, Outcome>): Promise<void> {
+    const { sim, journal, dice } = this.#stage;
+    const idsIn = (...states: JobState[]): string[] =>
+      [...journal.jobs.values()].filter(({ state }) => states.includes(state)).map(({ id }) => id);
+    for (const endMs = sim.now + settings.activeMs; sim.now < endMs; ) {
+      await sim.sleep(dice.between(200, 1_200));
+      const removed = [
+        ...dice.sample(idsIn("running"), 1),
+        ...dice.sample(idsIn("waiting", "delayed", "declined", "failed"), 1),
+      ];
+      const retried = dice.sample(idsIn("failed", "cancelled"), 2);
+      sim.trace(`the operator removes [${removed}] and retries [${retried}]`);
+      for (const id of retried) journal.changes.push({ kind: "retry", id, atMs: sim.now });
+      await Promise.all([
+        this.#remove(queue, removed),
+        queue.retryMany(retried).catch((error) => this.#failed("retry", error)),
+      ]);
+    }
+  }
+
+  async #remove(queue: Queue<Task, Outcome>, ids: readonly string[]): Promise<void> {
+    const { sim, journal } = this.#stage;
+    for (const id of ids) journal.changes.push({ kind: "remove", id, atMs: sim.now });
+    try {
+      journal.removed.push(...(await queue.removeMany(ids)));
+    } catch (error) {
+      this.#failed("remove", error);
+      for (const id of ids) journal.perhapsRemoved.add(id);
+    }
   }
 
   async #debounce(queue: Queue<Task, Outcome>, id: string): Promise<void> {
