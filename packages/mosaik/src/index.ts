@@ -279,7 +279,7 @@ export {
   type QueueStatus,
   type QueueTotals,
   type QueueWatchOptions,
-  type RacedSignals,
+  type RaceMembers,
   type RaceOptions,
   type RaceOutcome,
   type RemovedJob,

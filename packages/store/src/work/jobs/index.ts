@@ -73,7 +73,7 @@ export type {
   JobStep,
   JobSteps,
   ListStepsOptions,
-  RacedSignals,
+  RaceMembers,
   RaceOptions,
   RaceOutcome,
   Restarted,

@@ -306,13 +306,9 @@ export class Run<Value> {
       settings: this.#settings,
       replaysEveryStep,
     });
-    const waits = new Waits(queue, stepLog, steps);
-    this.#workflow = {
-      stepLog,
-      steps,
-      waits,
-      children: new Children({ ...shared, stepLog, steps }),
-    };
+    const children = new Children({ ...shared, stepLog, steps });
+    const waits = new Waits(queue, stepLog, steps, children);
+    this.#workflow = { stepLog, steps, waits, children };
     // The job must not sleep during a transaction that has begun before its first step or wait.
     if (this.#writes?.isBusy) void stepLog.busy(this.#writes.settled());
     if (this.#isLeaving) stepLog.leave();
@@ -432,7 +428,7 @@ export class Run<Value> {
       sleep: (name, ms) => this.#openWorkflow().waits.sleep(name, ms),
       waitForSignal: (awaited, options) =>
         this.#openWorkflow().waits.waitForSignal(awaited, options),
-      race: (name, signals, options) => this.#openWorkflow().waits.race(name, signals, options),
+      race: (name, members, options) => this.#openWorkflow().waits.race(name, members, options),
       startChild: (name, queue, value, options) =>
         this.#openWorkflow().children.start(name, queue, value, options),
       waitForChild: (child) => this.#openWorkflow().children.waitFor(child),
@@ -512,20 +508,13 @@ export class Run<Value> {
     this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
   }
 
-  #warnOfLeftovers({ stepLog, steps }: Workflow): void {
+  #warnOfLeftovers({ steps }: Workflow): void {
     const { client, queue } = this.#init;
-    const warn = (message: string, names: readonly string[]): void => {
-      if (names.length > 0)
-        client.context.log.warn(message, { queue: queue.name, id: this.#id, names });
-    };
-    warn("a job has ended with signals that it has not received", stepLog.signals.unreceived());
-    warn(
-      "a job has ended without reacting to signals, which may have gone to the loser of a Promise.race; use run.race",
-      stepLog.signals.unheard(),
-    );
-    warn(
+    const names = steps.leftBehind();
+    if (names.length === 0) return;
+    client.context.log.warn(
       "a job has completed without its steps that were waiting for another attempt, because they lost a race or their function was not awaited",
-      steps.leftBehind(),
+      { queue: queue.name, id: this.#id, names },
     );
   }
 

@@ -16,6 +16,7 @@ import { jobIdAttribute, withSpanContext } from "../spans.ts";
 import { checkStepName, StepValues } from "./define-signal.ts";
 import { type ChildFailure, decodeChild } from "./operations/family-layout.ts";
 import { type ChildStart, startChild } from "./operations/family-operations.ts";
+import type { SeenRecord } from "./outcomes.ts";
 import type { ChildJob, ChildOptions } from "./step-api.ts";
 import type { StepLog } from "./step-log.ts";
 import type { Steps } from "./steps.ts";
@@ -133,10 +134,17 @@ export class Children {
   waitFor<Result>(child: ChildJob<Result>): Promise<Result> {
     this.#init.steps.refuseInStep("run.waitForChild()");
     const started = this.#find(child);
-    started.result ??= this.#init.steps.follow(started.key, undefined, (listening) =>
-      listening.then(() => this.#resultOf(child, started)),
-    );
+    const { stepLog, steps } = this.#init;
+    started.result ??= steps.follow({ name: started.name, kind: "result" }, async (listening) => {
+      await listening;
+      return this.resultOf(child, await stepLog.waitOutcome(started.key, "child"));
+    });
     return started.result as Promise<Result>; // it is decoded with the schema that has given the child its type
+  }
+
+  /** The name of the record of a child, or `undefined` for anything that this job has not started. */
+  keyOf(child: ChildJob): Key | undefined {
+    return this.#started.get(identityOf(child))?.key;
   }
 
   #find(child: ChildJob): Started {
@@ -148,9 +156,11 @@ export class Children {
     );
   }
 
-  async #resultOf({ id, queue }: ChildJob, { name, key, format }: Started): Promise<unknown> {
+  /** Decodes the result of a child that has ended. @throws the error that stands for any other end. */
+  resultOf(child: ChildJob, { state, output, error, target }: SeenRecord): unknown {
     const { stepLog } = this.#init;
-    const { state, output, error, target } = await stepLog.waitOutcome(key, "child");
+    const { id, queue } = child;
+    const { name, key, format } = this.#find(child);
     try {
       if (state === "completed") return format.decodeResult(output, id);
     } catch (cause) {

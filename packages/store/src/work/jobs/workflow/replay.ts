@@ -146,8 +146,8 @@ export class Replay {
         this.#replay(options?.name ?? signal.name, "signal", () =>
           run.waitForSignal(signal, options),
         ),
-      race: (name, signals, options) =>
-        this.#replay(name, "signal", () => run.race(name, signals, options)),
+      race: (name, members, options) =>
+        this.#replay(name, "signal", () => run.race(name, members, options)),
       startChild: (name, queue, value, options) => {
         if (this.#isOver) return this.#refuse("child");
         const key = encodeKey(name);
@@ -196,7 +196,7 @@ export class Replay {
 
   /** Whether an earlier run can have acted on the outcome of a record. */
   #hadEnded({ state, sequence }: SeenRecord): boolean {
-    return state !== "waiting" && state !== "abandoned" && sequence <= this.#init.sequence;
+    return state !== "waiting" && sequence <= this.#init.sequence;
   }
 
   /** A compensation that waited forever would keep its job from ending. */

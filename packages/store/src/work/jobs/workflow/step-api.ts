@@ -108,24 +108,32 @@ export type SignalOutcome<Value> =
   | { readonly timedOut: false; readonly value: Value }
   | { readonly timedOut: true; readonly value?: undefined };
 
-/** The signals of {@link JobSteps.race}, by the labels that name the winner. */
-export type RacedSignals = Readonly<
-  Record<string, Pick<SignalDefinition<unknown>, "kind" | "name"> & { readonly schema: unknown }>
+/** The signals and children of {@link JobSteps.race}, by the labels that name the winner. */
+export type RaceMembers = Readonly<
+  Record<
+    string,
+    (Pick<SignalDefinition<unknown>, "kind" | "name"> & { readonly schema: unknown }) | ChildJob
+  >
 >;
 
 /** Options of {@link JobSteps.race}. */
 export type RaceOptions = Pick<SignalWaitOptions, "timeoutMs">;
 
-/** The outcome of {@link JobSteps.race}: the label and the value of the first signal, or the winner `timeout`. */
-export type RaceOutcome<Signals extends RacedSignals> =
+/**
+ * The outcome of {@link JobSteps.race}: the label of the first member with the value of that signal
+ * or the result of that child, or the winner `timeout`.
+ */
+export type RaceOutcome<Members extends RaceMembers> =
   | {
-      [Label in keyof Signals]: {
+      [Label in keyof Members]: {
         readonly winner: Label;
-        readonly value: Signals[Label] extends SignalDefinition<infer Value, infer _Input>
+        readonly value: Members[Label] extends SignalDefinition<infer Value, infer _Input>
           ? Value
-          : never;
+          : Members[Label] extends ChildJob<infer Result>
+            ? Result
+            : never;
       };
-    }[keyof Signals]
+    }[keyof Members]
   | { readonly winner: "timeout"; readonly value: undefined };
 
 /** Options of {@link Queue.steps}. */
@@ -207,6 +215,10 @@ export interface JobSteps {
    * `sleeping`, and occupies no worker. A signal that arrives early is kept, and each signal ends
    * one wait. If this release cannot read the value, the job waits for a release that can.
    *
+   * **The wait must stand alone.** If a step, a sleep or another wait is open beside it, as in
+   * `Promise.race` or `Promise.all`, the job fails at once. If another worker has recorded steps of
+   * the job, it is declined instead. Use {@link race}, or await one after the other.
+   *
    * @throws The reason of `run.signal` if the run has lost its job.
    * @example
    * ```ts
@@ -221,11 +233,13 @@ export interface JobSteps {
     options?: SignalWaitOptions,
   ): Promise<SignalOutcome<Value>>;
   /**
-   * Waits for the first of several signals, like {@link waitForSignal}. The signal that was sent first
-   * wins, and the others are kept for later waits.
+   * Waits for the first of several signals and children. Like {@link waitForSignal}, it must stand
+   * alone. The signal that was sent first, or the child that has ended first, wins. The other signals
+   * are kept for later waits, and the other children keep running.
    *
-   * @param signals - 1 to 32 signals, by labels of your choice other than `timeout`.
-   * @throws The reason of `run.signal` if the run has lost its job.
+   * @param members - 1 to 32 signals and children, by labels of your choice other than `timeout`.
+   * @throws The errors of {@link waitForChild} if the winner is a child without a result. The reason
+   * of `run.signal` if the run has lost its job.
    * @example
    * ```ts
    * const Cancel = defineSignal("cancel", { schema: z.string() });
@@ -238,11 +252,11 @@ export interface JobSteps {
    * });
    * ```
    */
-  race<Signals extends RacedSignals>(
+  race<Members extends RaceMembers>(
     name: string,
-    signals: Signals,
+    members: Members,
     options?: RaceOptions,
-  ): Promise<RaceOutcome<Signals>>;
+  ): Promise<RaceOutcome<Members>>;
   /**
    * Adds a job to any queue as a child of this job. The child is added only once, no matter how
    * often this job resumes. It is cancelled if this job fails permanently or is cancelled, removed
@@ -300,8 +314,8 @@ export interface JobStep {
   /**
    * `waiting` means that it waits for a time, a signal, a child or its next attempt. `timed-out`
    * means that no signal arrived in time. `abandoned` means that it was still waiting when the job
-   * ended, or that it lost a race and a later wait took over its signal. `unreceived` is a signal
-   * that no wait has taken, and such a signal is `failed` if it was dropped because it fits no schema.
+   * ended. `unreceived` is a signal that no wait has taken, and such a signal is `failed` if it was
+   * dropped because it fits no schema.
    */
   readonly state: StepState;
   /** When it began, in milliseconds since 1970. */
@@ -322,7 +336,8 @@ export interface JobStep {
   /** The names of the signals that this waits for, or the name of the one that it has received. */
   readonly signals?: readonly string[];
   /**
-   * The child job, if this is a child. If the child's queue has its own codec, `result` is missing.
+   * The child job, if this is a child or a race that a child has won. If the child's queue has its
+   * own codec, `result` is missing.
    */
   readonly child?: ChildJob;
   /**

@@ -18,9 +18,9 @@ import type { Ending } from "./operations/compensation.ts";
 import type { StepKind } from "./operations/step-layout.ts";
 import { readSteps, type StepPage } from "./operations/step-operations.ts";
 import type { StepChange, StepLogChange, StepReceipt } from "./operations/step-report.ts";
-import { Outcomes, type SeenRecord } from "./outcomes.ts";
+import { isWonBy, Outcomes, type SeenRecord } from "./outcomes.ts";
 import { Signals } from "./signals.ts";
-import { never, type StepPromise } from "./step-promise.ts";
+import { never } from "./step-promise.ts";
 
 /**
  * Why a run gives up its slot.
@@ -63,18 +63,13 @@ export interface StepLogInit {
  * 1. Outcomes are handed to the handler in the order of their sequences, one in each turn of the event loop. The handler
  *    has then reacted to one before it gets the next, so every run sees the same winner of a race.
  * 2. An outcome is handed out only after all earlier ones are known, and so only after it has been stored.
- * 3. A wait gets neither a signal nor its outcome while it is known to have lost all of its races.
- * 4. The run is suspended when nothing is under way, and the handler listens to a record that has not ended.
+ * 3. The run is suspended when nothing is under way, and the handler listens to a record that has not ended.
  */
 export class StepLog {
   readonly signals: Signals;
   /** The number of outcomes that the handler has got, and the highest sequence among them. */
   handedOut = 0;
   handedSequence = 0;
-  /** The highest sequence at which any run has given a signal to a wait. */
-  receivedSequence = 0;
-  /** Whether the handler got an outcome in this turn of the event loop. */
-  isReacting = false;
   readonly #init: StepLogInit;
   readonly #outcomes = new Outcomes();
   /** The names that this run has used. */
@@ -86,6 +81,8 @@ export class StepLog {
   #sequence = 0;
   /** The value of `handedOut` when the handler last began to listen to a wait. */
   #listenedAt = 0;
+  /** The value of `handedOut` when the handler last began or listened to anything. */
+  #wentOnAt = 0;
   /** Whether the handler has listened to a wait for a signal or a child. */
   #hasAwaitedEvents = false;
   /** When the latest known record has ended, by the clock of the key space. */
@@ -136,6 +133,11 @@ export class StepLog {
     return this.#head?.generation ?? 0;
   }
 
+  /** Whether another worker, and so perhaps another release, has recorded a step or a wait of the job. */
+  get hasForeignRecords(): boolean {
+    return this.#head?.hasForeignRecords === true;
+  }
+
   /** If the waits that the handler listens to may have lost a race, how long ago its latest outcome was stored. */
   get unsureForMs(): number | undefined {
     if (this.#listenedAt === this.handedOut) return undefined;
@@ -173,7 +175,13 @@ export class StepLog {
       return sequence >= first || wasThrown;
     });
     if (failures.length > 0) {
-      await Promise.all(failures.map(([name]) => this.store({ action: "reset", name })));
+      // A race that a failed child has won is open again. It is reset first, because only the failure leads to it.
+      const races = [...this.records()].filter(
+        ([, race]) => race.kind === "signal" && failures.some(([, child]) => isWonBy(race, child)),
+      );
+      for (const [name] of races) this.forget(name);
+      const resets = [...races, ...failures].map(([name]) => this.store({ action: "reset", name }));
+      await Promise.all(resets);
       await this.#readUntilCurrent("all");
       this.throwIfEnded();
     }
@@ -238,8 +246,6 @@ export class StepLog {
   /** Notes what the data nodes have stored for a record. */
   learn(name: Key, record: SeenRecord): void {
     if (record.state === "unreceived") return this.signals.arrived(record);
-    if (record.kind === "signal" && record.state === "completed")
-      this.receivedSequence = Math.max(this.receivedSequence, record.sequence);
     // A read that was under way while the wait received its signal is out of date.
     if (record.state === "timed-out" && this.get(name)?.state === "completed") return;
     this.#outcomes.learn(name, record);
@@ -296,26 +302,17 @@ export class StepLog {
           "cannot keep a lock; release the lock first, or give the jobs a key, which a job keeps while it sleeps",
       );
     }
-    this.listened(name);
+    this.listened();
     return this.#outcomes.ask(name, "wait");
   }
 
-  /** Notes the promise that the handler has got for a wait. */
-  beginWait(name: Key, promise: StepPromise<unknown>): void {
-    this.#outcomes.waits.set(name, promise);
+  /** Notes that the handler begins or listens to a step or a wait. */
+  wentOn(): void {
+    this.#wentOnAt = this.handedOut;
   }
 
-  /** Whether it is known that nobody listens to a wait, because it has lost all of its races. */
-  isLost(name: Key): boolean {
-    return this.#outcomes.waits.get(name)?.isLost === true;
-  }
-
-  /** Notes that the handler listens to a wait, perhaps once more. */
-  listened(name: Key): void {
-    if (this.#outcomes.waits.has(name)) {
-      this.#outcomes.revive(name);
-      this.#outcomes.listenedAt.set(name, this.handedOut);
-    } else this.signals.passAll();
+  /** Notes that the handler listens to a wait that has not ended, perhaps once more. */
+  listened(): void {
     this.#listenedAt = this.handedOut;
     this.awake()?.catch(() => {});
     this.#turn.schedule();
@@ -324,7 +321,7 @@ export class StepLog {
   /** Makes sure that the waits that the handler listens to never settle. */
   dropWaits(): void {
     this.#outcomes.drop("wait");
-    this.signals.dropWaits();
+    this.signals.close();
   }
 
   /** Rejects the steps that wait for their outcomes. */
@@ -488,48 +485,40 @@ export class StepLog {
 
   /** Hands out the earliest outcome that the handler has asked for. If there is none, it suspends the run if it can. */
   #advance(): void {
-    this.isReacting = false;
     if (this.#end !== undefined || this.#suspension !== undefined || this.#holds > 0) return;
     this.#timer?.cancel();
     const isIdle = this.#busy === 0 && this.#reading === undefined;
     // A run that compensates has nothing but steps to finish, so it is at a boundary whenever none is running.
     const isAtBoundary = this.#isAtBoundary || (this.#isLeaving && this.ending !== undefined);
     if (isAtBoundary && isIdle) return this.#suspend("hand-over");
+    const offer = this.signals.nextOffer();
+    // It is rejected only if the run has ended.
+    if (offer !== undefined) return void this.holding(offer()).catch(() => {});
     const next = this.#outcomes.next(this.#sequence);
-    const offer = this.signals.nextOffer(next);
-    if ((offer ?? next) && this.#isCatchingUp(offer ? undefined : next)) return this.#awaitQuiet();
-    // The handler can no longer begin the waits that would race with these outcomes, so they are left to the next run.
-    if (this.#isAtBoundary && (offer || next?.kind === "signal" || next?.kind === "sleep")) return;
-    if (offer !== undefined) {
-      // It is rejected only if the run has ended.
-      this.holding(offer()).catch(() => {});
-    } else if (next !== undefined) {
+    if (next !== undefined) {
+      if (this.#isCatchingUp(next)) return this.#awaitQuiet();
+      // The handler can no longer begin what would race with this sleep, so it is left to the next run.
+      if (this.#isAtBoundary && next.kind === "sleep") return;
       this.#quietTimer?.cancel();
       this.#quietTimer = undefined;
       this.handedOut++;
       this.handedSequence = Math.max(this.handedSequence, next.sequence);
-      this.isReacting = true;
-      const racedAt = this.#outcomes.handOutNext();
-      if (racedAt !== undefined) this.signals.skipOutcome(racedAt);
+      this.#outcomes.handOutNext();
       this.#turn.schedule();
-    } else if (this.signals.isProbing) {
-      // The handler has got all other outcomes. Unless it goes on soon, it is waiting for a signal that is withheld.
-      if (this.#quietAt === this.handedOut) this.signals.endProbe();
-      else this.#awaitQuiet();
     } else if (!isIdle || this.#staysAwake || !this.#pause()) this.#setTimer();
   }
 
   /**
-   * Whether a replayed handler is busy on its way to a record that comes before an outcome, or before a new signal. A
-   * wait that has lost a race without our knowledge would otherwise settle earlier than it did in the first run.
+   * Whether a replayed handler is busy on its way to a record that comes before an outcome. A sleep or a child
+   * that has lost a race would otherwise settle earlier than it did in the first run.
    */
-  #isCatchingUp(outcome: SeenRecord | undefined): boolean {
+  #isCatchingUp(outcome: SeenRecord): boolean {
     // A release may have removed the record, so a run waits in vain only once.
     if (this.#quietAt === this.handedOut) this.#ahead = [];
     for (let first = this.#ahead.at(-1); first !== undefined; first = this.#ahead.at(-1)) {
       if (this.#claimed.has(first.name) || first.sequence < this.handedSequence) this.#ahead.pop();
-      else if (this.signals.hasGoneOn || this.#outcomes.isAsked("step")) return false;
-      else return outcome === undefined || first.sequence < outcome.sequence;
+      else if (this.#wentOnAt === this.handedOut || this.#outcomes.isAsked("step")) return false;
+      else return first.sequence < outcome.sequence;
     }
     return false;
   }
@@ -633,9 +622,9 @@ export class StepLog {
   }
 }
 
-/** Whether a replay claims a record. None claims a dropped signal, and one that compensates claims no child and no abandoned wait. */
+/** Whether a replay claims a record. None claims a dropped signal, and one that compensates claims no child. */
 function isOnPath({ kind, state }: SeenRecord): boolean {
-  return kind === "signal" ? state !== "failed" && state !== "abandoned" : kind !== "child";
+  return kind === "signal" ? state !== "failed" : kind !== "child";
 }
 
 /** The record that the data nodes store for a change that ends a step. */

@@ -71,12 +71,21 @@ export interface StepsInit {
 /** What a handler begins. */
 interface Beginning {
   readonly name: string;
-  readonly kind: StepKind;
-  /** The signals that it waits for, by their names. */
-  readonly readers?: ReadonlyMap<string, unknown>;
+  /** `child` starts a child, and `result` waits for it. */
+  readonly kind: StepKind | "result";
   /** Is called whenever the handler listens to it. */
   readonly onListen?: () => void;
 }
+
+/** What errors call the things that a handler begins. */
+const nouns: Record<Beginning["kind"], string> = {
+  step: "the step",
+  compensation: "the compensation",
+  sleep: "the sleep",
+  signal: "the wait",
+  child: "the start of the child",
+  result: "the wait for the child",
+};
 
 /** A step that the handler has begun. */
 interface OpenStep<Value = unknown> {
@@ -119,6 +128,8 @@ export class Steps {
   readonly #init: StepsInit;
   readonly #stepLog: StepLog;
   readonly #results: StepValues<unknown>;
+  /** All that the handler has begun, and whose outcome it has not got. */
+  readonly #begun = new Set<Beginning>();
   /** The steps whose outcomes the handler has not got. */
   readonly #open = new Set<OpenStep>();
   /** The attempts whose functions have neither returned nor timed out. */
@@ -215,34 +226,71 @@ export class Steps {
 
   /** Claims a name, and does the work for it. `listening` resolves when the handler first listens to the result. */
   begin<Value>(
-    beginning: Beginning,
+    beginning: Beginning & { readonly kind: StepKind },
     work: (key: Key, listening: Promise<void>) => Promise<Value>,
   ): Promise<Value> {
-    const { name, kind, onListen } = beginning;
-    const isWait = kind === "sleep" || kind === "signal";
-    return this.follow(isWait ? encodeKey(name) : undefined, onListen, (listening) => {
-      const start = () => this.#start(beginning, isWait, (key) => work(key, listening));
+    return this.follow(beginning, (listening) => {
+      const start = () => this.#start(beginning, (key) => work(key, listening));
       return this.#stepLog.awake()?.then(start) ?? start();
     });
   }
 
-  /** Gives the handler a promise of some work, and notes whenever the handler listens to it. A wait passes its name. */
+  /** Gives the handler a promise of some work, and notes whenever the handler listens to it. */
   follow<Value>(
-    wait: Key | undefined,
-    onListen: (() => void) | undefined,
+    beginning: Beginning,
     work: (listening: Promise<void>) => Promise<Value>,
   ): Promise<Value> {
     const stepLog = this.#stepLog;
+    const { kind, onListen } = beginning;
+    const isWait = kind === "sleep" || kind === "signal" || kind === "result";
     const listening = Promise.withResolvers<void>();
-    stepLog.signals.wentOn();
-    const promise = StepPromise.of(work(listening.promise), () => {
-      stepLog.signals.wentOn();
+    stepLog.wentOn();
+    const rival = this.#rivalOf(beginning);
+    const close = (): void => void this.#begun.delete(beginning);
+    // The function of a step begins at once, and may begin more.
+    this.#begun.add(beginning);
+    let outcome: Promise<Value>;
+    try {
+      outcome = rival ? this.#refuseBeside(beginning, rival) : work(listening.promise);
+    } catch (error) {
+      close();
+      throw error;
+    }
+    outcome.then(close, close);
+    return StepPromise.of(outcome, () => {
+      stepLog.wentOn();
       listening.resolve();
       onListen?.();
-      if (wait !== undefined) stepLog.listened(wait);
+      if (isWait && this.#begun.has(beginning)) stepLog.listened();
     });
-    if (wait !== undefined) stepLog.beginWait(wait, promise);
-    return promise;
+  }
+
+  /** What is open beside a new wait for a signal, or the wait for a signal that is open beside anything new. */
+  #rivalOf({ kind }: Beginning): Beginning | undefined {
+    const stepLog = this.#stepLog;
+    // Such a run gives no signal to a wait, and what it has left open will never end.
+    if (stepLog.hasEnded || stepLog.isAtBoundary || stepLog.ending !== undefined) return undefined;
+    if (this.#handlerEnd !== undefined) return undefined;
+    // If a wait for a signal is open, nothing else is.
+    const [open] = this.#begun;
+    return kind === "signal" || open?.kind === "signal" ? open : undefined;
+  }
+
+  /**
+   * Ends a run in which a wait for a signal does not stand alone. Nobody could tell whether the handler still listens to
+   * that wait, so a signal might go to a wait that has lost a race.
+   */
+  async #refuseBeside(later: Beginning, open: Beginning): Promise<never> {
+    const stepLog = this.#stepLog;
+    // A suspended run could not report its end.
+    const waking = stepLog.awake();
+    if (waking !== undefined) await waking;
+    const message =
+      `${nouns[later.kind]} "${later.name}" has begun while ${nouns[open.kind]} "${open.name}" was open, but a wait ` +
+      "for a signal must stand alone; use run.race() to wait for the first of several signals, children and a " +
+      "timeout, or await one after the other, since signals are kept until a wait takes them";
+    // A deploy may have brought this code, and must not undo what a sound release has done.
+    return stepLog.hasForeignRecords ? stepLog.decline(message) : stepLog.fail(message);
   }
 
   /**
@@ -258,13 +306,7 @@ export class Steps {
     this.#handlerEnd ??= handlerEnd;
     ignoreRejectionsWith(handlerEnded);
     // A run that has ended has lost its job already, and only keeps its slot for its steps.
-    if (!stepLog.hasEnded) {
-      stepLog.dropWaits();
-      if (stepLog.signals.isProbing) {
-        stepLog.signals.endProbe();
-        await stepLog.untilEnded().catch(() => {});
-      }
-    }
+    if (!stepLog.hasEnded) stepLog.dropWaits();
     while (this.#hasStepsToWaitFor()) {
       await new Promise<void>((resolve) => {
         this.#onProgress = resolve;
@@ -339,8 +381,7 @@ export class Steps {
   }
 
   #start<Value>(
-    { name, kind, readers }: Beginning,
-    isWait: boolean,
+    { name, kind }: Beginning & { readonly kind: StepKind },
     work: (key: Key) => Promise<Value>,
   ): Promise<Value> {
     const stepLog = this.#stepLog;
@@ -350,13 +391,11 @@ export class Steps {
       stepLog.hasEnded ||
       (outer === undefined && (this.#handlerEnd !== undefined || stepLog.isAtBoundary))
     )
-      return stepLog.afterEnd(isWait ? "wait" : "step");
+      return stepLog.afterEnd(kind === "sleep" || kind === "signal" ? "wait" : "step");
     const key = stepLog.claim(name, kind);
     for (const failed of this.#latestFailures.splice(0)) this.#openChildren.delete(failed);
     if (kind === "child") this.#openChildren.add(key);
     if (outer !== undefined) this.#nested.set(outer, [...(this.#nested.get(outer) ?? []), key]);
-    if (stepLog.signals.needsReplay(key, readers))
-      return stepLog.afterEnd(isWait ? "wait" : "step");
     if (this.#refusals.size > 0) this.#storeRefusals();
     return this.#storingRefusals?.then(() => work(key)) ?? work(key);
   }

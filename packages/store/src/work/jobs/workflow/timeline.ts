@@ -76,6 +76,6 @@ function describeStep(name: string, record: StepRecord, hasJobEnded: boolean): J
     result: undefined,
     error: record.error || undefined,
     ...(kind === "signal" && { signals }),
-    ...(kind === "child" && target !== null && { child: childJob(target) }),
+    ...(target !== null && { child: childJob(target) }),
   };
 }

@@ -3,16 +3,20 @@ import {
   checkInteger,
   checkOptions,
   checkType,
+  invariant,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
+import type { Children } from "./children.ts";
 import { checkSignal, checkStepName, type SignalDefinition, StepValues } from "./define-signal.ts";
 import type { StepChange } from "./operations/step-report.ts";
-import type { Received, SignalWait } from "./signals.ts";
+import { isWonBy } from "./outcomes.ts";
+import type { SignalWait } from "./signals.ts";
 import type {
-  RacedSignals,
+  ChildJob,
+  RaceMembers,
   RaceOptions,
   RaceOutcome,
   SignalOutcome,
@@ -24,13 +28,28 @@ import type { Steps } from "./steps.ts";
 const signalWaitOptions: OptionNames<SignalWaitOptions> = { timeoutMs: true, name: true };
 const raceOptions: OptionNames<RaceOptions> = { timeoutMs: true };
 
+/** What a wait for a signal waits for, each with the label that names it as the winner. */
+interface Members {
+  /** By the names of the signals. */
+  readonly signals: Map<string, { readonly label: string; readonly schema: unknown }>;
+  /** By the names of the records of the children. */
+  readonly children: Map<Key, { readonly label: string; readonly child: ChildJob }>;
+}
+
+interface Winner {
+  readonly winner: string;
+  readonly value: unknown;
+}
+
 /** The sleeps of one run, and its waits for signals. */
 export class Waits {
   readonly #queue: CollectionRef;
   readonly #stepLog: StepLog;
   readonly #steps: Steps;
+  readonly #children: Children;
 
-  constructor(queue: CollectionRef, stepLog: StepLog, steps: Steps) {
+  constructor(queue: CollectionRef, stepLog: StepLog, steps: Steps, children: Children) {
+    this.#children = children;
     this.#queue = queue;
     this.#stepLog = stepLog;
     this.#steps = steps;
@@ -58,83 +77,111 @@ export class Waits {
     const { name = signal.name, timeoutMs } = options ?? {};
     checkStepName("a wait", name);
     this.#steps.refuseInStep("run.waitForSignal()");
-    return this.#waitForAny(name, [signal], timeoutMs, (received) =>
+    const signals = new Map([[signal.name, { label: "signal", schema: signal.schema }]]);
+    return this.#waitForAny(name, { signals, children: new Map() }, timeoutMs, (first) =>
       // The schema of the signal has decoded the value.
-      received ? { timedOut: false, value: received.value as Value } : { timedOut: true },
+      first ? { timedOut: false, value: first.value as Value } : { timedOut: true },
     );
   }
 
   /** `run.race()`. */
-  race<Signals extends RacedSignals>(
+  race<Raced extends RaceMembers>(
     name: string,
-    signals: Signals,
+    raced: Raced,
     options: RaceOptions | undefined,
-  ): Promise<RaceOutcome<Signals>> {
+  ): Promise<RaceOutcome<Raced>> {
     checkStepName("a race", name);
-    const isObject = typeof signals === "object" && signals !== null && !Array.isArray(signals);
-    checkType(
-      "the signals of race()",
-      "an object such as { approval: Approval }",
-      signals,
-      isObject,
-    );
+    const isObject = typeof raced === "object" && raced !== null && !Array.isArray(raced);
+    checkType("the members of race()", "an object such as { approval: Approval }", raced, isObject);
     checkOptions("race()", options, raceOptions);
-    const labels = new Map<string, string>();
-    for (const [label, signal] of Object.entries(signals)) {
-      checkSignal("race()", signal);
-      if (label === "timeout")
-        throw new TypeError(
-          'race() uses "timeout" for its time limit, so give that signal another label',
-        );
-      if (labels.has(signal.name))
-        throw new TypeError(`race() has the signal "${signal.name}" twice`);
-      labels.set(signal.name, label);
-    }
-    checkInteger("the number of signals in race()", labels.size, 1, queueLimits.racedSignals);
+    const members: Members = { signals: new Map(), children: new Map() };
+    for (const [label, member] of Object.entries(raced)) this.#addMember(members, label, member);
+    const count = members.signals.size + members.children.size;
+    checkInteger("the number of members of race()", count, 1, queueLimits.raceMembers);
     this.#steps.refuseInStep("run.race()");
-    return this.#waitForAny(name, Object.values(signals), options?.timeoutMs, (received) => {
-      const winner = received ? labels.get(received.signal) : "timeout";
-      // The schema of the signal with that label has decoded the value.
-      return { winner, value: received?.value } as RaceOutcome<Signals>;
-    });
+    return this.#waitForAny(
+      name,
+      members,
+      options?.timeoutMs,
+      // The schema of the member with that label has decoded the value.
+      (first) => (first ?? { winner: "timeout", value: undefined }) as RaceOutcome<Raced>,
+    );
   }
 
+  #addMember({ signals, children }: Members, label: string, member: RaceMembers[string]): void {
+    if (label === "timeout")
+      throw new TypeError(
+        'race() uses "timeout" for its time limit, so give that member another label',
+      );
+    // Each of the two casts is checked by the line that follows it.
+    const signal = member as SignalDefinition<unknown> | undefined;
+    if (signal?.kind === "signal") {
+      if (signals.has(signal.name))
+        throw new TypeError(`race() has the signal "${signal.name}" twice`);
+      signals.set(signal.name, { label, schema: signal.schema });
+      return;
+    }
+    const child = member as ChildJob;
+    const key = this.#children.keyOf(child);
+    if (key === undefined) {
+      throw new TypeError(
+        `"${label}" in race() must be the result of defineSignal(), or what \`await run.startChild()\` has returned ` +
+          "in this job; to race a step, make it a child, and instead of a sleep, pass timeoutMs",
+      );
+    }
+    if (children.has(key)) throw new TypeError(`race() has the child "${child.id}" twice`);
+    children.set(key, { label, child });
+  }
+
+  /** `toOutcome` gets `undefined` if the wait has timed out. */
   #waitForAny<Outcome>(
     name: string,
-    signals: readonly RacedSignals[string][],
+    members: Members,
     timeoutMs: number | undefined,
-    toOutcome: (received: Received | undefined) => Outcome,
+    toOutcome: (first: Winner | undefined) => Outcome,
   ): Promise<Outcome> {
     const isEndless = timeoutMs === undefined || timeoutMs === Number.POSITIVE_INFINITY;
     const dueInMs = isEndless ? undefined : readDuration("timeoutMs", timeoutMs);
     const readers = new Map(
-      signals.map(({ name, schema }) => [
+      [...members.signals].map(([name, { schema }]) => [
         name,
         new StepValues(this.#queue.name, `signal "${name}"`, schema as Schema), // `defineSignal` has checked it
       ]),
     );
     const stepLog = this.#stepLog;
-    const wait: SignalWait = {
-      name: encodeKey(name),
-      readers,
-      after: stepLog.handedSequence,
-      begunAt: stepLog.handedOut,
-      skipped: 0,
-    };
-    const onListen = (): void => stepLog.signals.listened(wait);
-    return this.#steps.begin(
-      { name, kind: "signal", readers, onListen },
-      async (key, listening) => {
-        this.#open({
-          name: key,
-          kind: "signal",
-          state: "waiting",
-          signals: [...readers.keys()],
-          dueInMs,
-        });
-        return toOutcome(await stepLog.signals.receive(wait, listening));
-      },
-    );
+    const after = stepLog.handedSequence;
+    return this.#steps.begin({ name, kind: "signal" }, async (key, listening) => {
+      const signals = [...readers.keys()];
+      const wait = { name: key, readers, children: [...members.children.keys()], after };
+      this.#open({ name: key, kind: "signal", state: "waiting", signals, dueInMs });
+      await listening;
+      if (stepLog.ending === undefined && !this.#steps.hasHandlerEnded) stepLog.signals.open(wait);
+      const record = await stepLog.waitOutcome(key, "signal");
+      stepLog.signals.close();
+      return toOutcome(record.state === "timed-out" ? undefined : this.#winner(name, wait, members));
+    });
+  }
+
+  /** Reads the recorded winner of a wait. @throws the error of a child that has won without a result. */
+  #winner(name: string, wait: SignalWait, { signals, children }: Members): Winner {
+    const stepLog = this.#stepLog;
+    const record = stepLog.get(wait.name);
+    invariant(record !== undefined, "a wait that has ended has a record");
+    for (const [key, { label, child }] of children) {
+      const ended = stepLog.get(key);
+      if (ended !== undefined && isWonBy(record, ended))
+        return { winner: label, value: this.#children.resultOf(child, ended) };
+    }
+    try {
+      if (record.target !== null) throw new Error("it no longer waits for the child that has won");
+      const value = stepLog.signals.read(wait, record);
+      const member = signals.get(record.signals[0] ?? "");
+      invariant(member !== undefined, "a wait reads only its own signals");
+      return { winner: member.label, value };
+    } catch (error) {
+      const message = `this release cannot read what the wait "${name}" has received`;
+      return stepLog.decline(message, error);
+    }
   }
 
   #open(wait: StepChange): void {

@@ -158,6 +158,8 @@ export interface Flow {
   /** The number of its steps and waits, and the bytes that count against its limit. */
   readonly records: number;
   readonly bytes: number;
+  /** The worker that has stored all of its steps and waits; 0 if there were several, so that a deploy may lie between them. */
+  readonly recordedBy: number;
   /** The number that its next record gets. */
   readonly nextNumber: number;
   /** The sequence of its latest outcome. */
@@ -231,6 +233,7 @@ const flowLayout: Layout<Flow> = layout.struct({
   stepLog: counterLayout,
   records: counterLayout,
   bytes: counterLayout,
+  recordedBy: counterLayout,
   nextNumber: counterLayout,
   sequence: counterLayout,
   signals: counterLayout,

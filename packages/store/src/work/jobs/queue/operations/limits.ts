@@ -87,8 +87,8 @@ export const queueLimits = {
   stepLogBytes: (16 * 1_024 * KiB) as number,
   /** The most signals that a job keeps until it waits for them. */
   keptSignals: 1_000,
-  /** The most signals in one `run.race`. */
-  racedSignals: 32,
+  /** The most signals and children in one `run.race`. */
+  raceMembers: 32,
   /** The most waits of one job that end together because their time has come. Its run asks for the rest. */
   dueWaits: 32,
   /** The most ancestors of a child that are checked for an unfinished cancellation before the child starts. */

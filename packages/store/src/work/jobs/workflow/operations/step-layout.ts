@@ -36,8 +36,8 @@ export const stepKinds: readonly StepKind[] = ["step", "sleep", "signal", "child
 
 /**
  * The state of a record. A step that is `waiting` has failed and has attempts left, or has a compensation and has begun.
- * A wait for a signal is `abandoned` if it has lost a race, and a later wait has taken over its signal. A signal that no
- * wait has taken is `unreceived`, or `failed` if it was dropped.
+ * It is listed as `abandoned` once its job has ended, and so is a wait. A signal that no wait has taken is `unreceived`,
+ * or `failed` if it was dropped.
  */
 export type StepState =
   | "waiting"
@@ -47,13 +47,12 @@ export type StepState =
   | "abandoned"
   | "unreceived";
 
-/** All states of records. */
+/** The states in which records are stored. */
 const stepStates: readonly StepState[] = [
   "waiting",
   "completed",
   "failed",
   "timed-out",
-  "abandoned",
   "unreceived",
 ];
 
@@ -65,8 +64,8 @@ export interface StepRecord {
   readonly number: number;
   /**
    * Its place in the order in which they have ended, from 1; 0 while it waits. A step also gets one when its next attempt
-   * is due. Every run sees the outcomes in this order, so a race has the same winner each time. A wait that receives a
-   * signal shares the place of that signal, or of the latest outcome that the handler had got by then.
+   * is due. Every run sees the outcomes in this order, so a race has the same winner each time. A wait for a signal
+   * shares the place of its winner, or of the latest outcome that the handler had got by then.
    */
   readonly sequence: number;
   readonly startedAt: number;
@@ -85,12 +84,9 @@ export interface StepRecord {
   readonly hasCompensation: boolean;
   /** The sequence that its signal got when it arrived; 0 if it has none. */
   readonly arrival: number;
-  /**
-   * Whether a step with a compensation may have had an effect, although it has no result to undo; or whether a wait may
-   * have lost a race before it received its signal.
-   */
+  /** Whether a step with a compensation may have had an effect, although it has no result to undo. */
   readonly isInDoubt: boolean;
-  /** Whether the sender of a signal has validated it, or a probe has shown that the handler hears the signal of a wait. */
+  /** Whether the sender of a signal has validated it. */
   readonly isVerified: boolean;
   /** Whether the error that has ended the job leads back to this failure. */
   readonly wasThrown: boolean;
@@ -98,7 +94,7 @@ export interface StepRecord {
   readonly output: Uint8Array | null;
   /** The last error. */
   readonly error: string;
-  /** The encoded child that it waits for. */
+  /** The encoded child that it waits for, or that has won its race. */
   readonly target: Uint8Array | null;
   /** The names of the signals that it waits for, or the name of the signal that it holds. */
   readonly signals: readonly string[];

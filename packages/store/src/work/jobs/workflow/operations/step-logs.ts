@@ -235,7 +235,7 @@ export class StepLogs {
       records: records - 1,
       compensations: compensations - mayNeedUndoing(step),
     });
-    if (step.kind === "signal" && step.state === "completed" && !hasUndone)
+    if (step.kind === "signal" && step.arrival > 0 && !hasUndone)
       this.#keepSignal(id, step, true);
   }
 
@@ -341,12 +341,14 @@ export class StepLogs {
     const nextNumber = Math.max(flow.nextNumber, step.number + 1);
     const after = kind === "step" && state === "completed" ? (change.after ?? 0) : 0;
     const movedOnAfter = Math.max(flow.movedOnAfter, Math.min(after, sequence));
+    const recordedBy = flow.records === 0 || flow.recordedBy === job.worker ? job.worker : 0;
     this.#host.change(id, {
       ...job,
       losses,
       flow: {
         ...flow,
         records,
+        recordedBy,
         nextNumber,
         bytes,
         sequence,
@@ -363,7 +365,6 @@ export class StepLogs {
     const name = amendment.action === "drop" ? signalKey(amendment.arrival) : amendment.name;
     const step = this.read(this.#job(id), name);
     if (step === undefined) return;
-    const hasSignal = step.kind === "signal" && step.state === "completed";
     switch (amendment.action) {
       case "receive":
         return this.#receive(id, name, step, amendment);
@@ -371,56 +372,63 @@ export class StepLogs {
         if (step.state !== "unreceived") return;
         this.#replace(id, name, step, { ...step, state: "failed", error: amendment.error });
         return this.#changeFlow(id, { signals: this.#flow(id).signals - 1 });
-      case "doubt":
-        if (hasSignal) this.#replace(id, name, step, { ...step, isInDoubt: true });
-        return;
-      case "confirm":
-        if (hasSignal)
-          this.#replace(id, name, step, { ...step, isInDoubt: false, isVerified: true });
-        return;
-      case "abandon":
-        if (!hasSignal) return;
-        this.#end(id, name, step, {
-          state: "abandoned",
-          output: null,
-          arrival: 0,
-          isInDoubt: false,
-        });
-        return this.#keepSignal(id, step, true);
+      case "win":
+        return this.#win(id, name, step, amendment);
       case "throw":
         if (step.state === "failed") this.#replace(id, name, step, { ...step, wasThrown: true });
         return;
       case "reset":
-        if (step.state === "failed") this.#reset(id, name, step);
+        if (step.kind === "signal" && step.target !== null) this.#forgetRace(id, name, step);
+        else if (step.state === "failed") this.#reset(id, name, step);
         return;
     }
   }
 
-  /** A wait that has timed out can still receive a signal that had arrived in time. */
   #receive(
     id: Key,
     name: Key,
     wait: StepRecord,
-    { arrival, sequence, after }: Amendment & { readonly action: "receive" },
+    { arrival, after }: Amendment & { readonly action: "receive" },
   ): void {
     const signal = this.read(this.#job(id), signalKey(arrival));
-    const isOpen =
-      wait.kind === "signal" && (wait.state === "waiting" || wait.state === "timed-out");
-    if (!isOpen || signal?.state !== "unreceived") return;
-    const { output, signals } = signal;
+    if (!isUndecided(wait) || signal?.state !== "unreceived") return;
+    const { output, signals, endedAt } = signal;
     this.#replace(id, signalKey(arrival), signal, undefined);
+    this.#decide(id, name, wait, after, { sequence: arrival, endedAt, arrival, output, signals });
+    this.#changeFlow(id, { signals: this.#flow(id).signals - 1 });
+  }
+
+  #win(id: Key, name: Key, race: StepRecord, win: Amendment & { readonly action: "win" }): void {
+    const child = this.read(this.#job(id), win.child);
+    if (!isUndecided(race) || child?.kind !== "child" || child.sequence === 0) return;
+    const { sequence, endedAt, target } = child;
+    this.#decide(id, name, race, win.after, { sequence, endedAt, target, signals: [] });
+  }
+
+  /** Ends a wait for a signal with what its winner has brought. */
+  #decide(
+    id: Key,
+    name: Key,
+    wait: StepRecord,
+    after: number,
+    winner: Pick<StepRecord, "sequence" | "endedAt"> & Partial<StepRecord>,
+  ): void {
+    const flow = this.#flow(id);
+    const begunAfter = Math.min(after, flow.sequence);
     this.#replace(id, name, wait, {
       ...wait,
+      ...winner,
       state: "completed",
-      sequence: Math.max(arrival, sequence),
-      endedAt: Math.max(wait.startedAt, signal.endedAt),
-      arrival,
-      output,
-      signals,
+      sequence: Math.max(winner.sequence, begunAfter),
+      endedAt: Math.max(wait.startedAt, winner.endedAt),
     });
-    const flow = this.#flow(id);
-    const movedOnAfter = Math.max(flow.movedOnAfter, Math.min(after, flow.sequence));
-    this.#changeFlow(id, { signals: flow.signals - 1, movedOnAfter });
+    this.#changeFlow(id, { movedOnAfter: Math.max(flow.movedOnAfter, begunAfter) });
+  }
+
+  /** The next run begins the race anew, so that its time limit has not run out before the child is retried. */
+  #forgetRace(id: Key, name: Key, race: StepRecord): void {
+    this.#replace(id, name, race, undefined);
+    this.#changeFlow(id, { records: this.#flow(id).records - 1 });
   }
 
   #reset(id: Key, name: Key, step: StepRecord): void {
@@ -557,6 +565,7 @@ export function flowOf({ flow, order }: JobRecord): Flow {
 const emptyFlow: Flow = {
   stepLog: 0,
   records: 0,
+  recordedBy: 0,
   nextNumber: 0,
   bytes: 0,
   sequence: 0,
@@ -582,6 +591,11 @@ function mayNeedUndoing(step: StepRecord | undefined): number {
   return Number(step?.hasCompensation === true && (step.state !== "failed" || step.isInDoubt));
 }
 
+/** Whether a wait can still get a winner. A wait that has timed out can, because its winner may have come in time. */
+function isUndecided({ kind, state }: StepRecord): boolean {
+  return kind === "signal" && (state === "waiting" || state === "timed-out");
+}
+
 /** Whether a record stands for a function that a worker runs, and not for a wait. */
 function hasAttempts(kind: StepKind): boolean {
   return kind === "step" || kind === "compensation";
@@ -605,7 +619,7 @@ function indexEntry(
       : undefined;
   }
   if (sequence <= unindexedOutcomes) return undefined;
-  // A wait that has received a signal has no sequence of its own, and its run knows of it anyway.
+  // A wait that has a winner has no sequence of its own, and its run knows of it anyway.
   if (kind === "signal" && state === "completed") return undefined;
   return [sectionPrefix(stepLog, "outcome") + counterKey(sequence), layout.encode(keyLayout, name)];
 }

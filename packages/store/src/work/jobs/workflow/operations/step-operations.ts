@@ -47,6 +47,8 @@ export interface StepPage {
   readonly generation: number;
   /** The job was retried after the sequence `last`, and its handler had not moved on from the failures since `first`. */
   readonly retried: { readonly first: number; readonly last: number };
+  /** Whether another worker than the present one has stored a step or a wait. */
+  readonly hasForeignRecords: boolean;
   /** Whether the job has ended, so that nothing waits any more. */
   readonly hasEnded: boolean;
   readonly now: number;
@@ -61,6 +63,7 @@ const stepPageLayout: Layout<StepPage> = layout.struct({
   sequence: counterLayout,
   generation: counterLayout,
   retried: layout.struct({ first: counterLayout, last: counterLayout }),
+  hasForeignRecords: layout.flag,
   hasEnded: layout.flag,
   now: counterLayout,
   ending: layout.optional(endingLayout),
@@ -149,13 +152,15 @@ function readStepPage(
   now: number,
 ): StepPage {
   const records: [Key, StepRecord][] = [];
-  const { stepLog, sequence, generation, movedOnAfter, retriedAfter } = flowOf(job);
+  const flow = flowOf(job);
+  const { stepLog, sequence, generation, movedOnAfter, retriedAfter } = flow;
   const page = {
     records,
     stepLog,
     sequence,
     generation,
     retried: { first: movedOnAfter + 1, last: retriedAfter },
+    hasForeignRecords: flow.records > 0 && flow.recordedBy !== job.worker,
     hasEnded: hasEnded(job.state),
     now,
     ending: readEnding(table, job),

@@ -34,24 +34,21 @@ export interface StepChange {
 
 /** A change of a record that exists. */
 export type Amendment =
-  /** Gives a signal to a wait, whose outcome it becomes at the place `sequence`. */
+  /** Gives a signal to a wait. */
   | {
       readonly action: "receive";
       readonly name: Key;
       readonly arrival: number;
-      readonly sequence: number;
       /** As in a {@link StepChange}. */
       readonly after: number;
     }
+  /** Makes a child that has ended the winner of a race. */
+  | { readonly action: "win"; readonly name: Key; readonly child: Key; readonly after: number }
   /** Drops a signal that fits no schema. */
   | { readonly action: "drop"; readonly arrival: number; readonly error: string }
-  /** A wait with a signal may have lost a race (`doubt`), has not (`confirm`), or has and gives it back (`abandon`). */
-  | { readonly action: "doubt"; readonly name: Key }
-  | { readonly action: "confirm"; readonly name: Key }
-  | { readonly action: "abandon"; readonly name: Key }
   /** Notes that the job is about to end with the failure of a step or a child. */
   | { readonly action: "throw"; readonly name: Key }
-  /** Gives a failed step or child all of its attempts again. */
+  /** Gives a failed step or child all of its attempts again, or forgets a race that such a child has won. */
   | { readonly action: "reset"; readonly name: Key };
 
 /** What a run can store in the step log of its job. */
@@ -90,7 +87,7 @@ export const stepChangeLayout: Layout<StepChange> = layout.checked<StepChange>(
     output: layout.optional(outputLayout),
     error: layout.optional(errorTextLayout),
     signals: layout.optional(
-      layout.list(layout.text(queueLimits.stepNameLength), queueLimits.racedSignals),
+      layout.list(layout.text(queueLimits.stepNameLength), queueLimits.raceMembers),
     ),
     hasCompensation: layout.optional(layout.flag),
     isInDoubt: layout.optional(layout.flag),
@@ -105,11 +102,9 @@ export const stepChangeLayout: Layout<StepChange> = layout.checked<StepChange>(
 const named = { name: stepNameLayout };
 
 const amendmentLayout: Layout<Amendment> = layout.variant("action", {
-  receive: { ...named, arrival: counterLayout, sequence: counterLayout, after: counterLayout },
+  receive: { ...named, arrival: counterLayout, after: counterLayout },
+  win: { ...named, child: stepNameLayout, after: counterLayout },
   drop: { arrival: counterLayout, error: errorTextLayout },
-  doubt: named,
-  confirm: named,
-  abandon: named,
   throw: named,
   reset: named,
 });
