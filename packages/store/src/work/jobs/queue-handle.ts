@@ -204,15 +204,17 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
   /**
    * Sends a signal to the unfinished job with an id. If there is no such job, it adds one and sends
    * the signal to that job, in the same write. A completed or cancelled job with the id is
-   * replaced, even within the duplicate window, and the new job gets the signals that a completed
-   * job has not received. The node needs the grant `manage:queue:NAME`.
+   * replaced, even within the duplicate window. The node needs the grant `manage:queue:NAME`.
+   *
+   * If the job completes without receiving the signal, one successor is added, which gets all signals
+   * that are left. If the successor completes without receiving any, it becomes a dead letter.
    *
    * @param signal - As in {@link signal}, and so is `value`.
-   * @param job - The `value` and the options of the job. They are used only if the job is added.
+   * @param job - The `value` and the options of the job. They are used if the job is added, and those
+   * of the latest call are used for a successor.
    * @returns Whether the job was added. You can pass the object to {@link waitFor}.
    * @throws The errors of {@link add} and {@link signal}. `REJECTED` also if the job is a dead
-   * letter, is compensating or has a successor. `data.reason` is then `failed`, `compensating` or
-   * `replaced`, and nothing has changed.
+   * letter or is compensating. `data.reason` is then `failed` or `compensating`, and nothing has changed.
    * @example
    * ```ts
    * const { isNew } = await orders.signalOrAdd("order-7", Approval, true, {

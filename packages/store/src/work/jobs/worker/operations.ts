@@ -15,13 +15,14 @@ import {
   type WorkerState,
   workerStateLayout,
 } from "../queue/operations/workers.ts";
+import { type Leftovers, leftoversLayout } from "../workflow/operations/leftovers.ts";
 import {
   type StepReceipt,
   type StepReport,
   stepLogChangeLayout,
   stepReceiptLayout,
 } from "../workflow/operations/step-report.ts";
-import { stepLogsOf } from "../workflow/operations/workflow-extension.ts";
+import { leftoversIn, stepLogsOf } from "../workflow/operations/workflow-extension.ts";
 
 /**
  * Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step.
@@ -46,6 +47,7 @@ export const reportRuns: WriteOperation<
     readonly now: number;
     readonly receipts: readonly (StepReceipt | null)[];
     readonly refused: readonly number[];
+    readonly leftovers: readonly Leftovers[];
   }
 > = defineWrite({
   name: "queue.report",
@@ -66,6 +68,7 @@ export const reportRuns: WriteOperation<
     now: counterLayout,
     receipts: batchOf(layout.nullable(stepReceiptLayout)),
     refused: batchOf(counterLayout),
+    leftovers: batchOf(leftoversLayout),
   }),
   run: (table, input, context) =>
     change(table, context, (queue) => {
@@ -91,6 +94,7 @@ export const reportRuns: WriteOperation<
         now: context.now,
         receipts,
         refused,
+        leftovers: leftoversIn(queue),
       };
     }),
 });

@@ -42,6 +42,7 @@ import type { WorkerState } from "../queue/operations/workers.ts";
 import { orEndless } from "../queue/settings.ts";
 import type { ThreadPool } from "../thread/thread-pool.ts";
 import type { StepChange, StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
+import { logLeftovers } from "../workflow/signals.ts";
 import { answeredEvent, type PendingReport, unconfirmedEvent } from "./completion-events.ts";
 import { DeclineLog } from "./decline-log.ts";
 import { deferredRuns, reportRuns } from "./operations.ts";
@@ -544,12 +545,13 @@ export class Worker<Value> implements JobWorker {
     for (const pending of batch) pending.sends++;
     const stops = this.#stopsOf(worker);
     const input = { worker, state, started, reports, steps, logs: [...logs.values()], ...stops };
-    const { isRegistered, now, receipts, refused } = await client.run(
+    const { isRegistered, now, receipts, refused, leftovers } = await client.run(
       call(queue, reportRuns, input),
     );
     answered(now);
     if (this.#unreportedStops.has(worker) && areSameStops(stops, this.#stopsOf(worker)))
       this.#unreportedStops.delete(worker);
+    for (const left of leftovers) logLeftovers(client.context.log, queue.name, left);
     for (const [log, report] of logs) {
       log.confirm(report);
       // A log that has grown meanwhile goes to the end of the line, so that it keeps no other log waiting.

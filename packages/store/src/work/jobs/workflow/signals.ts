@@ -1,9 +1,11 @@
+import type { Logger } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { decodeKey } from "../../../engine/encoding/key-format.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { StepValues } from "./define-signal.ts";
+import type { Leftovers } from "./operations/leftovers.ts";
 import type { StepLogChange } from "./operations/step-report.ts";
 import type { SeenRecord } from "./outcomes.ts";
 
@@ -138,4 +140,13 @@ export class Signals {
     const won = { kind: "signal", state: "completed", sequence, output: null, error: "" } as const;
     this.#stepLog.learn(wait.name, { ...child, ...won });
   }
+}
+
+/** Warns of the signals that a job has left. Only the data nodes know all of them, because one may come at the last moment. */
+export function logLeftovers(log: Logger, queue: string, leftovers: Leftovers): void {
+  const { id, count, names, isDeadLetter } = leftovers;
+  const message = isDeadLetter
+    ? "a job is a dead letter now, and keeps signals that it has not received"
+    : "a job has ended with signals that it has not received";
+  log.warn(message, { queue, id: decodeKey(id), count, names });
 }

@@ -641,6 +641,7 @@ function recordOf(change: StepChange, sequence: number, endedAt: number): SeenRe
     hasCompensation: change.hasCompensation === true,
     isInDoubt: change.isInDoubt === true,
     isVerified: false,
+    isOwed: false,
     wasThrown: false,
     arrival: 0,
     output: change.output ?? null,

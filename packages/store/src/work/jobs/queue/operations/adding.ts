@@ -273,8 +273,12 @@ function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): J
   return successor;
 }
 
-/** @param pending - the job that it replaces, if that job has not started. Their delays count together. */
-function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined): JobPlace {
+/**
+ * When a new job may start, and where it stands.
+ *
+ * @param pending - the job that it replaces, if that job has not started. Their delays count together.
+ */
+export function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined): JobPlace {
   const { context } = queue;
   const { atMs, maxDelayMs } = job;
   let delayMs = atMs === undefined ? (job.delayMs ?? 0) : Math.ceil(atMs - context.wallMs);

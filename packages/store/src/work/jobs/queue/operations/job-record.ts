@@ -164,8 +164,15 @@ export interface Flow {
   readonly nextNumber: number;
   /** The sequence of its latest outcome. */
   readonly sequence: number;
-  /** The number of signals that no wait has received. */
+  /** The number under which its unreceived signals are stored; 0 until it has had one. A replacement takes it over. */
+  readonly inbox: number;
+  /** The number of signals that no wait has received, and their share of `bytes`. */
   readonly signals: number;
+  readonly signalBytes: number;
+  /** How many of them have come from `signalOrAdd`, whose callers were told that a job would get them. */
+  readonly owedSignals: number;
+  /** Whether it was started for such signals that its predecessor had left, and has not received any signal yet. */
+  readonly mustReceive: boolean;
   /** While the job is sleeping, the time at which it wakes; 0 if only an event can wake it. */
   readonly wakeAt: number;
   /** Whether it is the child of another job, and whether it has started children. */
@@ -236,7 +243,11 @@ const flowLayout: Layout<Flow> = layout.struct({
   recordedBy: counterLayout,
   nextNumber: counterLayout,
   sequence: counterLayout,
+  inbox: counterLayout,
   signals: counterLayout,
+  signalBytes: counterLayout,
+  owedSignals: counterLayout,
+  mustReceive: layout.flag,
   wakeAt: counterLayout,
   hasParent: layout.flag,
   hasChildren: layout.flag,

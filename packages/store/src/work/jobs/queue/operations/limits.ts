@@ -87,6 +87,8 @@ export const queueLimits = {
   stepLogBytes: (16 * 1_024 * KiB) as number,
   /** The most signals that a job keeps until it waits for them. */
   keptSignals: 1_000,
+  /** How many of the signals that a job has left are named in the log. The names for a whole batch of jobs share one answer. */
+  namedLeftovers: 3,
   /** The most signals and children in one `run.race`. */
   raceMembers: 32,
   /** The most waits of one job that end together because their time has come. Its run asks for the rest. */

@@ -183,7 +183,7 @@ export class QueueWrite {
   move(id: Key, before: JobRecord | undefined, after: JobRecord): void {
     if (before !== undefined) this.#leave(id, before);
     let job = after;
-    for (const extension of this.extensions) job = extension.redirect(job);
+    for (const extension of this.extensions) job = extension.redirect(job, id);
     indexDeadline(this, id, before, job);
     this.#enter(id, job);
     for (const extension of this.extensions) extension.moved(before, job, after.state);
@@ -213,7 +213,7 @@ export class QueueWrite {
     this.#discard(job);
     this.#leave(id, job);
     indexDeadline(this, id, job, undefined);
-    for (const extension of this.extensions) extension.removed(job, "removed");
+    for (const extension of this.extensions) extension.removed(job, "removed", id);
   }
 
   /**
@@ -227,7 +227,7 @@ export class QueueWrite {
     this.#discard(job);
     const { addedIn, unique } = isEnded ? replacement : job;
     this.move(id, job, { ...replacement, addedIn, unique });
-    for (const extension of this.extensions) extension.removed(job, "replaced");
+    for (const extension of this.extensions) extension.removed(job, "replaced", id);
   }
 
   /** Lets the successors take over from the jobs that are no longer under way. */

@@ -118,7 +118,7 @@ function readBatch(queue: QueueWrite, job: JobRecord, start: Key) {
   const batch: ListedRecord[] = [];
   for (const listed of readStepRecords(queue.table, job, start)) {
     if (batch.push(listed) >= queueLimits.batchJobs || queue.context.isBudgetLow())
-      return { batch, next: keyAfter(listed[0]) };
+      return { batch, next: keyAfter(listed[2]) };
   }
   return { batch, next: undefined };
 }

@@ -1,15 +1,23 @@
 /**
- * How the step log of a job is stored: its steps, its waits, and the signals that it has not taken yet. All keys begin
- * with `J` and the number of the step log, so that they are removed together.
+ * How the step log of a job is stored. All keys begin with `J` and the number of the step log, so that they are removed
+ * together.
  *
  * | rest of the key | value |
  * |---|---|
  * | `s` name | the {@link StepRecord} of a step or a wait |
- * | `s` arrival | the {@link StepRecord} of a signal that no wait has received |
+ * | `s` arrival | the {@link StepRecord} of a signal that was dropped |
  * | `o` sequence | the name of the record that has this sequence, so that a run can read only what is new; see {@link unindexedOutcomes} |
  * | `t` time, name | nothing: the index of the records that wait for a time |
  * | `e` number, name | a {@link StepRecord} that a restart has discarded |
  * | `c` | why the job is undoing its steps; see compensation.ts |
+ *
+ * The signals that no wait has received are in the job's inbox. It is stored like a step log, under a number of its own, so
+ * that the next job with the id can take it over without copying it.
+ *
+ * | rest of the key | value |
+ * |---|---|
+ * | `s` arrival | the {@link StepRecord} of a signal |
+ * | `n` | the `NewJob` of the latest `signalOrAdd`; see leftovers.ts |
  *
  * @module
  */
@@ -88,6 +96,8 @@ export interface StepRecord {
   readonly isInDoubt: boolean;
   /** Whether the sender of a signal has validated it. */
   readonly isVerified: boolean;
+  /** Whether its signal has come from `signalOrAdd`. */
+  readonly isOwed: boolean;
   /** Whether the error that has ended the job leads back to this failure. */
   readonly wasThrown: boolean;
   /** The result of a step, the value of a signal, or the encoded error of a failed step or a refused child. */
@@ -100,7 +110,7 @@ export interface StepRecord {
   readonly signals: readonly string[];
 }
 
-const sections = { step: "s", outcome: "o", timer: "t", earlier: "e", cause: "c" } as const;
+const sections = { step: "s", outcome: "o", timer: "t", earlier: "e", cause: "c", next: "n" } as const;
 
 /** The prefix of all entries of a step log. */
 export function stepLogPrefix(stepLog: number): Key {
@@ -132,6 +142,7 @@ export const stepLayout: Layout<StepRecord> = layout.struct({
   hasCompensation: layout.flag,
   isInDoubt: layout.flag,
   isVerified: layout.flag,
+  isOwed: layout.flag,
   wasThrown: layout.flag,
   arrival: counterLayout,
   output: layout.nullable(layout.bytes()),
@@ -146,32 +157,31 @@ export function readStepRecord(
   { flow }: JobRecord,
   name: Key,
 ): StepRecord | undefined {
-  const entry = flow && table.get(sectionPrefix(flow.stepLog, "step") + name);
+  if (flow === null) return undefined;
+  const entry =
+    table.get(sectionPrefix(flow.stepLog, "step") + name) ??
+    (flow.signals > 0 ? table.get(sectionPrefix(flow.inbox, "step") + name) : undefined);
   return entry ? layout.decode(stepLayout, entry.value) : undefined;
 }
 
 /** A record with its name, and its place in the section from which it was read. */
 export type ListedRecord = readonly [name: Key, record: StepRecord, place: Key];
 
-/** The records of a job, sorted by name, from the place `start` on. */
+/** The unreceived signals of a job in the order of their arrival, and then its other records by name, from the place `start` on. */
 export function* readStepRecords(
   table: ReadonlyTable,
-  job: JobRecord,
+  { flow }: JobRecord,
   start: Key = "",
 ): Generator<ListedRecord> {
-  for (const [name, value] of scanSection(table, job, "step", start))
-    yield [name, layout.decode(stepLayout, value), name];
-}
-
-/** The signals that no wait of a job has received, in the order of their arrival. */
-export function readUnreceived(table: ReadonlyTable, job: JobRecord): StepRecord[] {
-  const signals: StepRecord[] = [];
-  if (!job.flow?.signals) return signals;
-  // Their names are numbers, which sort before the names of all steps.
-  for (const [, record] of readStepRecords(table, job)) {
-    if (record.state === "unreceived" && signals.push(record) === job.flow.signals) break;
+  for (const [part, number] of [
+    ["0", flow?.inbox],
+    ["1", flow?.stepLog],
+  ] as const) {
+    if (start.charAt(0) > part) continue;
+    const from = start.startsWith(part) ? start.slice(1) : "";
+    for (const [name, value] of scanSection(table, number, "step", from))
+      yield [name, layout.decode(stepLayout, value), part + name];
   }
-  return signals;
 }
 
 /** The records that restarts have discarded, in the order of their numbers, from the place `start` on. */
@@ -180,7 +190,7 @@ export function* readEarlierRecords(
   job: JobRecord,
   start: Key,
 ): Generator<ListedRecord> {
-  for (const [place, value] of scanSection(table, job, "earlier", start))
+  for (const [place, value] of scanSection(table, job.flow?.stepLog, "earlier", start))
     yield [place.slice(counterKeyBytes), layout.decode(stepLayout, value), place];
 }
 
@@ -196,7 +206,7 @@ export function* readOutcomes(
   job: JobRecord,
   start: Key,
 ): Generator<ListedRecord> {
-  for (const [place, value] of scanSection(table, job, "outcome", start)) {
+  for (const [place, value] of scanSection(table, job.flow?.stepLog, "outcome", start)) {
     const name = layout.decode(keyLayout, value);
     const record = readStepRecord(table, job, name);
     invariant(record !== undefined, "the indexes of a step log list only records that it has");
@@ -206,12 +216,12 @@ export function* readOutcomes(
 
 function* scanSection(
   table: ReadonlyTable,
-  { flow }: JobRecord,
+  stepLog: number | undefined,
   section: keyof typeof sections,
   start: Key,
 ): Generator<readonly [rest: Key, value: Uint8Array]> {
-  if (flow === null) return;
-  const prefix = sectionPrefix(flow.stepLog, section);
+  if (!stepLog) return;
+  const prefix = sectionPrefix(stepLog, section);
   for (const [key, entry] of table.scan({ ...prefixRange(prefix), start: prefix + start }))
     yield [key.slice(prefix.length), entry.value];
 }

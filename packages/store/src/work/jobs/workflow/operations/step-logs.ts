@@ -11,6 +11,7 @@ import {
   take,
 } from "../../../../engine/table.ts";
 import type { Suspension } from "../../queue/operations/extension.ts";
+import type { SentSignal } from "../../queue/operations/fields.ts";
 import { neverMs } from "../../queue/operations/job-index.ts";
 import {
   type Flow,
@@ -59,6 +60,7 @@ export interface StepLogHost {
  * 2. A job sleeps only if its last run has seen every outcome, and the next outcome wakes it.
  * 3. A signal gets the next sequence when it arrives, and stays until a run gives it to a wait. Only a run knows which
  *    waits its handler has, and which values it can read.
+ * 4. A job that takes the place of an unfinished job, or is its successor, takes over the signals that are left.
  */
 export class StepLogs {
   readonly #table: Table;
@@ -136,7 +138,7 @@ export class StepLogs {
   abandonChild(job: JobRecord, name: Key): void {
     const step = this.read(job, name);
     invariant(step !== undefined, "a child has a record in the step log of its parent");
-    this.#store(flowOf(job).stepLog, name, step, { ...step, attempts: 0 });
+    this.#store(flowOf(job), name, step, { ...step, attempts: 0 });
   }
 
   /** Ends a wait and lets its job know. Returns false if the job has no such record that is waiting. */
@@ -154,10 +156,10 @@ export class StepLogs {
    * Keeps a signal for a job, and lets the job know. Returns false if there is no such job, or if it has ended or is
    * undoing its steps.
    *
-   * @param isValidated - whether the sender has checked the value against a schema.
+   * @param isOwed - whether it has come from `signalOrAdd`.
    * @throws `NOT_FOUND` if there is no such job, and `REJECTED` if the job cannot keep any more.
    */
-  signal(id: Key, signal: string, value: Uint8Array, isValidated: boolean): boolean {
+  signal(id: Key, { signal, value, isValidated }: SentSignal, isOwed: boolean): boolean {
     const job = this.#host.job(id);
     if (job === undefined) throw new MosaikError("NOT_FOUND", "the queue has no such job");
     if (hasEnded(job.state) || isCompensating(job)) return false;
@@ -172,7 +174,7 @@ export class StepLogs {
     }
     this.#endDue(id);
     const arrival = this.#flow(id).sequence + 1;
-    this.#keepSignal(id, { signals: [signal], output: value, arrival }, isValidated);
+    this.#keepSignal(id, { signals: [signal], output: value, arrival, isOwed }, isValidated);
     this.#notify(id);
     return true;
   }
@@ -239,10 +241,29 @@ export class StepLogs {
       this.#keepSignal(id, step, true);
   }
 
-  /** Deletes the step log of a job. What this write has no time for is left to {@link sweep}. */
+  /** Deletes the step log and the inbox of a job that is gone. */
   discard({ flow }: JobRecord): void {
-    if (flow === null || this.#deleteSome(flow.stepLog)) return;
-    this.#table.put(queueKeys.discarded + counterKey(flow.stepLog), noValue);
+    if (flow === null) return;
+    this.#discard(flow.stepLog);
+    if (flow.inbox !== 0) this.#discard(flow.inbox);
+  }
+
+  /** Deletes the step log of a job that was replaced, and gives its inbox to the job that has its id now. */
+  carryOver(id: Key, replaced: JobRecord): void {
+    const { stepLog, inbox, signals, signalBytes, owedSignals, ...flow } = flowOf(replaced);
+    if (signals === 0) return this.discard(replaced);
+    PLANTED: if (globalThis.plantedBug === "round-loses-signals") return this.discard(replaced);
+    this.#discard(stepLog);
+    // The counters go on, so that all that happens to the new job comes after these signals.
+    const { sequence, nextNumber } = flow;
+    const bytes = signalBytes;
+    this.#changeFlow(id, { inbox, signals, signalBytes, owedSignals, bytes, sequence, nextNumber });
+  }
+
+  /** What this write has no time for is left to {@link sweep}. */
+  #discard(stepLog: number): void {
+    if (!this.#deleteSome(stepLog))
+      this.#table.put(queueKeys.discarded + counterKey(stepLog), noValue);
   }
 
   /** Goes on deleting discarded step logs. */
@@ -318,6 +339,7 @@ export class StepLogs {
       hasCompensation: change.hasCompensation === true,
       isInDoubt: change.isInDoubt === true,
       isVerified: false,
+      isOwed: false,
       wasThrown: false,
       arrival: 0,
       output,
@@ -331,7 +353,7 @@ export class StepLogs {
     const room = flow.ending === null ? 1 : 2;
     if (records > room * queueLimits.steps || bytes > room * queueLimits.stepLogBytes)
       return "full";
-    this.#store(flow.stepLog, name, before, step);
+    this.#store(flow, name, before, step);
     if (change.pauseMs !== undefined) this.#host.pauseUntil(now + change.pauseMs);
     const sequence = Math.max(flow.sequence, step.sequence);
     // A job that makes progress is not what kills its workers, and over months it may lose many of them.
@@ -370,8 +392,7 @@ export class StepLogs {
         return this.#receive(id, name, step, amendment);
       case "drop":
         if (step.state !== "unreceived") return;
-        this.#replace(id, name, step, { ...step, state: "failed", error: amendment.error });
-        return this.#changeFlow(id, { signals: this.#flow(id).signals - 1 });
+        return this.#replace(id, name, step, { ...step, state: "failed", error: amendment.error });
       case "win":
         return this.#win(id, name, step, amendment);
       case "throw":
@@ -392,10 +413,10 @@ export class StepLogs {
   ): void {
     const signal = this.read(this.#job(id), signalKey(arrival));
     if (!isUndecided(wait) || signal?.state !== "unreceived") return;
-    const { output, signals, endedAt } = signal;
+    const { output, signals, endedAt, isOwed } = signal;
     this.#replace(id, signalKey(arrival), signal, undefined);
-    this.#decide(id, name, wait, after, { sequence: arrival, endedAt, arrival, output, signals });
-    this.#changeFlow(id, { signals: this.#flow(id).signals - 1 });
+    this.#decide(id, name, wait, after, { sequence: arrival, endedAt, arrival, output, signals, isOwed });
+    this.#changeFlow(id, { mustReceive: false });
   }
 
   #win(id: Key, name: Key, race: StepRecord, win: Amendment & { readonly action: "win" }): void {
@@ -445,13 +466,14 @@ export class StepLogs {
   /** A signal that comes back keeps its arrival, and so its place among the other signals. */
   #keepSignal(
     id: Key,
-    { signals, output, arrival }: Pick<StepRecord, "signals" | "output" | "arrival">,
+    { signals, output, arrival, isOwed }: Pick<StepRecord, "signals" | "output" | "arrival" | "isOwed">,
     isValidated: boolean,
   ): void {
     const { now } = this.#context;
     const flow = this.#flow(id);
     const sequence = flow.sequence + 1;
-    this.#changeFlow(id, { sequence, signals: flow.signals + 1, nextNumber: flow.nextNumber + 1 });
+    const inbox = flow.inbox || this.#context.nextToken();
+    this.#changeFlow(id, { sequence, inbox, nextNumber: flow.nextNumber + 1 });
     this.#replace(id, signalKey(arrival), undefined, {
       kind: "signal",
       state: "unreceived",
@@ -466,6 +488,7 @@ export class StepLogs {
       hasCompensation: false,
       isInDoubt: false,
       isVerified: isValidated,
+      isOwed,
       wasThrown: false,
       arrival,
       output,
@@ -512,25 +535,32 @@ export class StepLogs {
     before: StepRecord | undefined,
     after: StepRecord | undefined,
   ): void {
-    const { stepLog, bytes } = this.#flow(id);
-    this.#changeFlow(id, { bytes: bytes + this.#store(stepLog, name, before, after) });
+    const flow = this.#flow(id);
+    this.#store(flow, name, before, after);
+    const [left, kept] = [before, after].map((one) => (isInInbox(one) ? one : undefined));
+    this.#changeFlow(id, {
+      bytes: flow.bytes + sizeOf(name, after) - sizeOf(name, before),
+      signals: flow.signals + Number(kept !== undefined) - Number(left !== undefined),
+      signalBytes: flow.signalBytes + sizeOf(name, kept) - sizeOf(name, left),
+      owedSignals: flow.owedSignals + Number(kept?.isOwed === true) - Number(left?.isOwed === true),
+    });
   }
 
-  /** Stores or deletes a record with its index entry, and returns the number of bytes by which the step log has grown. */
+  /** Stores or deletes a record with its index entry. */
   #store(
-    stepLog: number,
+    { stepLog, inbox }: Flow,
     name: Key,
     before: StepRecord | undefined,
     after: StepRecord | undefined,
-  ): number {
+  ): void {
     const [oldKey] = (before && indexEntry(stepLog, name, before)) ?? [];
     if (oldKey !== undefined) this.#table.delete(oldKey);
     const entry = after && indexEntry(stepLog, name, after);
     if (entry !== undefined) this.#table.put(...entry);
-    const key = sectionPrefix(stepLog, "step") + name;
-    if (after === undefined) this.#table.delete(key);
-    else this.#table.put(key, layout.encode(stepLayout, after));
-    return sizeOf(name, after) - sizeOf(name, before);
+    const keyOf = (step: StepRecord | undefined): Key =>
+      sectionPrefix(isInInbox(step) ? inbox : stepLog, "step") + name;
+    if (after === undefined || isInInbox(before)) this.#table.delete(keyOf(before));
+    if (after !== undefined) this.#table.put(keyOf(after), layout.encode(stepLayout, after));
   }
 
   #changeFlow(id: Key, changes: Partial<Flow>): void {
@@ -569,7 +599,11 @@ const emptyFlow: Flow = {
   nextNumber: 0,
   bytes: 0,
   sequence: 0,
+  inbox: 0,
   signals: 0,
+  signalBytes: 0,
+  owedSignals: 0,
+  mustReceive: false,
   wakeAt: 0,
   hasParent: false,
   hasChildren: false,
@@ -589,6 +623,10 @@ const emptyFlow: Flow = {
 /** 1 if a record counts among the `compensations` of its job, and otherwise 0. */
 function mayNeedUndoing(step: StepRecord | undefined): number {
   return Number(step?.hasCompensation === true && (step.state !== "failed" || step.isInDoubt));
+}
+
+function isInInbox(step: StepRecord | undefined): boolean {
+  return step?.state === "unreceived";
 }
 
 /** Whether a wait can still get a winner. A wait that has timed out can, because its winner may have come in time. */

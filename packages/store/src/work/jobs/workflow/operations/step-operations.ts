@@ -105,8 +105,8 @@ export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, boolea
   allowance: "reserve",
   input: layout.struct({ id: keyLayout, ...signalFields }),
   output: layout.flag,
-  run: (table, { id, signal, value, isValidated }, context) =>
-    change(table, context, (queue) => stepLogsOf(queue).signal(id, signal, value, isValidated)),
+  run: (table, { id, ...sent }, context) =>
+    change(table, context, (queue) => stepLogsOf(queue).signal(id, sent, false)),
 });
 
 /** Reads the step log for a run that holds its job. With `after`, it may leave out all but the outcomes with a higher sequence. */

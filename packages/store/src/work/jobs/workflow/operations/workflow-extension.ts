@@ -4,12 +4,15 @@ import { hasEnded, type JobRecord, type JobState } from "../../queue/operations/
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
 import { applyCompensations } from "./compensation.ts";
 import { Family } from "./family.ts";
+import { type Leftovers, leftoversOf, settleOwedSignals } from "./leftovers.ts";
 import { StepLogs } from "./step-logs.ts";
 
 /** What turns the jobs of a queue into workflows: steps, waits, children and compensations. */
 export class WorkflowExtension implements QueueExtension {
   readonly stepLogs: StepLogs;
   readonly family: Family;
+  /** The signals that stay with the jobs whose handlers have returned in this write. */
+  readonly leftovers: Leftovers[] = [];
   readonly #queue: QueueWrite;
 
   constructor(queue: QueueWrite) {
@@ -19,9 +22,14 @@ export class WorkflowExtension implements QueueExtension {
   }
 
   /** A job that has steps to undo waits for the runs that undo them, instead of ending. */
-  redirect(job: JobRecord): JobRecord {
+  redirect(job: JobRecord, id: Key): JobRecord {
     if (job.flow === null || !hasEnded(job.state)) return job;
-    return applyCompensations(this.#queue.table, job, this.#queue.context.now);
+    const queue = this.#queue;
+    const undone = applyCompensations(queue.table, job, queue.context.now);
+    const ended = undone.state === "completed" ? settleOwedSignals(queue, id, undone) : undone;
+    if (job.state === "completed" && job.flow.signals > 0 && ended.successorIn === 0)
+      this.leftovers.push(leftoversOf(queue, id, ended));
+    return ended;
   }
 
   moved(_before: JobRecord | undefined, job: JobRecord, intended: JobState | "shelved"): void {
@@ -32,9 +40,12 @@ export class WorkflowExtension implements QueueExtension {
     if (hasGivenUp && job.state !== "completed") this.family.cancelChildren(job);
   }
 
-  removed(job: JobRecord, how: "removed" | "replaced"): void {
+  removed(job: JobRecord, how: "removed" | "replaced", id: Key): void {
     if (job.flow === null) return;
-    this.stepLogs.discard(job);
+    // A job that had ended before it was replaced has listed its signals, and they were not meant for the new job.
+    const isContinued = how === "replaced" && (job.successorIn > 0 || !hasEnded(job.state));
+    if (isContinued) this.stepLogs.carryOver(id, job);
+    else this.stepLogs.discard(job);
     this.family.gone(job, how);
   }
 
@@ -62,6 +73,11 @@ export class WorkflowExtension implements QueueExtension {
 /** The steps, waits and signals of the jobs of a queue. */
 export function stepLogsOf(queue: QueueWrite): StepLogs {
   return queue.extension(WorkflowExtension).stepLogs;
+}
+
+/** The signals that jobs have left in this write, for their worker to log. */
+export function leftoversIn(queue: QueueWrite): readonly Leftovers[] {
+  return queue.extension(WorkflowExtension).leftovers;
 }
 
 /** The parents and children of the jobs of a queue. */

@@ -1,0 +1,83 @@
+/**
+ * What becomes of the signals that a job has not received when its handler returns.
+ *
+ * 1. If the job has a successor, the successor takes them over.
+ * 2. Otherwise, if one of them has come from `signalOrAdd`, they start a successor: the job that the latest such call
+ *    would have added if it had come a little later.
+ * 3. If that successor receives no signal at all, it becomes a dead letter, because the next would do the same for ever.
+ * 4. Any others stay with the job, where they are listed, and its worker logs them.
+ *
+ * @module
+ */
+import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
+import { keyLayout } from "../../../../engine/operation.ts";
+import type { Key } from "../../../../engine/table.ts";
+import { type NewJob, newJobLayout, placeOf } from "../../queue/operations/adding.ts";
+import { failAttempt } from "../../queue/operations/attempts.ts";
+import { counterLayout } from "../../queue/operations/fields.ts";
+import type { JobRecord } from "../../queue/operations/job-record.ts";
+import { queueLimits } from "../../queue/operations/limits.ts";
+import { newRecord } from "../../queue/operations/new-record.ts";
+import { valueKey } from "../../queue/operations/queue-keys.ts";
+import type { QueueWrite } from "../../queue/operations/queue-write.ts";
+import { storeSuccessor } from "../../queue/operations/successors.ts";
+import { readStepRecords, sectionPrefix } from "./step-layout.ts";
+import { flowOf } from "./step-logs.ts";
+
+/** The signals that stay with a job which has ended. */
+export interface Leftovers {
+  readonly id: Key;
+  readonly count: number;
+  /** The names of the first few. */
+  readonly names: readonly string[];
+  readonly isDeadLetter: boolean;
+}
+
+/** The layout of {@link Leftovers}. */
+export const leftoversLayout: Layout<Leftovers> = layout.struct({
+  id: keyLayout,
+  count: counterLayout,
+  names: layout.list(layout.text()),
+  isDeadLetter: layout.flag,
+});
+
+/** Keeps the job of a `signalOrAdd` whose signal has just been stored, in case that signal is left over. */
+export function keepNextJob(queue: QueueWrite, next: NewJob): void {
+  const { inbox } = flowOf(queue.indexedJob(next.id));
+  queue.table.put(sectionPrefix(inbox, "next"), layout.encode(newJobLayout, next));
+}
+
+/** The record that a job really gets when it is about to be completed. */
+export function settleOwedSignals(queue: QueueWrite, id: Key, job: JobRecord): JobRecord {
+  const { table, context } = queue;
+  const flow = flowOf(job);
+  if (flow.owedSignals === 0 || job.successorIn > 0) return job;
+  if (flow.mustReceive) {
+    const { names } = leftoversOf(queue, id, job);
+    const error =
+      "the job was started for the signals that the previous job with its id had left, but has returned without " +
+      `receiving any. It keeps them, beginning with "${names[0]}". Deploy a handler that waits for them and retry ` +
+      "the job, or remove it";
+    const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: context.now });
+    // Its handler has succeeded, so its steps are not undone, and its children go on.
+    return { ...failed, state: "failed", output: null, flow: { ...flow, isShelved: true } };
+  }
+  const entry = table.get(sectionPrefix(flow.inbox, "next"));
+  invariant(entry !== undefined, "an inbox with a signal from signalOrAdd has the job of that call");
+  const next = layout.decode(newJobLayout, entry.value);
+  // The signals were accepted, so neither a full queue nor a draining one refuses this job.
+  const successor = newRecord(next, placeOf(queue, next, undefined));
+  if (successor.value === null) table.put(valueKey(successor), next.value);
+  storeSuccessor(table, id, { ...successor, flow: { ...flowOf(successor), mustReceive: true } });
+  return { ...job, successorIn: context.version };
+}
+
+/** Describes the signals that a job has not received. */
+export function leftoversOf({ table }: QueueWrite, id: Key, job: JobRecord): Leftovers {
+  const count = flowOf(job).signals;
+  const names: string[] = [];
+  for (const [, { signals }] of readStepRecords(table, job)) {
+    if (names.push(...signals) >= Math.min(count, queueLimits.namedLeftovers)) break;
+  }
+  return { id, count, names, isDeadLetter: job.state === "failed" };
+}
