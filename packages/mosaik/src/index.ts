@@ -288,6 +288,7 @@ export {
   RetryLaterError,
   type RetryLaterOptions,
   type RetryOptions,
+  type SendSignalOptions,
   type SignalDefinition,
   type SignalOptions,
   type SignalOutcome,

@@ -643,6 +643,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<job>", "id of the job")
         .argument("<signal>", "name of the signal")
         .argument("[value]", "value of the signal as JSON")
+        .option("--id <id>", "id of the signal; a signal with the same id is sent only once")
         .action(run(async () => (await import("./queue/change.ts")).sendSignal)),
       command(
         "retry",

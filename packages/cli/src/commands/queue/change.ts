@@ -205,7 +205,7 @@ export async function sendSignal(
   id: string,
   signal: string,
   text: string | undefined,
-  options: ActFlags,
+  options: ActFlags & { readonly id?: string | undefined },
 ): Promise<void> {
   const value = text === undefined ? undefined : parseTypedValue(text);
   const printer = new Printer(environment, options);
@@ -214,7 +214,7 @@ export async function sendSignal(
     // They are read first, so that the command cannot fail once the signal is sent.
     const awaited = await awaitedSignals(queue, id, session.deadline);
     const isSent = await queue
-      .signal(id, signal, value, { signal: session.deadline })
+      .signal(id, signal, value, { id: options.id, signal: session.deadline })
       .catch((error: unknown) => {
         if (isMosaikError(error, "NOT_FOUND")) return false;
         throw error;

@@ -78,6 +78,7 @@ export type {
   RaceOutcome,
   Restarted,
   RestartOptions,
+  SendSignalOptions,
   SignalOutcome,
   SignalWaitOptions,
   Step,

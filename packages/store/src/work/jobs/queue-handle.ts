@@ -13,9 +13,10 @@ import type { Key } from "../../engine/table.ts";
 import { threadHeapBytesMin } from "./config.ts";
 import { BaseQueue } from "./queue/base-queue.ts";
 import type { AddResult, JobOptions } from "./queue/job.ts";
-import { commonJobOptions, encodeJobId, type JobFormat } from "./queue/job-format.ts";
+import { commonJobOptions, encodeJobId, encodeName, type JobFormat } from "./queue/job-format.ts";
 import { missingJob } from "./queue/missing-job.ts";
 import type { SentSignal } from "./queue/operations/fields.ts";
+import { queueLimits } from "./queue/operations/limits.ts";
 import { jobIdAttribute, withSpanContext } from "./spans.ts";
 import type { ThreadWorkOptions } from "./thread/thread-api.ts";
 import { ThreadPool } from "./thread/thread-pool.ts";
@@ -30,13 +31,14 @@ import {
 import { type RestartPage, restartJob } from "./workflow/operations/restarting.ts";
 import { signalOrAddJob } from "./workflow/operations/signal-or-add.ts";
 import { signalJob } from "./workflow/operations/step-operations.ts";
-import type { JobStep, ListStepsOptions, Restarted, RestartOptions } from "./workflow/step-api.ts";
+import type { JobStep, ListStepsOptions, Restarted, RestartOptions, SendSignalOptions } from "./workflow/step-api.ts";
 import { readTimeline } from "./workflow/timeline.ts";
 
 /** The options of a queue definition that workers apply. */
 export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "settings">;
 
 const workOptions = { concurrency: true, leaseMs: true } as const;
+const signalOptions = { id: true, ...waitOptions } as const;
 const signalledJob = { value: true, ...commonJobOptions };
 
 /**
@@ -175,25 +177,25 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * the value is not validated until the job's worker reads it, and is dropped if it does not fit.
    * @param value - At most 256 KiB when encoded.
    * @returns False if the job can no longer receive the signal, because it has ended or is
-   * `compensating`.
+   * `compensating`. True if the signal is stored, also by an earlier call with the same `options.id`.
    * @throws `NOT_FOUND` if the queue has no such job, for example because the job is still in an
    * outbox. `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` if the job already has
-   * 1,000 unread signals. After `UNKNOWN_OUTCOME` the signal may have been sent, and sending it
-   * again may end a second wait.
+   * 1,000 unread signals. After `UNKNOWN_OUTCOME` the signal may have been sent, so repeat the
+   * call only if it has an `id`.
    * @example
    * ```ts
    * await orders.add({ item: "tea", price: 12 }, { id: "order-7" });
-   * const delivered = await orders.signal("order-7", Approval, true);
+   * const delivered = await orders.signal("order-7", Approval, true, { id: "event-31" });
    * ```
    */
   async signal<SignalValue = unknown, SignalInput = unknown>(
     id: string,
     signal: SignalDefinition<SignalValue, SignalInput> | string,
     value: NoInfer<SignalInput>,
-    options?: WaitOptions,
+    options?: SendSignalOptions,
   ): Promise<boolean> {
-    checkOptions("signal()", options, waitOptions);
-    const encoded = this.#encodeSignal("signal()", id, signal, value);
+    checkOptions("signal()", options, signalOptions);
+    const encoded = this.#encodeSignal("signal()", id, signal, value, options);
     try {
       return await this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options);
     } catch (error) {
@@ -212,7 +214,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * @param signal - As in {@link signal}, and so is `value`.
    * @param job - The `value` and the options of the job. They are used if the job is added, and those
    * of the latest call are used for a successor.
-   * @returns Whether the job was added. You can pass the object to {@link waitFor}.
+   * @param options - With an `id`, a repeated call neither sends the signal nor adds a job.
+   * @returns Whether this call has added the job. You can pass the object to {@link waitFor}.
    * @throws The errors of {@link add} and {@link signal}. `REJECTED` also if the job is a dead
    * letter or is compensating. `data.reason` is then `failed` or `compensating`, and nothing has changed.
    * @example
@@ -227,13 +230,13 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     signal: SignalDefinition<SignalValue, SignalInput> | string,
     value: NoInfer<SignalInput>,
     job: Omit<JobOptions, "id" | "replace" | "maxDelayMs" | "unique"> & { readonly value: Input },
-    options?: WaitOptions,
+    options?: SendSignalOptions,
   ): Promise<AddResult & { readonly version: number }> {
-    checkOptions("signalOrAdd()", options, waitOptions);
+    checkOptions("signalOrAdd()", options, signalOptions);
     checkType("the id of a job", "a string", id, typeof id === "string");
     checkType("the job of signalOrAdd()", "an object such as { value }", job, job !== undefined);
     checkOptions("the job of signalOrAdd()", job, signalledJob);
-    const encoded = this.#encodeSignal("signalOrAdd()", id, signal, value);
+    const encoded = this.#encodeSignal("signalOrAdd()", id, signal, value, options);
     const added = this.#format.newJob(job.value, { ...job, id }, this.#client.context);
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set(jobIdAttribute, id);
@@ -281,12 +284,18 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     id: string,
     signal: SignalDefinition<SignalValue, SignalInput> | string,
     value: unknown,
+    options: SendSignalOptions | undefined,
   ): SentSignal {
     if (typeof signal === "string") checkStepName("a signal", signal);
     else checkSignal(owner, signal);
     const { name, schema } = typeof signal === "string" ? { name: signal } : signal;
     const values = new StepValues(this.name, `signal "${name}"`, schema as Schema | undefined);
-    return { signal: name, value: values.encode(value, id), isValidated: schema !== undefined };
+    const signalId =
+      options?.id === undefined
+        ? null
+        : encodeName("the id of a signal", options.id, queueLimits.idLength);
+    const isValidated = schema !== undefined;
+    return { signal: name, value: values.encode(value, id), isValidated, signalId };
   }
 
   #run<In, Out>(

@@ -211,8 +211,8 @@ export interface QueueSettings {
   /**
    * How long after a job was added with an `id` a repetition adds nothing, in milliseconds, even if
    * the retention has removed the job. Each such id leaves a small record for this time, which
-   * counts against the quota. With 0, an id is taken only while the queue has its job. Default: one
-   * hour.
+   * counts against the quota. With 0, an id is taken only while the queue has its job. The `id` of
+   * a signal is remembered for the same time. Default: one hour.
    */
   readonly duplicateWindowMs?: number | undefined;
   /**

@@ -136,6 +136,17 @@ export type RaceOutcome<Members extends RaceMembers> =
     }[keyof Members]
   | { readonly winner: "timeout"; readonly value: undefined };
 
+/** Options of {@link Queue.signal} and {@link Queue.signalOrAdd}. */
+export interface SendSignalOptions extends WaitOptions {
+  /**
+   * Makes the call safe to repeat, such as the id of a webhook's event. It has 1 to 256 characters. A
+   * signal is not sent again if one with the same name and `id` was sent to the same job id within the
+   * queue's `duplicateWindowMs`, even if that job has ended or was replaced since. `remove` forgets
+   * the ids of a job's signals. Default: none, so every call sends a signal.
+   */
+  readonly id?: string | undefined;
+}
+
 /** Options of {@link Queue.steps}. */
 export interface ListStepsOptions extends WaitOptions {
   /** If true, lists the steps and waits that restarts have discarded, instead of the present ones. Default: false. */

@@ -2,11 +2,19 @@
  * What makes a new job a duplicate. An id is taken while the queue has a job with that id, and during the duplicate
  * window that began when the job was added. A `unique` name is taken while a job with that name is unfinished.
  *
+ * A signal is a duplicate if one with its name and its id was sent to the same job id within the duplicate window:
+ *
+ * | key | value |
+ * |---|---|
+ * | `I` job id | a number, which lasts as long as any entry under it. Deleting it frees all of their ids at once |
+ * | `D` number, name, id | the version of the write that has stored the signal |
+ *
  * @module
  */
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/internal";
-import { defineRead, keyLayout, type ReadOperation } from "../../../../engine/operation.ts";
+import { encodeKey } from "../../../../engine/encoding/key-format.ts";
+import { defineRead, keyLayout, type ReadOperation, type WriteContext } from "../../../../engine/operation.ts";
 import {
   counterKey,
   type Key,
@@ -15,7 +23,7 @@ import {
   type Table,
   take,
 } from "../../../../engine/table.ts";
-import { batchOf } from "./fields.ts";
+import { batchOf, type SentSignal } from "./fields.ts";
 import { type Fingerprint, fingerprintLayout } from "./fingerprints.ts";
 import { findJob, hasEnded, type JobRecord, jobStateLayout } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
@@ -52,9 +60,45 @@ export function noteEndInWindow(table: Table, id: Key, job: JobRecord): void {
   table.put(queueKeys.window + id, layout.encode(windowLayout, record), entry.expiresAt);
 }
 
-/** Ends the duplicate window of an id early. */
+/** Ends the duplicate window of an id early, and those of the signals that were sent to it. */
 export function closeWindow(table: Table, id: Key): void {
   table.delete(queueKeys.window + id);
+  table.delete(queueKeys.signalWindow + id);
+}
+
+/** Remembers the id of a signal that has been stored, if it has one. */
+export function openSignalWindow(
+  table: Table,
+  context: WriteContext,
+  job: Key,
+  { signal, signalId }: SentSignal,
+): void {
+  const forMs = table.bound("duplicateWindowMs");
+  if (signalId === null || forMs === 0) return;
+  const endsAt = context.now + forMs;
+  const head = table.get(queueKeys.signalWindow + job);
+  const number = head?.value ?? layout.encode(layout.uint64, context.nextToken());
+  table.put(queueKeys.signalWindow + job, number, Math.max(endsAt, head?.expiresAt ?? 0));
+  const version = layout.encode(layout.uint64, context.version);
+  table.put(sentSignalKey(number, signal, signalId), version, endsAt);
+}
+
+/** If a signal is a duplicate, returns the version of the write that has stored the original. */
+export function findSentSignal(
+  table: ReadonlyTable,
+  job: Key,
+  { signal, signalId }: SentSignal,
+): number | undefined {
+  PLANTED: if (globalThis.plantedBug === "signal-id-forgotten") return undefined;
+  if (signalId === null) return undefined;
+  const head = table.get(queueKeys.signalWindow + job);
+  const entry = head && table.get(sentSignalKey(head.value, signal, signalId));
+  return entry && layout.decode(layout.uint64, entry.value);
+}
+
+function sentSignalKey(number: Uint8Array, signal: string, id: Key): Key {
+  const prefix = queueKeys.sentSignal + counterKey(layout.decode(layout.uint64, number));
+  return prefix + encodeKey(signal) + id;
 }
 
 /** Reads the record of an id, unless its duplicate window is over. */

@@ -37,6 +37,8 @@ export interface SentSignal {
   readonly value: Uint8Array;
   /** Whether the sender has checked the value against a schema. */
   readonly isValidated: boolean;
+  /** The id that the sender has given it, which is remembered for the duplicate window. */
+  readonly signalId: Key | null;
 }
 
 /** The fields of a {@link SentSignal}. */
@@ -44,6 +46,7 @@ export const signalFields: { readonly [Name in keyof SentSignal]: Layout<SentSig
   signal: layout.checked(layout.text(queueLimits.stepNameLength), (name) => name !== ""),
   value: outputLayout,
   isValidated: layout.flag,
+  signalId: layout.nullable(encodedText(queueLimits.idLength)),
 };
 
 /** As many items as one operation handles. */

@@ -13,6 +13,7 @@
  * | `v` order | a value that is too large for the record of the job with that order |
  * | `n` id | the `JobRecord` of the job that takes over the id next; see successors.ts |
  * | `i` id | the `WindowRecord` of an id that a client has chosen; it expires when the duplicate window ends |
+ * | `I` id, or `D` … | the ids of the signals that were sent to a job; see duplicates.ts |
  * | `u` name, order | the id of an unfinished job with that `unique` name |
  * | `e` order, number | an earlier `JobAttempt` of the job with that order |
  * | `y` order, number | a page of the log of that job; see job-log.ts |
@@ -56,6 +57,8 @@ export const queueKeys = {
   value: "v",
   successor: "n",
   window: "i",
+  signalWindow: "I",
+  sentSignal: "D",
   unique: "u",
   attempt: "e",
   log: "y",

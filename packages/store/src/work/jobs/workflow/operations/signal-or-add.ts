@@ -3,12 +3,13 @@ import { invariant, layout } from "@mosaik/primitives/internal";
 import { defineWrite, type WriteOperation } from "../../../../engine/operation.ts";
 import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
 import { change } from "../../queue/operations/change.ts";
+import { findSentSignal } from "../../queue/operations/duplicates.ts";
 import { type SentSignal, signalFields } from "../../queue/operations/fields.ts";
 import { hasEnded, isCompensating, type JobRecord } from "../../queue/operations/job-record.ts";
 import { keepNextJob } from "./leftovers.ts";
 import { stepLogsOf } from "./workflow-extension.ts";
 
-/** Signals the unfinished job with the id of `job`, and adds `job` first if there is none. */
+/** Signals the unfinished job with the id of `job`, and adds `job` first if there is none. A duplicate does neither. */
 export const signalOrAddJob: WriteOperation<
   { readonly job: NewJob } & SentSignal,
   { readonly isNew: boolean; readonly version: number }
@@ -20,6 +21,8 @@ export const signalOrAddJob: WriteOperation<
   output: layout.struct({ isNew: layout.flag, version: layout.uint64 }),
   run: (table, { job, ...sent }, context, collection) =>
     change(table, context, (queue) => {
+      const sentIn = findSentSignal(table, job.id, sent);
+      if (sentIn !== undefined) return { isNew: false, version: sentIn };
       const existing = queue.job(job.id);
       if (existing !== undefined) checkCanReceive(existing);
       const isNew = existing === undefined || hasEnded(existing.state);

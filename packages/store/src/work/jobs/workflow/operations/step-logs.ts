@@ -10,6 +10,7 @@ import {
   type Table,
   take,
 } from "../../../../engine/table.ts";
+import { openSignalWindow } from "../../queue/operations/duplicates.ts";
 import type { Suspension } from "../../queue/operations/extension.ts";
 import type { SentSignal } from "../../queue/operations/fields.ts";
 import { neverMs } from "../../queue/operations/job-index.ts";
@@ -159,7 +160,8 @@ export class StepLogs {
    * @param isOwed - whether it has come from `signalOrAdd`.
    * @throws `NOT_FOUND` if there is no such job, and `REJECTED` if the job cannot keep any more.
    */
-  signal(id: Key, { signal, value, isValidated }: SentSignal, isOwed: boolean): boolean {
+  signal(id: Key, sent: SentSignal, isOwed: boolean): boolean {
+    const { signal, value, isValidated } = sent;
     const job = this.#host.job(id);
     if (job === undefined) throw new MosaikError("NOT_FOUND", "the queue has no such job");
     if (hasEnded(job.state) || isCompensating(job)) return false;
@@ -175,6 +177,7 @@ export class StepLogs {
     this.#endDue(id);
     const arrival = this.#flow(id).sequence + 1;
     this.#keepSignal(id, { signals: [signal], output: value, arrival, isOwed }, isValidated);
+    openSignalWindow(this.#table, this.#context, id, sent);
     this.#notify(id);
     return true;
   }

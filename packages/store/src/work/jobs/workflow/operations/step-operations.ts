@@ -10,6 +10,7 @@ import {
 } from "../../../../engine/operation.ts";
 import { counterKey, type Key, keyAfter, type ReadonlyTable } from "../../../../engine/table.ts";
 import { change } from "../../queue/operations/change.ts";
+import { findSentSignal } from "../../queue/operations/duplicates.ts";
 import {
   counterLayout,
   runFields,
@@ -98,7 +99,7 @@ export const commitStep: WriteOperation<
   },
 });
 
-/** Sends a signal to a job, and returns false if the job can no longer receive one. */
+/** Sends a signal to a job, and returns false if the job can no longer receive one. A duplicate has been sent, whatever has become of its job. */
 export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, boolean> = defineWrite({
   name: "queue.signal",
   needs: "manage",
@@ -106,6 +107,7 @@ export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, boolea
   input: layout.struct({ id: keyLayout, ...signalFields }),
   output: layout.flag,
   run: (table, { id, ...sent }, context) =>
+    findSentSignal(table, id, sent) !== undefined ||
     change(table, context, (queue) => stepLogsOf(queue).signal(id, sent, false)),
 });
 
