@@ -58,17 +58,29 @@ describe("time", () => {
     expect(told).toEqual([]);
   });
 
-  test("a wait that loses a race keeps its signal for the next round, as in production", async () => {
+  test("a wait for a signal beside a sleep fails its job, however many steps came before", async () => {
+    const Add = defineSignal("add", { schema: z.string() });
+    await using node = await createTestNode();
+    const reports = await node.open(Reports);
+    reports.work(async (_, run) => {
+      for (const name of ["a", "b"]) await run.step(name, () => {});
+      await run.sleep("pause", minute);
+      await Promise.race([run.waitForSignal(Add), run.sleep("limit", minute)]);
+    });
+    await expect(reports.waitFor(await reports.add("sales"))).rejects.toMatchObject({
+      code: "JOB_FAILED",
+      message: expect.stringContaining("run.race()"),
+    });
+  });
+
+  test("a signal that comes during a sleep is kept for the next race, as in production", async () => {
     const Add = defineSignal("add", { schema: z.string() });
     const Done = defineSignal("done", { schema: z.string() });
     await using node = await createTestNode();
     const reports = await node.open(Reports);
     reports.work(async (_, run) => {
       for (let round = 0; ; round++) {
-        const winner = await Promise.race([
-          run.waitForSignal(Add, { name: `add ${round}` }).then(() => "add"),
-          run.waitForSignal(Done, { name: `done ${round}` }).then(() => "done"),
-        ]);
+        const { winner } = await run.race(`race ${round}`, { add: Add, done: Done });
         if (winner === "done") return round;
         await run.sleep(`pause ${round}`, minute);
       }

@@ -31,7 +31,13 @@ import {
 import { type RestartPage, restartJob } from "./workflow/operations/restarting.ts";
 import { signalOrAddJob } from "./workflow/operations/signal-or-add.ts";
 import { signalJob } from "./workflow/operations/step-operations.ts";
-import type { JobStep, ListStepsOptions, Restarted, RestartOptions, SendSignalOptions } from "./workflow/step-api.ts";
+import type {
+  JobStep,
+  ListStepsOptions,
+  Restarted,
+  RestartOptions,
+  SendSignalOptions,
+} from "./workflow/step-api.ts";
 import { readTimeline } from "./workflow/timeline.ts";
 
 /** The options of a queue definition that workers apply. */

@@ -141,7 +141,7 @@ it("a mailbox keeps neither deliveries nor notices once their runs have ended", 
     const finish = Promise.withResolvers<void>();
     await queue.addMany(["cancelled", "signalled"].map((id) => ({ id, value: 0 })));
     queue.work(
-      (_, run) => Promise.all([run.waitForSignal(Go), run.step("busy", () => finish.promise)]),
+      (_, run) => Promise.all([run.sleep("pause", 1), run.step("busy", () => finish.promise)]),
       { concurrency: 2 },
     );
     while ((await queue.steps("signalled")).length === 0) await cluster.sleep(20);

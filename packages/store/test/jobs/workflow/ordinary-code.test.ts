@@ -353,56 +353,6 @@ describe("a signal", () => {
       ]);
     }));
 
-  it.each<
-    [string, (run: JobRun, send: () => Promise<unknown>, cluster: Cluster) => Promise<unknown>]
-  >([
-    ["a step", (run, send) => run.step("remind", send)],
-    [
-      "the first of two steps",
-      (run, send) => run.step("a", send).then(() => run.step("b", () => {})),
-    ],
-    ["a sleep", (run, send) => run.step("a", () => void send()).then(() => run.sleep("b", 60_000))],
-    [
-      "other work",
-      (run, send, cluster) => run.step("a", () => void send()).then(() => cluster.sleep(2_000)),
-    ],
-  ])(
-    "is not swallowed by a helper function that has lost a race, if it arrives during %s",
-    (_, remind) =>
-      withQueue({}, async (queue, cluster) => {
-        queue.work(async (_, run) => {
-          const ask = async (name: string) => (await run.waitForSignal(Approval, { name })).value;
-          const approver = await Promise.race([ask("first"), run.sleep("patience", 200)]);
-          if (approver !== undefined) return "too early";
-          await remind(
-            run,
-            () => cluster.sleep(500).then(() => queue.signal(run.id, Approval, "bob")),
-            cluster,
-          );
-          return ask("second");
-        });
-        expect(await queue.waitFor(await queue.add(1))).toBe("bob");
-      }),
-  );
-
-  it("is received only once by a callback that sets a flag", () =>
-    withQueue({}, async (queue, cluster) => {
-      queue.work(async (_, run) => {
-        let isPaused = false;
-        void run.waitForSignal(Approval).then(() => {
-          isPaused = true;
-        });
-        let steps = 0;
-        for (; !isPaused; steps++) await run.step(`work:${steps}`, () => cluster.sleep(1_000));
-        const again = await run.waitForSignal(Approval, { name: "again", timeoutMs: 1_000 });
-        return [steps, again.timedOut];
-      });
-      const job = await queue.add(1);
-      await cluster.sleep(2_500);
-      await queue.signal(job.id, Approval, "pause");
-      expect(await queue.waitFor(job)).toEqual([3, true]);
-    }));
-
   it("that its job never receives is logged, counted and listed", () =>
     withQueue({}, async (queue, cluster) => {
       const { log, lines } = recordingLogger();
@@ -413,6 +363,7 @@ describe("a signal", () => {
       );
       const job = await queue.add(1);
       await queue.waitFor(job);
+      await cluster.until(() => lines.length > 0);
       expect(lines).toMatchObject([
         [expect.stringContaining("not received"), { names: ["approval"] }],
       ]);
@@ -498,7 +449,7 @@ describe("a closing worker", () => {
     withQueue({}, async (queue, cluster) => {
       const handler = async (_: number, run: JobRun) => {
         await Promise.race([
-          run.waitForSignal(Approval),
+          run.sleep("limit", 86_400_000),
           run.step("a", () => cluster.sleep(1_000)),
         ]);
         await cluster.sleep(500);

@@ -1,13 +1,14 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { defineSignal, type JobRun, type Queue } from "../../../src/work/jobs/index.ts";
+import { defineQueue, type JobRun, type Queue } from "../../../src/work/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
 import { hang, numbers, recordingLogger, withQueue } from "../setup.ts";
 import { Approval, createLimiter, failOnce, refuse, untilState } from "./handlers.ts";
 
+const Unworked = defineQueue("unworked", { schema: z.number() });
 const stateOf = async (queue: Queue<number>, id: string) => (await queue.get(id))?.state;
 const loseRace = (run: JobRun) =>
-  Promise.race([run.waitForSignal(Approval), run.sleep("limit", 200)]);
+  Promise.race([run.sleep("long", 86_400_000), run.sleep("limit", 200)]);
 
 describe("parking", () => {
   it(
@@ -86,9 +87,9 @@ describe("parking", () => {
     (how) =>
       withQueue({}, async (queue, cluster) => {
         const handler = (limit: ReturnType<typeof createLimiter>) => (_: number, run: JobRun) =>
-          Promise.all([
-            run.waitForSignal(Approval),
-            limit(() => run.step("ask", () => queue.signal(run.id, Approval, "ann"))),
+          Promise.race([
+            run.startChild("never", Unworked, 1).then((child) => run.waitForChild(child)),
+            limit(() => run.step("ask", () => {})),
           ]);
         const busy = createLimiter();
         void busy(() => cluster.sleep(3_000));
@@ -236,57 +237,6 @@ describe("retry", () => {
 });
 
 describe("waits", () => {
-  const twoApprovals = (cluster: Cluster) => async (_: number, run: JobRun) => {
-    const ask = async (name: string) => (await run.waitForSignal(Approval, { name })).value;
-    const first = ask("first");
-    for (const name of ["a", "b", "c"]) await run.step(name, () => cluster.sleep(1_000));
-    return [await first, await ask("second")];
-  };
-
-  it.each([undefined, 8_000])(
-    "a helper that is awaited later gets its signal, timeoutMs %s",
-    { tags: "slow" },
-    (timeoutMs) =>
-      withQueue({ timeoutMs }, async (queue, cluster) => {
-        const worker = queue.work(twoApprovals(cluster));
-        await queue.add(1, { id: "1" });
-        await cluster.sleep(1_500);
-        await queue.signal("1", Approval, "ann");
-        await cluster.sleep(3_000);
-        await queue.signal("1", Approval, "bob");
-        await cluster.sleep(200_000);
-        expect([await stateOf(queue, "1"), worker.stuck]).toEqual(["completed", 0]);
-      }),
-  );
-
-  it("cancelling a job during a probe leaves no stuck handler", { tags: "slow" }, () =>
-    withQueue({}, async (queue, cluster) => {
-      const worker = queue.work(twoApprovals(cluster));
-      await queue.add(1, { id: "1" });
-      await cluster.sleep(1_500);
-      await queue.signal("1", Approval, "ann");
-      await cluster.sleep(5_000);
-      await queue.cancel("1");
-      await cluster.sleep(200_000);
-      expect(worker.stuck).toBe(0);
-    }),
-  );
-
-  it("a signal that only the loser of a race has taken is reported", () =>
-    withQueue({}, async (queue, cluster) => {
-      const { log, lines } = recordingLogger();
-      (await (await cluster.client({ log })).open(numbers())).work(async (_, run) => {
-        await loseRace(run);
-        await run.step("expire", () =>
-          queue.signal(run.id, Approval, "bob").then(() => cluster.sleep(100)),
-        );
-      });
-      await queue.waitFor(await queue.add(1));
-      expect(lines).toMatchObject([
-        [expect.stringContaining("without reacting"), { names: ["approval"] }],
-      ]);
-    }));
-
   it("a parent that awaits its children in a loop is not replayed for each", { tags: "slow" }, () =>
     withQueue({ globalConcurrency: 1 }, async (queue, cluster) => {
       let runs = 0;
@@ -303,25 +253,6 @@ describe("waits", () => {
     }),
   );
 
-  it("a signal that came in time is not overtaken by its timeout while the worker closes", () =>
-    withQueue({}, async (queue, cluster) => {
-      const handler = async (_: number, run: JobRun) => {
-        const long = run.step("long", () => cluster.sleep(10_000));
-        const chain = run.step("a", () => cluster.sleep(1_000)).then(() => run.step("b", () => {}));
-        Promise.all([long, chain]).catch(() => {});
-        return run.waitForSignal(Approval, { timeoutMs: 5_000 });
-      };
-      const old = queue.work(handler);
-      const job = await queue.add(1);
-      await cluster.sleep(500);
-      const closing = old.close();
-      await cluster.sleep(2_000);
-      await queue.signal(job.id, Approval, "ann");
-      await closing;
-      queue.work(handler);
-      expect(await queue.waitFor(job)).toMatchObject({ value: "ann" });
-    }));
-
   it("a step that a helper function has left in its backoff is reported", () =>
     withQueue({}, async (queue, cluster) => {
       const { log, lines } = recordingLogger();
@@ -337,65 +268,6 @@ describe("waits", () => {
       ]);
     }));
 });
-
-it("signalOrAdd passes a signal that came during the last step on to the next job", () =>
-  withQueue({}, async (queue, cluster) => {
-    const got: unknown[] = [];
-    queue.work(async (_, run) => {
-      for (let at = 0; ; at++) {
-        const notice = await run.waitForSignal(Approval, { name: `${at}`, timeoutMs: 100 });
-        if (notice.timedOut) return run.step("mail", () => cluster.sleep(1_000));
-        await run.step(`note:${at}`, () => got.push(notice.value));
-      }
-    });
-    for (const [name, afterMs] of [
-      ["ann", 500],
-      ["bob", 2_000],
-      ["cyd", 2_000],
-    ] as const) {
-      await queue.signalOrAdd("digest", Approval, name, { value: 1 });
-      await cluster.sleep(afterMs);
-    }
-    expect(got).toEqual(["ann", "bob", "cyd"]);
-  }));
-
-it("waits that were begun together get their signals in their own order", () =>
-  withQueue({}, async (queue) => {
-    const job = await queue.add(1);
-    for (const name of ["ann", "bob", "cyd"]) await queue.signal(job.id, Approval, name);
-    queue.work((_, run) =>
-      Promise.all(
-        ["a", "b", "c"].map(async (name) => (await run.waitForSignal(Approval, { name })).value),
-      ),
-    );
-    expect(await queue.waitFor(job)).toEqual(["ann", "bob", "cyd"]);
-  }));
-
-it.each<[string, (run: JobRun, round: number, cluster: Cluster) => Promise<unknown>]>([
-  ["sleeps", (run, round) => run.sleep(`pause:${round}`, 60_000)],
-  ["does other work", (_, __, cluster) => cluster.sleep(2_000)],
-])(
-  "a wait that is used in every race overtakes no signal if the handler %s in between",
-  { tags: "slow" },
-  (_, pause) =>
-    withQueue({}, async (queue, cluster) => {
-      const Stop = defineSignal("stop", { schema: z.string() });
-      const job = await queue.add(1);
-      for (const name of ["ann", "bob", "cyd"]) await queue.signal(job.id, Approval, name);
-      await queue.signal(job.id, Stop, "stop");
-      queue.work(async (_, run) => {
-        const stop = run.waitForSignal(Stop);
-        const got: unknown[] = [];
-        while (!got.includes("stop")) {
-          const approval = run.waitForSignal(Approval, { name: `${got.length}` });
-          got.push((await Promise.race([stop, approval])).value);
-          await pause(run, got.length, cluster);
-        }
-        return got;
-      });
-      expect(await queue.waitFor(job)).toEqual(["ann", "bob", "cyd", "stop"]);
-    }),
-);
 
 it("one retry runs all children again that had failed before their parent got to them", () =>
   withQueue({}, async (queue, cluster) => {

@@ -333,7 +333,7 @@ describe("a wait", () => {
       queue.work(async (_, run) => {
         const vote = run.waitForSignal(Vote);
         await cluster.sleep(500);
-        await run.step("ask", () => queue.signal(run.id, Vote, 7));
+        await queue.signal(run.id, Vote, 7);
         return vote;
       });
       expect(await queue.waitFor(await queue.add(1))).toEqual({ timedOut: false, value: 7 });
@@ -378,16 +378,6 @@ describe("a wait", () => {
       }
     }));
 
-  it("gets its signal while a step is running", () =>
-    withQueue({}, async (queue, cluster) => {
-      const slow = () => cluster.sleep(5_000);
-      queue.work((_, run) => Promise.race([run.step("slow", slow), run.waitForSignal(Vote)]));
-      const job = await queue.add(1);
-      await cluster.sleep(1_000);
-      await queue.signal(job.id, Vote, 1);
-      expect(await queue.waitFor(job)).toEqual({ timedOut: false, value: 1 });
-    }));
-
   it("has timed out although no worker has looked, and the late signal is kept", () =>
     withQueue({}, async (queue, cluster) => {
       queue.work(async (_, run) => [
@@ -407,17 +397,14 @@ describe("a wait", () => {
     ["before the job starts", -1],
     ["while the steps run", 10],
     ["while the job sleeps", 2_000],
-  ])("that loses a race in a loop uses up none of the signals sent %s", (_, gapMs) =>
+  ])("for the first of two signals in a loop gets, in order, all that are sent %s", (_, gapMs) =>
     withQueue({}, async (queue, cluster) => {
       const runs: unknown[][] = [];
       const handler = async (_: number, run: JobRun) => {
         const got: unknown[] = [];
         runs.push(got);
         for (let round = 0; round < 6; round++) {
-          const winner = await Promise.race([
-            run.waitForSignal(Vote, { name: `vote:${round}` }),
-            run.waitForSignal(Stop, { name: `stop:${round}` }).then(({ value }) => ({ value })),
-          ]);
+          const winner = await run.race(`race:${round}`, { vote: Vote, stop: Stop });
           got.push(winner.value);
           await run.step(`work:${round}`, () => cluster.sleep(300));
         }
@@ -439,127 +426,15 @@ describe("a wait", () => {
     }),
   );
 
-  it.each(["before the job starts", "during a step"])(
-    "that is used in every race does not overtake the earlier signals sent %s",
-    (when) =>
-      withQueue({}, async (queue) => {
-        const job = await queue.add(1);
-        const send = async () => {
-          for (const [at, signal] of [Vote, Vote, Vote, Stop].entries())
-            await queue.signal(job.id, signal, at);
-        };
-        if (when === "before the job starts") await send();
-        queue.work(async (_, run) => {
-          const stop = run.waitForSignal(Stop);
-          if (when === "during a step") await run.step("send", send);
-          const got: unknown[] = [];
-          while (!got.includes(3)) {
-            const vote = run.waitForSignal(Vote, { name: `vote:${got.length}` });
-            got.push((await Promise.race([stop, vote])).value);
-          }
-          await run.sleep("replay", 100);
-          return got;
-        });
-        expect(await queue.waitFor(job)).toEqual([0, 1, 2, 3]);
-      }),
-  );
-
-  it("that was begun before its race has the same rank in the run that compensates", () =>
-    withQueue({}, async (queue, cluster) => {
-      const undone: unknown[] = [];
-      queue.work(async (_, run) => {
-        const waits = [run.waitForSignal(Vote), run.waitForSignal(Stop)];
-        await run.step("send", async () => {
-          await queue.signal(run.id, Stop, 1);
-          await queue.signal(run.id, Vote, 2);
-        });
-        const { value: first } = await Promise.race(waits);
-        await Promise.all(waits);
-        await run.step("book", () => 0, { compensate: () => void undone.push(first) });
-        throw new PermanentError("planned");
-      });
-      await expect(cluster.within(5_000, queue.waitFor(await queue.add(1)))).rejects.toThrow(
-        "planned",
-      );
-      expect(undone).toEqual([1]);
-    }));
-
-  it("that has lost a race can be awaited again, until a later wait takes its place", () =>
-    withQueue({}, async (queue, cluster) => {
-      queue.work(async (waitsAgain, run) => {
-        const vote = run.waitForSignal(Vote);
-        await Promise.race([vote, run.sleep("limit", 100)]);
-        await run.step("remind", () => queue.signal(run.id, Vote, 7));
-        if (waitsAgain) await run.waitForSignal(Vote, { name: "again" });
-        return (await vote).value;
-      });
-      expect(await queue.waitFor(await queue.add(0))).toBe(7);
-      await expect(cluster.within(5_000, queue.waitFor(await queue.add(1)))).rejects.toThrow(
-        'the wait "vote" is awaited after it has lost a race',
-      );
-    }));
-
-  it("that has lost a race does not put the job to sleep while the handler does other work", () =>
+  it("that has lost a race does not hold up a handler that does other work", () =>
     withQueue({}, async (queue, cluster) => {
       queue.work(async (_, run) => {
-        const losers = [run.sleep("limit", 86_400_000), run.waitForSignal(Vote)];
-        const winner = await Promise.race([run.step("quick", () => "done"), ...losers]);
+        const limit = run.sleep("limit", 86_400_000);
+        const winner = await Promise.race([run.step("quick", () => "done"), limit]);
         await cluster.sleep(500);
         return winner;
       });
       expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe("done");
-    }));
-
-  it.each(["itself", "through then()"])(
-    "that enters every race %s does not overtake earlier signals",
-    (how) =>
-      withQueue({}, async (queue, cluster) => {
-        const job = await queue.add(1);
-        for (const vote of [1, 2, 3]) await queue.signal(job.id, Vote, vote);
-        await queue.signal(job.id, Stop, 0);
-        queue.work(async (_, run) => {
-          const wait = run.waitForSignal(Stop);
-          const stop = how === "itself" ? wait : wait.then((outcome) => outcome);
-          for (const votes: unknown[] = []; ; ) {
-            const name = `vote:${votes.length}`;
-            const { value } = await Promise.race([stop, run.waitForSignal(Vote, { name })]);
-            if (value === 0) return votes;
-            votes.push(await run.step(`count ${name}`, () => cluster.sleep(100).then(() => value)));
-          }
-        });
-        expect(await cluster.within(2_000, queue.waitFor(job))).toEqual([1, 2, 3]);
-      }),
-  );
-
-  it("that has lost a race to a wait which had already ended gives its signal back", () =>
-    withQueue({}, async (queue, cluster) => {
-      queue.work(async (_, run) => {
-        const limit = run.sleep("limit", 100);
-        await Promise.race([limit, run.step("quick", () => {})]);
-        await run.step("slow", () => cluster.sleep(500));
-        await Promise.race([limit, run.waitForSignal(Vote)]);
-        await run.step("remind", () => queue.signal(run.id, Vote, 7));
-        return (await run.waitForSignal(Vote, { name: "again" })).value;
-      });
-      expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe(7);
-    }));
-
-  it("that has lost a race through finally() gives its signal back", () =>
-    withQueue({}, async (queue, cluster) => {
-      const job = await queue.add(1);
-      await queue.signal(job.id, Vote, 1);
-      await queue.signal(job.id, Stop, 2);
-      queue.work(async (_, run) => {
-        const next = (round: number) =>
-          Promise.race([
-            run.waitForSignal(Vote, { name: `vote:${round}` }),
-            run.waitForSignal(Stop, { name: `stop:${round}` }).finally(() => {}),
-          ]);
-        const first = await next(0);
-        await run.step("count", () => cluster.sleep(100));
-        return [first.value, (await next(1)).value];
-      });
-      expect(await cluster.within(2_000, queue.waitFor(job))).toEqual([1, 2]);
     }));
 
   it.each([500, 60_000])("lets a handler go on that was busy with something else for %i ms", (ms) =>
@@ -567,31 +442,12 @@ describe("a wait", () => {
       let runs = 0;
       queue.work(async (_, run) => {
         runs++;
-        await Promise.race([cluster.sleep(ms), run.waitForSignal(Vote)]);
+        await Promise.race([cluster.sleep(ms), run.sleep("limit", 86_400_000)]);
         return run.step("after", () => "done");
       });
       expect([await queue.waitFor(await queue.add(1)), runs]).toEqual(["done", 1]);
     }),
   );
-
-  it("keeps its signal if it shares only Promise.all or a callback with an earlier outcome", () =>
-    withQueue({}, async (queue) => {
-      queue.work(async (_, run) => {
-        const got: unknown[] = [];
-        const [note] = [(outcome: unknown) => void got.push(outcome)];
-        await Promise.all([
-          run.step("first", () => 0).then(note, note),
-          run.waitForSignal(Vote).then(note, note),
-          run.sleep("pause", 100).then(() => run.step("send", () => queue.signal(run.id, Vote, 1))),
-        ]);
-        return [...got, await run.waitForSignal(Vote, { name: "again", timeoutMs: 100 })];
-      });
-      expect(await queue.waitFor(await queue.add(1))).toEqual([
-        0,
-        { timedOut: false, value: 1 },
-        { timedOut: true },
-      ]);
-    }));
 
   it("wins a race in every run if it has won it once", () =>
     withQueue({}, async (queue, cluster) => {
@@ -637,11 +493,7 @@ describe("a step log", () => {
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
       queue.work((count, run) =>
-        Promise.all(
-          Array.from({ length: count }, (_, at) =>
-            run.waitForSignal(Vote, { name: `${at}`, timeoutMs: 500_000 }),
-          ),
-        ),
+        Promise.all(Array.from({ length: count }, (_, at) => run.sleep(`${at}`, 500_000))),
       );
       await queue.remove((await queue.add(0)).id);
       await cluster.sleep(100);

@@ -158,7 +158,9 @@ export class Waits {
       if (stepLog.ending === undefined && !this.#steps.hasHandlerEnded) stepLog.signals.open(wait);
       const record = await stepLog.waitOutcome(key, "signal");
       stepLog.signals.close();
-      return toOutcome(record.state === "timed-out" ? undefined : this.#winner(name, wait, members));
+      return toOutcome(
+        record.state === "timed-out" ? undefined : this.#winner(name, wait, members),
+      );
     });
   }
 

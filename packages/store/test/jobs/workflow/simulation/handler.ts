@@ -2,6 +2,7 @@ import { type Clock, isMosaikError, type Random } from "@mosaik/primitives";
 import { randomInteger, sleep } from "@mosaik/primitives/internal";
 import { z } from "zod";
 import {
+  type ChildJob,
   defineQueue,
   defineSignal,
   type JobRun,
@@ -14,7 +15,6 @@ import {
   type Loop,
   type Plan,
   type QueueName,
-  type Racer,
   roundName,
   type StepCall,
   undoName,
@@ -43,7 +43,7 @@ export const Ledger = defineQueue("step-ledger", { schema: z.number() });
 /** A queue without workers, whose jobs occupy the ids of `squatted` children. */
 export const Squatters = defineQueue("squatters", { schema: z.number() });
 
-/** After its sleep or its timeout has won so many rounds, a loop waits only for its signals. */
+/** After its timeout has won so many rounds, a loop waits only for its signals. */
 const idleRoundsMax = 6;
 
 /** The definition of a signal. */
@@ -61,6 +61,7 @@ export interface Host {
   readonly random: Random;
   readonly clock: Clock;
   readonly release: 1 | 2;
+  readonly process: string;
   now(): number;
   trace(line: string): void;
   /** Begins the faults of a boundary. It resolves once the process goes on, which is never if it was killed. */
@@ -72,7 +73,7 @@ export class Handler {
   readonly #host: Host;
   readonly #workflow: Workflow;
   readonly #run: JobRun;
-  readonly #children = new Map<string, Parameters<JobRun["waitForChild"]>[0]>();
+  readonly #children = new Map<string, ChildJob<number>>();
   #hasEnded = false;
 
   constructor(host: Host, workflow: Workflow, run: JobRun) {
@@ -105,8 +106,17 @@ export class Handler {
     this.#host.journal.endings.add(serial);
     if (ending === "throws") throw new PermanentError("planned");
     if (ending === "step-fails") await this.#step({ kind: "step", name: "last", work: "fails" });
-    if (ending === "hangs") await this.#run.waitForSignal(signalNamed("never"));
+    if (ending === "hangs") await this.#run.sleep("never", 1e9);
+    if (ending === "crowds") await this.#crowd();
     return serial;
+  }
+
+  /** Hides a wait and a sleep in async functions, where nobody could tell which has lost. */
+  async #crowd(): Promise<void> {
+    this.#host.journal.waits.push(this.#occasion("crowd"));
+    const wait = async () => await this.#run.waitForSignal(signalNamed("crowd"));
+    const pause = async () => await this.#run.sleep("crowd pause", 10);
+    await Promise.race(this.#workflow.serial % 2 === 0 ? [wait(), pause()] : [pause(), wait()]);
   }
 
   /** Every branch takes the same number of microtasks from its record to its race, so the records alone decide. */
@@ -145,6 +155,7 @@ export class Handler {
         return run.sleep(name, instruction.ms);
       case "signal":
         journal.waits.push(this.#occasion(name));
+        if (instruction.rival !== undefined) return this.#raceChild(instruction, instruction.rival);
         return run.waitForSignal(signalNamed(instruction.signal), {
           name,
           timeoutMs: instruction.timeoutMs,
@@ -159,11 +170,8 @@ export class Handler {
         return run.startChild(name, Squatters, 0, { id: name }).then(({ id }) => id);
       case "loop":
         return this.#loop(instruction);
-      case "child": {
-        const child = this.#children.get(instruction.started);
-        if (child === undefined) throw new Error(`the plan starts no child ${instruction.started}`);
-        return run.waitForChild(child) as Promise<number>; // all queues have numbers as results
-      }
+      case "child":
+        return run.waitForChild(this.#child(instruction.started));
       case "race":
         return Promise.race(instruction.branches.map((branch) => this.#observe(branch)));
       case "all":
@@ -177,67 +185,41 @@ export class Handler {
     }
   }
 
-  /** Races its waits in the style of the loop, and notes the outcome of each round. */
+  /** Races its signals round after round, and notes the outcome of each. */
   async #loop(loop: Loop): Promise<void> {
     const { journal, reach } = this.#host;
     const { serial } = this.#workflow;
-    const waits = new Map<Racer, Promise<RaceResult>>();
+    const signals = Object.fromEntries(loop.signals.map((name) => [name, signalNamed(name)]));
     for (let round = 0, idleRounds = 0; ; round++) {
       const name = roundName(loop, round);
-      const isLimited = idleRounds < idleRoundsMax;
-      const racers = loop.racers.filter(({ signal }) => isLimited || signal !== undefined);
-      const waitOf = (racer: Racer): Promise<RaceResult> => {
-        const kept = racer.use === "fresh" ? undefined : waits.get(racer);
-        const begin = () => this.#beginRacer(racer, name, isLimited);
-        const hasHelper = loop.style === "helpers" && racer.use === "fresh";
-        const wait = kept ?? (hasHelper ? (async () => await begin())() : begin());
-        waits.set(racer, wait);
-        return wait;
-      };
-      for (const racer of racers)
-        if (racer.use === "early" && loop.style !== "run.race") void waitOf(racer);
       if (loop.work !== undefined) await this.#step({ kind: "step", name, work: loop.work });
       await reach(serial, `racing in ${name}`);
-      const result = await (loop.style === "run.race"
-        ? this.#race(name, racers, isLimited)
-        : Promise.race(racers.map(waitOf)));
-      const outcome = typeof result === "object" ? outcomeOf(result) : (result ?? "slept");
-      this.#note(name, outcome);
+      const timeoutMs = idleRounds < idleRoundsMax ? loop.timeoutMs : undefined;
+      const { winner, value } = await this.#run.race(`${name} race`, signals, { timeoutMs });
+      const sent = value === undefined ? "timeout" : journal.signals[value]?.signal;
+      if (winner !== sent)
+        throw new PermanentError(`the winner of ${name} is ${winner}, not ${sent}`);
+      this.#note(name, value ?? "timed out");
       await reach(serial, `after ${name}`);
       if (loop.busyMs > 0) await sleep(this.#host.clock, loop.busyMs);
-      const signal = typeof outcome === "number" ? journal.signals[outcome]?.signal : undefined;
-      if (signal === loop.sends.at(-1)?.signal) return;
-      if (signal === undefined) idleRounds++;
-      for (const racer of racers) {
-        const hasWon = signal === undefined ? racer.ms !== undefined : racer.signal === signal;
-        if (hasWon) waits.delete(racer);
-      }
+      if (winner === loop.sends.at(-1)?.signal) return;
+      if (winner === "timeout") idleRounds++;
     }
   }
 
-  async #race(round: string, racers: readonly Racer[], isLimited: boolean): Promise<RaceResult> {
-    const signals = Object.fromEntries(
-      racers.flatMap(({ signal }) => (signal === undefined ? [] : [[signal, signalNamed(signal)]])),
-    );
-    const timeoutMs = isLimited ? racers.find(({ ms }) => ms !== undefined)?.ms : undefined;
-    const { winner, value } = await this.#run.race(`${round} race`, signals, { timeoutMs });
-    const sent = value === undefined ? "timeout" : this.#host.journal.signals[value]?.signal;
-    if (winner !== sent)
-      throw new PermanentError(`the winner of ${round} is ${winner}, not ${sent}`);
-    return value ?? "timed out";
-  }
-
-  #beginRacer(racer: Racer, round: string, isLimited: boolean): Promise<RaceResult> {
-    const { signal, ms, isLabelled } = racer;
-    if (signal === undefined) {
-      const sleeping = this.#run.sleep(`${round} sleep`, ms ?? 0);
-      return isLabelled ? sleeping.then(() => "slept") : sleeping;
-    }
-    const waiting = this.#run.waitForSignal(signalNamed(signal), {
-      name: `${round} ${signal}`,
-      timeoutMs: isLimited ? ms : undefined,
+  /** The result of the child becomes a string, which tells it from the value of a signal. */
+  async #raceChild(wait: Instruction & { kind: "signal" }, rival: string): Promise<Result> {
+    const members = { signal: signalNamed(wait.signal), child: this.#child(rival) };
+    const { winner, value } = await this.#run.race(wait.name, members, {
+      timeoutMs: wait.timeoutMs,
     });
-    return isLabelled ? waiting.then(outcomeOf) : waiting;
+    return winner === "child" ? String(value) : (value ?? "timed out");
+  }
+
+  #child(started: string): ChildJob<number> {
+    const child = this.#children.get(started);
+    if (child === undefined) throw new Error(`the plan starts no child ${started}`);
+    return child;
   }
 
   async #startChild(name: string, serial: number): Promise<string> {
@@ -292,7 +274,8 @@ export class Handler {
   }
 
   #occasion(name: string) {
-    return { serial: this.#workflow.serial, name, token: this.#run.token, atMs: this.#host.now() };
+    const { process, now } = this.#host;
+    return { serial: this.#workflow.serial, name, token: this.#run.token, process, atMs: now() };
   }
 
   #trace(what: string): void {
@@ -306,12 +289,11 @@ type SignalResult =
   | { readonly timedOut: true }
   | { readonly timedOut: false; readonly value: number };
 type Result = number | string | SignalResult;
-// biome-ignore lint/suspicious/noConfusingVoidType: a sleep resolves with void
-type RaceResult = Result | void;
 
 function catchesErrorsOf(instruction: Instruction): boolean {
   if (instruction.kind === "step") return instruction.work !== "broken";
   if (instruction.kind === "child") return instruction.isFatal !== true;
+  if (instruction.kind === "signal") return instruction.rival !== undefined;
   return instruction.kind === "twin" || instruction.kind === "squatted";
 }
 

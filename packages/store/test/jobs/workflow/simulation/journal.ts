@@ -7,6 +7,8 @@ interface Occasion {
   readonly name: string;
   /** The fencing token of the run. */
   readonly token: number;
+  /** The name of the process that runs it. */
+  readonly process: string;
   readonly atMs: number;
 }
 

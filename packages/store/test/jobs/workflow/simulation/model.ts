@@ -16,6 +16,8 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
     checkSteps,
     checkWaits,
     checkLoops,
+    checkSignals,
+    checkCrowding,
     checkChildren,
     checkCompensations,
   ];
@@ -84,7 +86,7 @@ function* checkEnd(workflow: Workflow, journal: Journal): Generator<string> {
   const isInDoubt =
     mayBeInterrupted &&
     stepsOf(workflow).some(({ name, work }) => work === "fails" && reportsDoubt(job.error, name));
-  const isPlanned = (ending === "throws" || ending === "step-fails") && journal.endings.has(serial);
+  const isPlanned = ending !== "returns" && ending !== "hangs" && journal.endings.has(serial);
   if (
     job.state === "failed" &&
     !isPlanned &&
@@ -181,6 +183,8 @@ function* checkWaits(workflow: Workflow, journal: Journal): Generator<string> {
       received.add(seen.outcome);
       continue;
     }
+    // A child has won the race.
+    if (part.kind === "signal" && seen.outcome !== "timed out") continue;
     const ms = part.kind === "sleep" ? part.ms : (part.timeoutMs ?? Number.POSITIVE_INFINITY);
     const earliestMs = begun.atMs + (isClockSteady ? ms - clockSlackMs : 0);
     if (seen.atMs < earliestMs)
@@ -204,7 +208,7 @@ function* checkWaits(workflow: Workflow, journal: Journal): Generator<string> {
 function* checkLoops({ serial, instructions }: Workflow, journal: Journal): Generator<string> {
   for (const loop of instructions.filter((one) => one.kind === "loop")) {
     const isOwn = (sent: SentSignal): boolean =>
-      sent.serial === serial && loop.racers.some(({ signal }) => signal === sent.signal);
+      sent.serial === serial && loop.signals.includes(sent.signal);
     const received = new Set<number>();
     for (let round = 0; ; round++) {
       const name = roundName(loop, round);
@@ -217,9 +221,6 @@ function* checkLoops({ serial, instructions }: Workflow, journal: Journal): Gene
       if (sent === undefined || !isOwn(sent)) return yield `got a wrong signal in ${name}`;
       if (received.has(outcome)) yield `got the signal ${outcome} twice`;
       received.add(outcome);
-      // A reused wait cannot know that an async function has won its race, so its signal may overtake others.
-      const { use } = loop.racers.find(({ signal }) => signal === sent.signal) ?? {};
-      if (loop.style === "helpers" && use !== "fresh") continue;
       // The signals of a loop are sent one after the other. A call that has failed may take effect at any time.
       const missed = journal.signals.findIndex(
         (other, value) =>
@@ -234,6 +235,35 @@ function* checkLoops({ serial, instructions }: Workflow, journal: Journal): Gene
   }
 }
 
+/** Every accepted signal is listed once. If a completed job lists it as received, its handler has got it. */
+function* checkSignals({ serial }: Workflow, journal: Journal): Generator<string> {
+  const timeline = journal.timelines.get(serial);
+  if (timeline === undefined) return;
+  const isCompleted = journal.endOf(serial)?.job?.state === "completed";
+  for (const [value, sent] of journal.signals.entries()) {
+    if (sent.serial !== serial) continue;
+    const listed = timeline.filter(({ kind, result }) => kind === "signal" && result === value);
+    if (listed.length > 1 || (listed.length === 0 && sent.acknowledgedMs !== undefined))
+      yield `lists the signal ${value} ${listed.length} times`;
+    const [entry] = listed;
+    if (!isCompleted || entry?.state !== "completed") continue;
+    const seen = journal.observationsOf(serial, entry.name.replace(/ race$/, ""));
+    if (seen[0]?.outcome !== value) yield `has swallowed the signal ${value} in ${entry.name}`;
+  }
+}
+
+/** A wait that does not stand alone fails its job, unless another process has recorded a step, as after a deploy. */
+function* checkCrowding(workflow: Workflow, journal: Journal): Generator<string> {
+  const { serial, ending } = workflow;
+  const job = journal.endOf(serial)?.job;
+  if (ending !== "crowds" || job?.state !== "failed" || job.losses >= lossesMax) return;
+  if (!job.error?.includes("run.race")) return yield `has failed with ${job.error}`;
+  const recorded = stepsOf(workflow).flatMap(({ name }) => recordedOf(serial, name, journal) ?? []);
+  const calls = journal.waits.filter((wait) => wait.serial === serial && wait.name === "crowd");
+  if (!calls.some(({ process }) => recorded.every((step) => step.process === process)))
+    yield "was undone instead of declined, although another process had recorded a step";
+}
+
 /** A parent learns of the child that was started, and of the way in which that child has ended. */
 function* checkChildren(workflow: Workflow, journal: Journal): Generator<string> {
   const parts = partsOf(workflow);
@@ -242,13 +272,17 @@ function* checkChildren(workflow: Workflow, journal: Journal): Generator<string>
     const [started] = journal.observationsOf(workflow.serial, start.name);
     if (started !== undefined && started.outcome !== journal.changesOf(start.child)[0]?.id)
       yield `has started the child ${started.outcome}, which does not exist`;
-    const wait = parts.find((part) => part.kind === "child" && part.started === start.name);
-    const [seen] = wait ? journal.observationsOf(workflow.serial, wait.name) : [];
-    if (seen === undefined) continue;
     const end = journal.endOf(start.child);
     const wanted = end && (end.job ? (codes[end.job.state] ?? start.child) : "NOT_FOUND");
-    if (seen.outcome !== wanted)
-      yield `got ${seen.outcome} from its child ${start.child}, not ${wanted}`;
+    for (const part of parts) {
+      const [{ outcome } = {}] = journal.observationsOf(workflow.serial, part.name);
+      const isWaited = part.kind === "child" && part.started === start.name;
+      const isRival = part.kind === "signal" && part.rival === start.name;
+      const hasWon = isRival && typeof outcome === "string" && outcome !== "timed out";
+      if (outcome === undefined || !(isWaited || hasWon)) continue;
+      if (outcome !== (hasWon ? String(wanted) : wanted))
+        yield `got ${outcome} from its child ${start.child}, not ${wanted}`;
+    }
   }
 }
 

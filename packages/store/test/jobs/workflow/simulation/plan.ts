@@ -18,12 +18,14 @@ export interface StepCall {
   readonly release?: 1 | 2 | undefined;
 }
 
-/** A call of `run.waitForSignal`, and when the application sends that signal. */
+/** A call of `run.waitForSignal` or `run.race`, and when the application sends that signal. */
 interface SignalWait {
   readonly kind: "signal";
   readonly name: string;
   readonly signal: string;
   readonly timeoutMs: number | undefined;
+  /** The name under which a child was started that races the signal. */
+  readonly rival?: string;
   /** Counted from when the job was added. Without it the signal is never sent. */
   readonly sendAfterMs: number | undefined;
 }
@@ -37,35 +39,18 @@ interface ChildWait {
   readonly isFatal?: boolean;
 }
 
-/** Something that ends with a record of its own. */
-type Recorded =
+/** Something that may be open beside something else. */
+type Branch =
   | StepCall
-  | SignalWait
   | ChildWait
   | { readonly kind: "sleep"; readonly name: string; readonly ms: number };
-
-/** A participant in the races of a loop. */
-export interface Racer {
-  /** The signal that it waits for. Without a signal, it is a sleep. */
-  readonly signal: string | undefined;
-  /** The time of the sleep, or the timeout of the wait. At most one racer of a loop has it. */
-  readonly ms: number | undefined;
-  /**
-   * A `fresh` wait is begun for each race. The others take part in every race until they win: a `reused` wait is begun
-   * for its first race, and an `early` wait before the step that precedes that race.
-   */
-  readonly use: "fresh" | "reused" | "early";
-  /** Whether it enters the race through `then`. */
-  readonly isLabelled: boolean;
-}
 
 /** A loop over races, which ends when it gets the signal that the application sends last. */
 export interface Loop {
   readonly kind: "loop";
   readonly name: string;
-  /** With `helpers`, each fresh wait enters `Promise.race` through an async function. `run.race` has only fresh waits. */
-  readonly style: "Promise.race" | "helpers" | "run.race";
-  readonly racers: readonly Racer[];
+  readonly signals: readonly string[];
+  readonly timeoutMs: number | undefined;
   /** The work of the step before each race, if there is such a step. */
   readonly work: Work | undefined;
   /** How long the handler is busy after each race with work that is not a step. */
@@ -80,11 +65,12 @@ export interface Loop {
  * passed the instruction `until`.
  */
 export type Instruction =
-  | Recorded
+  | Branch
+  | SignalWait
   | Loop
   | { readonly kind: "squatted"; readonly name: string; readonly until: string }
   | { readonly kind: "start"; readonly name: string; readonly child: number }
-  | { readonly kind: "all" | "race"; readonly name: string; readonly branches: readonly Recorded[] }
+  | { readonly kind: "all" | "race"; readonly name: string; readonly branches: readonly Branch[] }
   | { readonly kind: "stumble" | "twin"; readonly name: string };
 
 /** A workflow. Its serial number is its place in the plan, and the value of its job. */
@@ -94,8 +80,11 @@ export interface Workflow {
   readonly parent: number | undefined;
   readonly key: string | undefined;
   readonly instructions: readonly Instruction[];
-  /** What follows the last instruction. One that `hangs` waits for a signal that nobody sends. */
-  readonly ending: "returns" | "throws" | "step-fails" | "hangs";
+  /**
+   * What follows the last instruction. One that `hangs` sleeps for days, and one that `crowds` races a wait for a signal
+   * against a sleep, which is not allowed.
+   */
+  readonly ending: "returns" | "throws" | "step-fails" | "hangs" | "crowds";
   /** What the application does to the job, so long after it was added; or once it hangs. */
   readonly intervention:
     | { readonly kind: "cancel" | "remove"; readonly afterMs: number | "hanging" }
@@ -210,13 +199,14 @@ function tour(ending: Workflow["ending"]): Workflow[] {
     },
     signal("approval", undefined, 0),
     { kind: "start", name: "label", child: 1 },
+    { ...signal("reply", undefined, 1_200), rival: "label" },
+    { kind: "child", name: "labelled", started: "label" },
+    signal("complaint", 300),
     {
       kind: "race",
       name: "first",
-      branches: [{ kind: "sleep", name: "deadline", ms: 300 }, signal("reply", undefined, 1_200)],
+      branches: [{ kind: "sleep", name: "deadline", ms: 300 }, step("quote", "slow")],
     },
-    { kind: "child", name: "labelled", started: "label" },
-    signal("complaint", 300),
     { kind: "twin", name: "twin" },
     step("ship", "quick", { compensation: "quick" }),
   ];
@@ -287,6 +277,8 @@ class Author {
         : this.#pick("returns", "returns", "throws", "step-fails");
     const instructions: Instruction[] = [];
     const last: Instruction[] = [];
+    // The loser of a `Promise.race` may still be open, so no wait for a signal can follow it.
+    const hasRaced = (): boolean => instructions.some(({ kind }) => kind === "race");
     for (let left = randomInteger(this.#random, 1, depth === 0 ? 6 : 3); left > 0; left--) {
       const name = this.#name();
       const kind = this.#pick(
@@ -301,8 +293,8 @@ class Author {
         "stumble",
       );
       if (kind === "stumble") instructions.push({ kind, name });
-      else if (kind === "wait") instructions.push(this.#wait());
-      else if (kind === "twice")
+      else if (kind === "wait") instructions.push(hasRaced() ? this.#sleep() : this.#wait());
+      else if (kind === "twice" && !hasRaced())
         instructions.push(this.#signal(name, true), this.#signal(name, true));
       else if (kind === "all")
         instructions.push({ kind, name, branches: [this.#step(), this.#step(), this.#branch()] });
@@ -319,8 +311,10 @@ class Author {
         instructions.push({ kind, name, child });
         if (use === "wait") instructions.push(wait);
         if (use === "wait-last") last.push(wait);
-        if (use === "race")
-          instructions.push({ kind: "race", name: this.#name(), branches: [wait, this.#wait()] });
+        if (use === "race" && (hasRaced() || this.#chance(0.3)))
+          instructions.push({ kind: "race", name: this.#name(), branches: [wait, this.#sleep()] });
+        else if (use === "race")
+          instructions.push({ ...this.#signal(this.#name(), false), rival: name });
       } else if (this.#chance(0.2))
         instructions.push({ kind: "step", name, work: "quick", release: this.#pick(1, 2) });
       else instructions.push(this.#step());
@@ -346,7 +340,7 @@ class Author {
       instructions.push({ kind: "squatted", name: this.#name(), until: fallback.name }, fallback);
     }
     instructions.push({ kind: "sleep", name: this.#name(), ms: 300 });
-    const ending = this.#pick("returns", "throws");
+    const ending = this.#pick("returns", "throws", "crowds");
     this.workflows[serial] = { ...undisturbed, serial, queue: "orders", instructions, ending };
   }
 
@@ -410,31 +404,20 @@ class Author {
     const name = this.#name();
     const items = [`${name} a`, `${name} b`].slice(0, this.#pick(1, 2));
     const stop = `${name} stop`;
-    const limit = this.#pick("none", "sleep", "timeout");
-    const signals = [...items, stop, ...(limit === "sleep" ? [undefined] : [])];
-    const limited = limit === "timeout" ? this.#pick(...items, stop) : undefined;
-    const racers = sample(this.#random, signals, signals.length).map((signal): Racer => {
-      const use = this.#pick("fresh", "fresh", "reused", "early");
-      const ms = signal === limited || signal === undefined ? 1 + this.#ms(400) : undefined;
-      // A wait with a `then` counts as awaited until it has lost a race, so an early wait has none.
-      return { signal, ms, use, isLabelled: use !== "early" && this.#chance(0.5) };
-    });
     const sent = Array.from({ length: randomInteger(this.#random, 2, 7) }, () =>
       this.#pick(...items),
     );
-    const style = this.#pick("Promise.race", "Promise.race", "helpers", "run.race");
     return {
       kind: "loop",
       name,
-      style,
-      racers,
+      signals: sample(this.#random, [...items, stop], items.length + 1),
+      timeoutMs: this.#pick(undefined, 1 + this.#ms(400), 1 + this.#ms(400)),
       work: this.#pick(undefined, "quick", "slow", "slow"),
       sends: [...sent, stop].map((signal) => ({
         signal,
         afterMs: this.#pick(0, 0, this.#ms(50), this.#ms(700)),
       })),
-      // A race with an async function has no guarantees if other work follows it.
-      busyMs: style === "helpers" ? 0 : this.#pick(0, this.#ms(150)),
+      busyMs: this.#pick(0, this.#ms(150)),
     };
   }
 
@@ -449,15 +432,16 @@ class Author {
   }
 
   /** The loser of a race may end at any later time, so its step has no compensation, whose order would be unknown. */
-  #branch(): Recorded {
-    return this.#chance(0.3) ? { ...this.#step(), compensation: undefined } : this.#wait();
+  #branch(): Branch {
+    return this.#chance(0.5) ? { ...this.#step(), compensation: undefined } : this.#sleep();
   }
 
-  #wait(): Recorded {
-    const name = this.#name();
-    return this.#chance(0.4)
-      ? { kind: "sleep", name, ms: this.#ms(1_000) }
-      : this.#signal(name, this.#chance(0.3));
+  #wait(): Instruction {
+    return this.#chance(0.3) ? this.#sleep() : this.#signal(this.#name(), this.#chance(0.3));
+  }
+
+  #sleep(): Branch {
+    return { kind: "sleep", name: this.#name(), ms: this.#ms(1_000) };
   }
 
   #signal(signal: string, isPatient: boolean): SignalWait {

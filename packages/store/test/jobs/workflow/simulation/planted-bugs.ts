@@ -21,4 +21,14 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: ({ kind, workflows }) => kind === "sweep" && workflows[0]?.ending === "hangs",
     seed: 580,
   },
+  {
+    name: "round-loses-signals",
+    bug: "the next round of a workflow does not get the signals that are left",
+    seed: 1,
+  },
+  {
+    name: "signal-id-forgotten",
+    bug: "a signal that is repeated with its id is sent again",
+    seed: 1,
+  },
 ];

@@ -39,6 +39,7 @@ import {
 } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { checkRetries, undoingOf } from "./retry-model.ts";
+import { Accounts, Bookings, Rounds, workOnRounds } from "./rounds.ts";
 
 /** How long the workflows of a seed may take after its last fault, in milliseconds. */
 const endingMsMax = 120_000;
@@ -66,6 +67,7 @@ class Story implements WorkloadRun {
   readonly #plan: Plan;
   readonly #dice: Dice;
   readonly #journal = new Journal();
+  readonly #rounds: Rounds;
   /** The machine that adds, signals and watches the jobs. */
   readonly #application: Machine;
   /** The machines that have a worker for each queue. */
@@ -82,6 +84,8 @@ class Story implements WorkloadRun {
     this.#plan = plan;
     this.#dice = dice;
     sim.sets.push({ collections: [...queueNames, Ledger.name, Squatters.name] });
+    sim.sets.push({ collections: [Accounts.name, Bookings.name] });
+    this.#rounds = new Rounds(sim, dice);
     this.#application = sim.addMachine({ name: "workflow application", isSpared: true });
     this.#machines = Array.from({ length: plan.workers }, (_, slot) =>
       sim.addMachine({
@@ -114,6 +118,7 @@ class Story implements WorkloadRun {
     const plan = this.#plan;
     const queues = await this.#openQueues();
     const [orders] = queues;
+    this.#track(this.#rounds.act(this.#node));
     for (const workflow of plan.workflows) await this.#squat(workflow);
     for (const { serial, parent, key } of plan.workflows) {
       if (parent !== undefined) continue;
@@ -139,6 +144,7 @@ class Story implements WorkloadRun {
     for (const { value } of await insist(this.#sim, () => collect(ledger.jobs("waiting"))))
       journal.commits.push(value ?? -1);
     await Promise.all(queues.map((queue) => this.#audit(queue)));
+    await this.#rounds.settle(this.#node);
     await this.#checkLeftovers();
   }
 
@@ -157,7 +163,7 @@ class Story implements WorkloadRun {
     sim.count("stepTransactions", commits.length);
     sim.count("signals", signals.length);
     const check = this.#plan.kind === "retries" ? checkRetries : checkJournal;
-    return check(journal, this.#plan);
+    return [...check(journal, this.#plan), ...this.#rounds.check()];
   }
 
   get #node() {
@@ -318,12 +324,20 @@ class Story implements WorkloadRun {
           if (workflow !== undefined) this.#accompany(queue, id, workflow);
         }
         const serial = serials.get(id) ?? -1;
+        if (job?.state === "declined") this.#track(this.#giveUp(queue, id, serial));
         journal.changes.push({ serial, id, job, seenMs: this.#sim.now });
         this.#sim.trace(
           `workflow ${serial} is ${job ? `${job.state} ${job.error?.split("\n", 1) ?? ""}` : "gone"}`,
         );
       }
     }
+  }
+
+  /** No release can run a job whose wait does not stand alone, so the application cancels it. */
+  async #giveUp(queue: Queue<number, number>, id: string, serial: number): Promise<void> {
+    if (this.#plan.workflows[serial]?.ending !== "crowds") return;
+    this.#journal.interventions.add(serial);
+    await insist(this.#sim, () => queue.cancel(id));
   }
 
   /** Sends the signals of a new job, and cancels or removes it, each at its time. */
@@ -374,6 +388,7 @@ class Story implements WorkloadRun {
       random: dice,
       clock: process.clock,
       release,
+      process: `${process.machine.name}/${process.machine.processes.length}`,
       now: () => sim.now,
       trace: (line) => sim.trace(`${process.machine.name} ${line}`),
       reach: (serial, boundary) => this.#reach(process, serial, boundary),
@@ -389,6 +404,7 @@ class Story implements WorkloadRun {
         return new Handler(host, workflow, run).handle();
       }, options);
     });
+    workers.push(workOnRounds(process, leaseMs));
     return {
       close: async () => {
         await untilAwake(process);

@@ -14,7 +14,12 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../../engine/encoding/key-format.ts";
-import { defineRead, keyLayout, type ReadOperation, type WriteContext } from "../../../../engine/operation.ts";
+import {
+  defineRead,
+  keyLayout,
+  type ReadOperation,
+  type WriteContext,
+} from "../../../../engine/operation.ts";
 import {
   counterKey,
   type Key,

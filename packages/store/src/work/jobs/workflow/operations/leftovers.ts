@@ -63,7 +63,10 @@ export function settleOwedSignals(queue: QueueWrite, id: Key, job: JobRecord): J
     return { ...failed, state: "failed", output: null, flow: { ...flow, isShelved: true } };
   }
   const entry = table.get(sectionPrefix(flow.inbox, "next"));
-  invariant(entry !== undefined, "an inbox with a signal from signalOrAdd has the job of that call");
+  invariant(
+    entry !== undefined,
+    "an inbox with a signal from signalOrAdd has the job of that call",
+  );
   const next = layout.decode(newJobLayout, entry.value);
   // The signals were accepted, so neither a full queue nor a draining one refuses this job.
   const successor = newRecord(next, placeOf(queue, next, undefined));

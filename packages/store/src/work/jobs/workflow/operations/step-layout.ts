@@ -110,7 +110,14 @@ export interface StepRecord {
   readonly signals: readonly string[];
 }
 
-const sections = { step: "s", outcome: "o", timer: "t", earlier: "e", cause: "c", next: "n" } as const;
+const sections = {
+  step: "s",
+  outcome: "o",
+  timer: "t",
+  earlier: "e",
+  cause: "c",
+  next: "n",
+} as const;
 
 /** The prefix of all entries of a step log. */
 export function stepLogPrefix(stepLog: number): Key {

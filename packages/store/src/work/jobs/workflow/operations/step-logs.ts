@@ -240,8 +240,7 @@ export class StepLogs {
       records: records - 1,
       compensations: compensations - mayNeedUndoing(step),
     });
-    if (step.kind === "signal" && step.arrival > 0 && !hasUndone)
-      this.#keepSignal(id, step, true);
+    if (step.kind === "signal" && step.arrival > 0 && !hasUndone) this.#keepSignal(id, step, true);
   }
 
   /** Deletes the step log and the inbox of a job that is gone. */
@@ -418,7 +417,14 @@ export class StepLogs {
     if (!isUndecided(wait) || signal?.state !== "unreceived") return;
     const { output, signals, endedAt, isOwed } = signal;
     this.#replace(id, signalKey(arrival), signal, undefined);
-    this.#decide(id, name, wait, after, { sequence: arrival, endedAt, arrival, output, signals, isOwed });
+    this.#decide(id, name, wait, after, {
+      sequence: arrival,
+      endedAt,
+      arrival,
+      output,
+      signals,
+      isOwed,
+    });
     this.#changeFlow(id, { mustReceive: false });
   }
 
@@ -469,7 +475,12 @@ export class StepLogs {
   /** A signal that comes back keeps its arrival, and so its place among the other signals. */
   #keepSignal(
     id: Key,
-    { signals, output, arrival, isOwed }: Pick<StepRecord, "signals" | "output" | "arrival" | "isOwed">,
+    {
+      signals,
+      output,
+      arrival,
+      isOwed,
+    }: Pick<StepRecord, "signals" | "output" | "arrival" | "isOwed">,
     isValidated: boolean,
   ): void {
     const { now } = this.#context;

@@ -128,15 +128,10 @@ export class Fulfilment {
 
   async #collectNotes(): Promise<number[]> {
     const notes: number[] = [];
-    const nextNote = async (round: number) =>
-      (await this.#run.waitForSignal(Note, { name: `note:${round}` })).value;
-    const checkout = async (round: number) => {
-      await this.#run.waitForSignal(Checkout, { name: `checkout:${round}` });
-      return undefined;
-    };
     for (let round = 0; ; round++) {
-      const note = await Promise.race([nextNote(round), checkout(round)]);
-      if (note === undefined) return notes;
+      const signals = { note: Note, checkout: Checkout };
+      const { winner, value: note } = await this.#run.race(`note:${round}`, signals);
+      if (winner === "checkout") return notes;
       await this.#step(`print:${round}`);
       notes.push(note);
     }

@@ -1,0 +1,342 @@
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { queueLimits } from "../../../src/internal.ts";
+import {
+  defineQueue,
+  defineSignal,
+  type JobRun,
+  type Queue,
+} from "../../../src/work/jobs/index.ts";
+import { entriesOf, hang, nextDecline, numbers, recordingLogger, withQueue } from "../setup.ts";
+import { Approval, refuse, timeline, untilState } from "./handlers.ts";
+
+const Deposit = defineSignal("deposit", { schema: z.number() });
+const Stop = defineSignal("stop", { schema: z.number() });
+const Unworked = defineQueue("unworked", { schema: z.number() });
+
+/** The values of the signals that a job has not received. */
+async function unreceived(queue: Queue<number>, id: string): Promise<unknown[]> {
+  const steps = await queue.steps(id);
+  return steps.filter(({ state }) => state === "unreceived").map(({ result }) => result);
+}
+
+describe("a wait for a signal", () => {
+  type Begin = (run: JobRun) => Promise<unknown>;
+  const wait: Begin = (run) => run.waitForSignal(Deposit);
+  const others: [string, Begin][] = [
+    ["a step", (run) => run.step("other", () => {})],
+    ["a sleep", (run) => run.sleep("other", 1_000)],
+    ["a sleep in an async function", async (run) => await run.sleep("other", 1_000)],
+    ["another wait", (run) => run.waitForSignal(Stop, { name: "other" })],
+    ["a race", (run) => run.race("other", { stop: Stop })],
+    ["the start of a child", (run) => run.startChild("other", Unworked, 1)],
+  ];
+
+  it.each(others)("fails its job beside %s, in either order, and takes no signal", (_, other) =>
+    withQueue({}, async (queue) => {
+      const jobs = [await queue.add(0), await queue.add(1)];
+      for (const { id } of jobs) await queue.signal(id, Deposit, 7);
+      queue.work((isFirst, run) => {
+        const order = isFirst ? [wait, other] : [other, wait];
+        return Promise.race(order.map((begin) => begin(run))).catch(() => "caught");
+      });
+      for (const job of jobs) {
+        await expect(queue.waitFor(job)).rejects.toThrow(/"other".*run\.race.*signals are kept/);
+        expect(await queue.get(job.id)).toMatchObject({ attempt: 1, unreceivedSignals: 1 });
+      }
+    }),
+  );
+
+  it.each<[string, Begin]>([
+    [
+      "a wait for a child",
+      async (run) => {
+        const child = await run.startChild("other", Unworked, 1);
+        return Promise.all([wait(run), run.waitForChild(child)]);
+      },
+    ],
+    [
+      "the loser of an earlier race",
+      (run) =>
+        Promise.race([run.sleep("other", 1e9), run.step("quick", () => {})]).then(() => wait(run)),
+    ],
+  ])("fails its job beside %s", (_, handler) =>
+    withQueue({}, async (queue) => {
+      queue.work((_, run) => handler(run));
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/"other".*stand alone/);
+    }),
+  );
+
+  it("fails its job if a step begins while the job sleeps in it", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        await Promise.race([wait(run), cluster.sleep(500)]);
+        await run.step("remind", () => {});
+      });
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("stand alone");
+    }));
+
+  it("that a deploy puts beside a sleep has its job declined, and a rollback heals it", () =>
+    withQueue({}, async (queue, cluster) => {
+      let refunds = 0;
+      const release = (waiting: Begin) => async (_: number, run: JobRun) => {
+        await run.step("charge", () => {}, { compensate: () => refunds++ });
+        return waiting(run);
+      };
+      const old = queue.work(release(wait));
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      await old.close();
+      await queue.signal(job.id, Deposit, 7);
+      const bad = queue.work(release((run) => Promise.race([wait(run), run.sleep("limit", 1)])));
+      expect(await nextDecline(bad)).toContain("run.race()");
+      await bad.close();
+      queue.work(release(wait));
+      expect([await queue.waitFor(job), refunds]).toEqual([{ timedOut: false, value: 7 }, 0]);
+    }));
+
+  it("gets its signal again after a restart, also in another order than they were sent", () =>
+    withQueue({}, async (queue, cluster) => {
+      let isBroken = true;
+      const job = await queue.add(1);
+      for (const [at, signal] of [Deposit, Deposit, Stop].entries())
+        await queue.signal(job.id, signal, at);
+      queue.work(async (_, run) => {
+        const got = [];
+        for (const [at, signal] of [Deposit, Stop, Deposit].entries())
+          got.push((await run.waitForSignal(signal, { name: `${at}` })).value);
+        return isBroken ? refuse() : got;
+      });
+      await untilState(queue, cluster, job.id, "failed");
+      isBroken = false;
+      await queue.restart(job.id);
+      expect(await queue.waitFor(job.id)).toEqual([0, 2, 1]);
+    }));
+});
+
+describe("a race with a child", () => {
+  /** A job with the value 0 is the child. */
+  const parentOf = (child: () => unknown) => async (value: number, run: JobRun) => {
+    if (value === 0) return child();
+    const work = await run.startChild("work", numbers(), 0, { id: "child" });
+    await run.sleep("pause", value);
+    const first = await run.race("first", { work, stop: Stop }, { timeoutMs: 5_000 });
+    await run.sleep("replay", 60_000);
+    return [first.winner, first.value, await run.waitForChild(work)];
+  };
+
+  it.each([
+    ["the child", 1_000, 2_000, 1, ["work", "done", "done"]],
+    ["the signal", 2_000, 1_000, 1, ["stop", 7, "done"]],
+    ["the timeout", 7_000, 8_000, 1, ["timeout", undefined, "done"]],
+    ["the child, if both came before the race", 1_000, 2_000, 3_000, ["work", "done", "done"]],
+    ["the signal, if both came before the race", 2_000, 1_000, 3_000, ["stop", 7, "done"]],
+  ])("is won in every run by what came first: %s", (_, childMs, signalMs, pauseMs, outcome) =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(
+        parentOf(() => cluster.sleep(childMs).then(() => "done")),
+        { concurrency: 2 },
+      );
+      const job = await queue.add(pauseMs);
+      await cluster.sleep(signalMs);
+      await queue.signal(job.id, Stop, 7);
+      expect(await queue.waitFor(job)).toEqual(outcome);
+      expect(await unreceived(queue, job.id)).toEqual(outcome[0] === "stop" ? [] : [7]);
+    }),
+  );
+
+  it("rejects if the child fails, and begins anew when the job is retried", () =>
+    withQueue({}, async (queue, cluster) => {
+      let isBroken = true;
+      const child = () => (isBroken ? refuse() : cluster.sleep(2_000).then(() => "done"));
+      queue.work(parentOf(child), { concurrency: 2 });
+      const job = await queue.add(1);
+      await expect(queue.waitFor(job)).rejects.toThrow('the child "work"');
+      await cluster.sleep(60_000);
+      isBroken = false;
+      await queue.retry(job.id);
+      await cluster.sleep(1_000);
+      await queue.signal(job.id, Stop, 7);
+      expect(await queue.waitFor(job.id)).toEqual(["stop", 7, "done"]);
+    }));
+
+  it("leads the run that compensates to the steps behind it", () =>
+    withQueue({}, async (queue) => {
+      const undone: unknown[] = [];
+      queue.work(async (value, run) => {
+        if (value === 0) return "done";
+        const work = await run.startChild("work", numbers(), 0);
+        const first = await run.race("first", { work, stop: Stop });
+        await run.step("book", () => {}, { compensate: () => undone.push(first) });
+        return refuse();
+      });
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("refused");
+      expect(undone).toEqual([{ winner: "work", value: "done" }]);
+    }));
+
+  it("says what to do about a member that is neither a signal nor a child", () =>
+    withQueue({ retry: { attempts: 1 } }, async (queue) => {
+      queue.work((_, run) => run.race("first", { slow: hang() as never }));
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("make it a child");
+    }));
+});
+
+describe("the signals that a job has not received", () => {
+  /** Takes as many deposits as the value of its job says. */
+  const take = (booked: unknown[]) => async (count: number, run: JobRun) => {
+    for (let at = 0; at < count; at++) {
+      const { value } = await run.waitForSignal(Deposit, { name: `deposit:${at}` });
+      await run.step(`book:${at}`, () => booked.push(value));
+    }
+  };
+
+  it("go to its next round in order, and so does the memory of their ids", () =>
+    withQueue({}, async (queue, cluster) => {
+      const booked: unknown[] = [];
+      const values = Array.from({ length: 25 }, (_, value) => value);
+      await queue.add(3, { id: "ann" });
+      for (const value of values) await queue.signal("ann", Deposit, value, { id: `${value}` });
+      queue.work(async (count, run) => {
+        await take(booked)(count, run);
+        await run.step("next round", (step) =>
+          step.transaction((tx) => tx.open(numbers()).add(count, { id: run.id, replace: true })),
+        );
+      });
+      await cluster.until(() => booked.length === values.length);
+      await queue.signal("ann", Deposit, 0, { id: "0" });
+      await queue.signal("ann", Deposit, 25);
+      await cluster.sleep(1_000);
+      expect(booked).toEqual([...values, 25]);
+    }));
+
+  it("go to a replacement that takes its place before it has started", () =>
+    withQueue({}, async (queue, cluster) => {
+      await queue.add(1, { id: "ann" });
+      await queue.signal("ann", Deposit, 7);
+      await queue.add(2, { id: "ann", replace: true });
+      expect(await unreceived(queue, "ann")).toEqual([7]);
+      await queue.remove("ann");
+      expect(await entriesOf(await cluster.client(), "jobs")).toBe(1); // the head
+    }));
+
+  it("go to its successor if it fails", () =>
+    withQueue({}, async (queue, cluster) => {
+      const booked: unknown[] = [];
+      queue.work((count, run) =>
+        count === 0 ? run.sleep("pause", 1_000).then(refuse) : take(booked)(count, run),
+      );
+      await queue.add(0, { id: "ann" });
+      await untilState(queue, cluster, "ann", "sleeping");
+      const next = await queue.add(2, { id: "ann", replace: true });
+      await queue.signal("ann", Deposit, 7);
+      await queue.signalOrAdd("ann", Deposit, 8, { value: 0 });
+      await queue.waitFor(next);
+      expect(booked).toEqual([7, 8]);
+    }));
+
+  it("start a successor with the latest value if they came from signalOrAdd, even in a draining queue", () =>
+    withQueue({}, async (queue, cluster) => {
+      const booked: unknown[] = [];
+      const first = await queue.signalOrAdd("ann", Deposit, 1, { value: 1 });
+      for (const value of [2, 3, 4, 5])
+        await queue.signalOrAdd("ann", Deposit, value, { value: 2 });
+      const draining = queue.drain();
+      queue.work((count, run) => take(booked)(count, run).then(() => count));
+      expect(await queue.waitFor(first)).toBe(1);
+      await draining;
+      await untilState(queue, cluster, "ann", "completed");
+      expect(booked).toEqual([1, 2, 3, 4, 5]);
+    }));
+
+  it("make that successor a dead letter if it takes none, which undoes nothing and can be retried", () =>
+    withQueue({}, async (queue, cluster) => {
+      const { log, lines } = recordingLogger();
+      const calls: string[] = [];
+      const deaf = (await (await cluster.client({ log })).open(numbers())).work((_, run) =>
+        run.step("mail", () => calls.push("mail"), { compensate: () => calls.push("undo") }),
+      );
+      await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
+      await cluster.sleep(60_000);
+      expect(calls).toEqual(["mail", "mail"]);
+      expect(await queue.get("ann")).toMatchObject({
+        state: "failed",
+        error: expect.stringContaining('beginning with "deposit"'),
+      });
+      expect(lines).toMatchObject([[expect.stringContaining("dead letter"), { count: 1 }]]);
+      await deaf.close();
+      const booked: unknown[] = [];
+      queue.work(take(booked));
+      await queue.retry("ann");
+      await queue.waitFor("ann");
+      expect(booked).toEqual([7]);
+    }));
+
+  it("are logged even if the job has no steps, and do not reach a later job with its id", () =>
+    withQueue({}, async (queue, cluster) => {
+      const { log, lines } = recordingLogger();
+      const worker = (await (await cluster.client({ log })).open(numbers())).work((_, run) =>
+        queue.signal(run.id, Approval, "late"),
+      );
+      await queue.waitFor(await queue.add(1, { id: "ann" }));
+      await worker.close();
+      expect(lines).toMatchObject([
+        [expect.stringContaining("not received"), { id: "ann", count: 1, names: ["approval"] }],
+      ]);
+      await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
+      expect(await timeline(queue, "ann")).toEqual(["deposit unreceived"]);
+    }));
+
+  it("are carried over however many there are", { tags: "slow" }, () =>
+    withQueue({}, async (queue) => {
+      const values = Array.from({ length: queueLimits.keptSignals }, (_, value) => value);
+      await queue.add(1, { id: "ann" });
+      const text = "x".repeat(4_000);
+      await Promise.all(values.map((value) => queue.signal("ann", Approval, text + value)));
+      await queue.add(2, { id: "ann", replace: true });
+      expect(await unreceived(queue, "ann")).toEqual(values.map((value) => text + value));
+      await expect(queue.signal("ann", Deposit, 0)).rejects.toMatchObject({ code: "REJECTED" });
+    }),
+  );
+});
+
+describe("a signal with an id", () => {
+  it("is sent once for each job and name within the duplicate window", () =>
+    withQueue({ duplicateWindowMs: 10_000 }, async (queue, cluster) => {
+      const id = "payment-1";
+      for (const job of ["ann", "bob"]) await queue.add(1, { id: job });
+      await queue.signal("ann", Deposit, 1, { id });
+      expect(await queue.signal("ann", Deposit, 2, { id })).toBe(true);
+      await queue.signal("ann", Stop, 3, { id });
+      await queue.signal("bob", Deposit, 4, { id });
+      await cluster.sleep(6_000);
+      await queue.signal("ann", Deposit, 5, { id: "payment-2" });
+      await cluster.sleep(6_000);
+      await queue.signal("ann", Deposit, 6, { id });
+      await queue.signal("ann", Deposit, 7, { id: "payment-2" });
+      expect(await unreceived(queue, "ann")).toEqual([1, 3, 5, 6]);
+      expect(await unreceived(queue, "bob")).toEqual([4]);
+    }));
+
+  it("starts no second job with signalOrAdd, even if the first is gone, until the id is removed", () =>
+    withQueue({ retain: { jobs: 0 } }, async (queue) => {
+      queue.work(async (_, run) => (await run.waitForSignal(Deposit)).value);
+      const send = () => queue.signalOrAdd("ann", Deposit, 7, { value: 1 }, { id: "payment-1" });
+      const first = await send();
+      expect(await queue.waitFor(first)).toBe(7);
+      expect(await send()).toEqual({ ...first, isNew: false });
+      expect(await queue.signal("ann", Deposit, 7, { id: "payment-1" })).toBe(true);
+      expect(await queue.get("ann")).toBeUndefined();
+      await queue.remove("ann");
+      expect(await send()).toMatchObject({ isNew: true });
+    }));
+
+  it("is not remembered if it was refused", () =>
+    withQueue({}, async (queue) => {
+      const send = () => queue.signal("ann", Deposit, 7, { id: "payment-1" });
+      await expect(send()).rejects.toMatchObject({ code: "NOT_FOUND" });
+      await queue.add(1, { id: "ann" });
+      await send();
+      expect(await unreceived(queue, "ann")).toEqual([7]);
+      await expect(queue.signal("ann", Deposit, 7, { id: "" })).rejects.toThrow(RangeError);
+    }));
+});
