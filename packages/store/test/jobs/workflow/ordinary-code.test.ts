@@ -8,7 +8,6 @@ import {
   RetryLaterError,
   type Step,
 } from "../../../src/work/jobs/index.ts";
-import type { Cluster } from "../../cluster.ts";
 import { lowerLimits } from "../../lower-limits.ts";
 import { hang, nextDecline, numbers, recordingLogger, withQueue } from "../setup.ts";
 import { Approval, createLimiter, failOnce, refuse, timeline, untilState } from "./handlers.ts";

@@ -16,7 +16,7 @@ import {
   type Transaction,
   type TransactionOptions,
 } from "../../../client/transaction/transaction.ts";
-import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
+import { decodeKey } from "../../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import {

@@ -131,7 +131,7 @@ export class Fulfilment {
     for (let round = 0; ; round++) {
       const signals = { note: Note, checkout: Checkout };
       const { winner, value: note } = await this.#run.race(`note:${round}`, signals);
-      if (winner === "checkout") return notes;
+      if (winner !== "note") return notes;
       await this.#step(`print:${round}`);
       notes.push(note);
     }
