@@ -107,10 +107,12 @@ test("a workflow is shown with its timeline, and gets a signal", async () => {
     "signal",
     ["orders", "7", "approval", "yes"],
     ["orders", "8", "approval", "true"],
-    ["orders", "7", "approve", "true"],
+    ["orders", "7", "approve", "true", "--id", "click-1"],
+    ["orders", "7", "approve", "true", "--id", "click-1"],
     ["orders", "7", "approval", "true", "--json"],
   );
   expect(await orders.waitFor(job)).toBe("shipped the lamp");
+  expect((await orders.steps("7")).filter(({ name }) => name === "approve")).toHaveLength(1);
   await fulfilling.close();
 });
 
