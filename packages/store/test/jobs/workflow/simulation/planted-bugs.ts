@@ -7,7 +7,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "unfenced-record",
     bug: "a run that has lost its job can still record a step",
     needs: ({ strikes }) => strikes.some(({ fault }) => fault === "late-record"),
-    seed: 1,
+    seed: 9,
   },
   {
     name: "retry-keeps-failure",
@@ -19,7 +19,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "cancel-undoes-nothing",
     bug: "a cancelled job runs no compensations",
     needs: ({ kind, workflows }) => kind === "sweep" && workflows[0]?.ending === "hangs",
-    seed: 580,
+    seed: 640,
   },
   {
     name: "round-loses-signals",
