@@ -7,6 +7,12 @@ export const joinMs = 10_000;
 /** The time in which the others learn what a node serves and consumes, in milliseconds. */
 export const announceMs = 500;
 
+/**
+ * How many turns of the simulated event loop a log takes to store a batch. That is longer than the round trips of a
+ * read, so reads overtake commits as they do on a real disk. It takes no virtual time, so a test's clock stays exact.
+ */
+export const commitTurns = 32;
+
 /** How far time advances by itself while a test awaits something, in virtual milliseconds. */
 export const waitLimitsMs = {
   /** Longer than every default timeout, so that a call which fails does so with its own error. */

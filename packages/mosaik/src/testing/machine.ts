@@ -1,4 +1,4 @@
-import { groups } from "@mosaik/groups";
+import { groups, type LogStorage } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import type { Clock, Logger, Random } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
@@ -7,6 +7,7 @@ import { wiredDataNode } from "@mosaik/store/internal";
 import { diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { MemoryNetwork } from "@mosaik/transport/memory";
 import type { Node } from "../node.ts";
+import { commitTurns } from "./config.ts";
 import type { Driver, Life } from "./driver.ts";
 import { Handles } from "./handles.ts";
 import { NodeProcess } from "./node-process.ts";
@@ -144,14 +145,16 @@ export class Machine {
   /** Gives the services the simulated disk, and each the clock that suits it. */
   #simulated(standard: ServiceFactories, machine: Clock): ServiceFactories {
     const { driver, settings, standsIn } = this.#surroundings;
-    const { space } = this.init;
+    const { space, hasDisk } = this.init;
     const founders = settings.dataNodes === 1 ? "this-node" : settings.dataNodes;
     const services: ServiceFactories = {
       ...standard,
       // The real key of this machine is in a file, and virtual time would run on while that is read.
       diagnostics: diagnostics({ localKey: async () => localKey }),
-      ...(this.init.hasDisk && {
-        groups: groups({ storage: memoryStorage({ disk: this.#disk }) }),
+      ...((hasDisk || this.isDataNode) && {
+        groups: groups({
+          storage: withDelay(memoryStorage(hasDisk ? { disk: this.#disk } : {}), machine),
+        }),
       }),
       ...(this.isDataNode && {
         dataNode: wiredDataNode({
@@ -197,4 +200,21 @@ export class Machine {
     }
     return own as TestNode; // it has every member of the node now
   }
+}
+
+/** Lets each append to a log take {@link commitTurns}. */
+function withDelay(storage: LogStorage, clock: Clock): LogStorage {
+  return {
+    ...storage,
+    open: async (opening) => {
+      const log = await storage.open(opening);
+      const append = log.append.bind(log);
+      log.append = async (batch) => {
+        await append(batch);
+        for (let turn = 0; turn < commitTurns; turn++)
+          await new Promise<void>((resolve) => clock.soon(resolve));
+      };
+      return log;
+    },
+  };
 }

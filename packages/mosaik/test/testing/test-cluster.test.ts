@@ -16,6 +16,19 @@ const Counts = defineMap("counts", { schema: z.number() });
 const Jobs = defineQueue("jobs", { schema: z.string() });
 const exitListeners = process.listeners("exit");
 
+test("a commit takes no time, but only the reads of its own node wait for it", async () => {
+  await using cluster = await createTestCluster({ dataNodes: 1 });
+  const here = await (await cluster.addNode()).open(Counts);
+  const there = await (await cluster.addNode()).open(Counts);
+  const startMs = cluster.now();
+  const writing = here.set("a", 1);
+  const own = here.get("a");
+  expect([await there.get("a"), await there.get("a")]).toEqual([undefined, undefined]);
+  expect(await own).toBe(1);
+  await writing;
+  expect(cluster.now()).toBe(startMs);
+});
+
 test("nodes call each other and receive items without any help", async () => {
   const Double = defineFunction("double", { input: z.number(), output: z.number() });
   const Numbers = defineStream("numbers", { schema: z.number() });
