@@ -82,6 +82,7 @@ export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
 export { jitter, randomInteger, sample } from "./random.ts";
 export { ignoreRejectionsWith } from "./rejections.ts";
 export { hashText, rendezvousScore } from "./rendezvous.ts";
+export { findFallbacks, hasReplacedFields, restoreReplacedFields } from "./replaced-fields.ts";
 export { sanitizeJson, sanitizeText } from "./sanitize.ts";
 export { summarizeValue } from "./summarize-value.ts";
 export { TokenBucket, type TokenBucketInit } from "./token-bucket.ts";

@@ -26,7 +26,7 @@ interface Field {
 const knownFieldsMax = 256;
 
 /** No schema that looks at a field takes this for the stored value. */
-const nonsense = Symbol("not a value");
+export const nonsense: unique symbol = Symbol("not a value");
 
 /**
  * Returns the paths of the fields that a schema strips from a value without looking at them, such as `address.zip`.
@@ -194,7 +194,7 @@ function ignores(schema: Schema, stored: unknown, output: unknown, fields: Field
 }
 
 /** True if the schema accepts the input and its output passes the test. Avoids `validate`, whose errors are costly. */
-function outputSatisfies(
+export function outputSatisfies(
   schema: Schema,
   input: unknown,
   test: (output: unknown) => boolean,
@@ -261,8 +261,11 @@ function patternOf({ path, name }: Field): string {
 }
 
 function formatField({ path, name }: Field): string {
-  const steps = [...path, name].map((step) =>
-    typeof step === "number" ? `[${step}]` : `.${step}`,
-  );
+  return formatPath([...path, name]);
+}
+
+/** Formats the names and indexes that lead to a field, as in `lines[0].sku`. */
+export function formatPath(path: readonly (string | number)[]): string {
+  const steps = path.map((step) => (typeof step === "number" ? `[${step}]` : `.${step}`));
   return steps.join("").replace(/^\./, "");
 }

@@ -1,6 +1,7 @@
 import { superjsonCodec } from "@mosaik/primitives";
 import { checkType } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
+import type { TransactionExecutor } from "../../client/definition.ts";
 import { UnknownFields } from "../../engine/encoding/unknown-fields.ts";
 import { Values } from "../../engine/encoding/values.ts";
 import type { ValueOptions } from "./options.ts";
@@ -8,25 +9,30 @@ import type { ValueOptions } from "./options.ts";
 /**
  * Returns a function that gives all handles of a definition on one node the same parts, which `create` builds around
  * the values. Nodes do not share them, because the values remember whether their node has read unknown fields.
+ * With a transaction, it gives the parts that the handles of that attempt share.
  *
  * @throws `TypeError` if `unknownFields` is invalid.
  */
-export function partsPerClient<Value, Parts>(
+export function partsPerClient<Value, Parts extends { readonly values: Values<Value> }>(
   name: string,
   { schema, codec = superjsonCodec, unknownFields = "keep" }: ValueOptions<Value, unknown>,
   create: (values: Values<Value>) => Parts,
-): (client: KeyspaceClient) => Parts {
+): (client: KeyspaceClient, transaction?: TransactionExecutor) => Parts {
   const isPolicy = unknownFields === "keep" || unknownFields === "drop";
   checkType(`\`unknownFields\` of "${name}"`, '"keep" or "drop"', unknownFields, isPolicy);
   const created = new WeakMap<KeyspaceClient, Parts>();
-  return (client) => {
+  const ofAttempts = new WeakMap<TransactionExecutor, Parts>();
+  return (client, transaction) => {
     let parts = created.get(client);
     if (parts === undefined) {
       const unknown = unknownFields === "keep" ? new UnknownFields(name, schema, codec) : undefined;
       parts = create(new Values(name, schema, codec, "value", unknown));
       created.set(client, parts);
     }
-    return parts;
+    if (transaction === undefined) return parts;
+    const own = ofAttempts.get(transaction) ?? { ...parts, values: parts.values.forAttempt() };
+    ofAttempts.set(transaction, own);
+    return own;
   };
 }
 

@@ -30,9 +30,9 @@ export interface ValueOptions<Value, Input = Value> extends SpaceOptions {
    */
   readonly codec?: Codec | undefined;
   /**
-   * What a write does to the fields of a stored value that this schema strips, because another release has added them.
-   * Default: `"keep"`, with which a write preserves them or fails with `REJECTED`. `"drop"` erases them, which suits
-   * caches, and a release that removes a field on purpose.
+   * What a write does to the fields of a stored value that this schema strips or reads as something else, as with
+   * `catch()`. Default: `"keep"`, with which a write preserves them or fails with `REJECTED`. `"drop"` writes the value
+   * as this schema has read it, which suits caches, and a release that removes or converts a field on purpose.
    */
   readonly unknownFields?: "keep" | "drop" | undefined;
 }

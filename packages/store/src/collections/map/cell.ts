@@ -43,7 +43,10 @@ export function cellParts<Value>(
   name: string,
   kind: string,
   options: ValueOptions<Value, unknown>,
-): { collection: CollectionRef; partsOf: (client: KeyspaceClient) => CellParts<Value> } {
+): {
+  collection: CollectionRef;
+  partsOf: (client: KeyspaceClient, transaction?: TransactionExecutor) => CellParts<Value>;
+} {
   const collection = { name, ...spaceIn(options), kind, codec: codecIdOf(options) };
   const partsOf = partsPerClient(name, options, (values: Values<Value>) => {
     const tracking = trackCell(new FrozenValues(values));
@@ -75,7 +78,7 @@ export function defineCell<Value, Input = Value>(
     ...collection,
     createHandle: (client) => new SharedCell(client, partsOf(client)),
     createTransactionHandle: (transaction, client) =>
-      new TransactionCell(transaction, partsOf(client)),
+      new TransactionCell(transaction, partsOf(client, transaction)),
   };
 }
 

@@ -37,7 +37,10 @@ const updateOptions: OptionNames<UpdateOptions<unknown>> = {
 /** Carries out `update` of a map or a cell, which is documented there. */
 export async function updateValue<Value>(
   executor: Executor,
-  { collection, values }: { readonly collection: CollectionRef; readonly values: Values<Value> },
+  {
+    collection,
+    values: shared,
+  }: { readonly collection: CollectionRef; readonly values: Values<Value> },
   slot: Slot,
   change: (value: Value) => unknown,
   options: UpdateOptions<Value> = {},
@@ -53,6 +56,8 @@ export async function updateValue<Value>(
   const place = { collection: collection.name, field: "value", key };
 
   const readAndWrite = async (transaction: Executor): Promise<Value> => {
+    // The handles of a transaction have the values of their attempt already.
+    const values = transaction === executor ? shared : shared.forAttempt();
     const stored = await transaction.run(call(collection, getValue, encoded), { signal });
     if (stored === undefined && initial === undefined) {
       const message = `${describePlace(place)} does not exist, so update() has written nothing; to create it, pass the option initial`;
@@ -83,7 +88,8 @@ export async function updateValue<Value>(
     const endMs = clock.monotonic() + timeoutMs;
     if (turn !== undefined) {
       const message = `${describePlace(place)} was not updated, because this node's earlier updates of it took more than ${timeoutMs} ms; start fewer at once, or raise timeoutMs`;
-      const reason = () => new MosaikError("TIMEOUT", message, { data: place });
+      const reason = () =>
+        new MosaikError("TIMEOUT", message, { detail: "no-effect", data: place });
       using deadline = new Deadline(clock, timeoutMs, { signal, reason });
       await abortable(turn, deadline.signal);
     }

@@ -30,7 +30,7 @@ export interface Expected {
 export class Values<Value> {
   /** The id of the codec, for the `CollectionRef`. */
   readonly codecId: string;
-  /** Set if writes must not erase the fields that the schema strips. */
+  /** Set if writes must not erase the fields that the schema strips or replaces. */
   readonly unknownFields: UnknownFields | undefined;
   readonly #collection: string;
   readonly #schema: Schema<Value> | undefined;
@@ -56,6 +56,13 @@ export class Values<Value> {
     this.#schema = this.#isOfTool ? undefined : schema;
     this.#codec = codec;
     this.#field = field;
+  }
+
+  /** A copy for one attempt of a transaction, whose writes then know what the attempt has read. */
+  forAttempt(): Values<Value> {
+    const unknownFields = this.unknownFields?.forAttempt();
+    if (unknownFields === undefined) return this;
+    return new Values(this.#collection, this.#schema, this.#codec, this.#field, unknownFields);
   }
 
   /**
@@ -85,7 +92,7 @@ export class Values<Value> {
     if (!decoded.ok && this.#isOfTool) return new OpaqueValue(unwrapCodecBytes(bytes)) as Value; // which is `unknown`
     const read = decoded.ok && this.#schema ? validate(this.#schema, decoded.value) : decoded;
     if (!read.ok) throw unreadable(this.#place(key), read.error);
-    if (decoded.ok) this.unknownFields?.noteRead(decoded.value, read.value);
+    if (decoded.ok) this.unknownFields?.noteRead(bytes, decoded.value, read.value);
     return read.value as Value; // the output of the schema
   }
 

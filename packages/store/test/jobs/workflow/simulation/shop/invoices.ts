@@ -8,14 +8,16 @@ import type { Order, Release } from "./plan.ts";
 
 const OldInvoice = z.object({
   isPaid: z.boolean(),
+  method: z.enum(["card", "wallet"]).catch("card"),
   address: z.object({ city: z.string() }),
   lines: z.array(z.object({ cents: z.int() })),
 });
 type OldInvoice = z.infer<typeof OldInvoice>;
 
-/** The new release has added a field at each level. */
+/** The new release has added a field at each level, and a method of payment that the old release reads as a card. */
 const Invoice = z.object({
   isPaid: z.boolean(),
+  method: z.enum(["card", "wallet", "voucher"]),
   currency: z.string().default("EUR"),
   address: z.object({ city: z.string(), country: z.string().optional() }),
   lines: z.array(z.object({ cents: z.int(), isGift: z.boolean().default(false) })),
@@ -28,6 +30,7 @@ export const Invoices = defineMap("shop-invoices", { schema: Invoice });
 /** What the website writes for each order. */
 export const newInvoice: Invoice = {
   isPaid: false,
+  method: "voucher",
   currency: "USD",
   address: { city: "Boston", country: "US" },
   lines: [{ cents: 900, isGift: true }],
@@ -40,7 +43,8 @@ export async function markPaid(
   { number }: Order,
   step: Step,
 ): Promise<void> {
-  const definition: typeof OldInvoices = release === "old" ? OldInvoices : Invoices;
+  // The code below is that of both releases, and uses only what the old one knows.
+  const definition = (release === "old" ? OldInvoices : Invoices) as typeof OldInvoices;
   const key = String(number);
   const pay = (invoice: OldInvoice): OldInvoice => ({ ...invoice, isPaid: true });
   const way = (["update", "transaction", "compareAndSet", "set"] as const)[number % 4];

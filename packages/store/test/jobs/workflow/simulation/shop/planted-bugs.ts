@@ -18,4 +18,9 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "an old release writes back only the fields that it knows",
     seed: 2,
   },
+  {
+    name: "fallback-written-back",
+    bug: "an old release writes back its fallback for a value that it does not know",
+    seed: 2,
+  },
 ];
