@@ -20,7 +20,7 @@ export type ErrorCode =
   | "OVERLOADED"
   /**
    * Something that was awaited did not happen in time, such as a change of a group's settings. It
-   * may still happen. Wait again, or allow more time.
+   * may still happen, unless `retryable` is true. Wait again, or allow more time.
    */
   | "TIMEOUT"
   /**
@@ -171,7 +171,7 @@ interface Details {
     | "moving";
   REJECTED: "across-spaces";
   OVERLOADED: "no-capacity";
-  TIMEOUT: "settings";
+  TIMEOUT: "settings" | "no-effect";
   INVALID_VALUE:
     | "schema"
     | "async-schema"
@@ -209,11 +209,18 @@ type DetailsByCode = Details & Record<Exclude<ErrorCode, keyof Details>, never>;
 /** The values that `detail` can have in an error with the given code. No value belongs to two codes. */
 export type ErrorDetail<Code extends ErrorCode = ErrorCode> = DetailsByCode[Code];
 
-/** The codes after which the same call may succeed later, and repeating it does no harm. */
-export const retryableCodes: ReadonlySet<ErrorCode> = new Set([
+/** The codes that say that a call had no effect, and may succeed later. */
+const retryableCodes: ReadonlySet<ErrorCode> = new Set([
   "UNAVAILABLE",
   "NO_QUORUM",
   "OVERLOADED",
-  "TIMEOUT",
   "CONFLICT",
 ]);
+
+/** Whether a call that has failed in this way may succeed later, and repeating it cannot apply it twice. */
+export function isRetryable(code: ErrorCode, detail: ErrorDetail | undefined): boolean {
+  PLANTED: if (globalThis.plantedBug === "timeouts-are-retryable" && code === "TIMEOUT")
+    return true;
+  // A timeout is also the reason of signals, such as that of a job, and so ends calls that are already under way.
+  return retryableCodes.has(code) || detail === "no-effect";
+}

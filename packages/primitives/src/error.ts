@@ -1,6 +1,6 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
-import { type ErrorCode, type ErrorDetail, retryableCodes } from "./error-codes.ts";
+import { type ErrorCode, type ErrorDetail, isRetryable } from "./error-codes.ts";
 
 const brand = Symbol.for("mosaik.error");
 
@@ -40,8 +40,9 @@ export class MosaikError<Code extends ErrorCode = ErrorCode> extends Error {
   /** A more specific reason within the code, such as `wrong-secret`. Most errors have no detail. */
   readonly detail: ErrorDetail<Code> | undefined;
   /**
-   * True if the same call may succeed later and is safe to repeat. That is the case for
-   * `UNAVAILABLE`, `NO_QUORUM`, `OVERLOADED`, `TIMEOUT` and `CONFLICT`.
+   * True if the same call may succeed later, and repeating it cannot apply it twice. That is the
+   * case for `UNAVAILABLE`, `NO_QUORUM`, `OVERLOADED` and `CONFLICT`, and for a `TIMEOUT` that had no
+   * effect, such as that of a lock or a transaction.
    */
   readonly retryable: boolean;
   /** Facts about the failure, by name. {@link ErrorCode} says which facts a code has. */
@@ -51,7 +52,7 @@ export class MosaikError<Code extends ErrorCode = ErrorCode> extends Error {
     super(message, init.cause === undefined ? {} : { cause: init.cause });
     this.code = code;
     this.detail = init.detail;
-    this.retryable = retryableCodes.has(code);
+    this.retryable = isRetryable(code, init.detail);
     this.data = init.data ?? {};
     Object.defineProperty(this, brand, { value: true });
   }

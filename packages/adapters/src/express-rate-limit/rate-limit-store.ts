@@ -4,7 +4,7 @@ import type { ClientRateLimitInfo, Options, Store } from "express-rate-limit";
 import { defaultNames } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
 import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
-import { createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
+import { type Access, createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
 import { type Count, type Counters, defineCounters } from "./counters.ts";
 
 /** Options of {@link RateLimitStore}. */
@@ -23,8 +23,8 @@ export interface RateLimitStoreOptions extends SpaceOptions {
    */
   readonly limit?: CacheLimitOptions | undefined;
   /**
-   * How long a call waits for the data nodes before it fails with `TIMEOUT`, in milliseconds. Set it together with
-   * `passOnStoreError`.
+   * How long a call waits for the data nodes before it fails, in milliseconds. A read fails with `TIMEOUT`, and a write
+   * with `UNKNOWN_OUTCOME`. Set it together with `passOnStoreError`.
    * Default: the ten seconds after which every request to the data nodes fails.
    */
   readonly timeoutMs?: number | undefined;
@@ -105,7 +105,9 @@ export class RateLimitStore implements Store {
   /** Counts a request, and returns the client's count with the end of its window. A key may have any length. */
   async increment(key: string): Promise<ClientRateLimitInfo> {
     return infoOf(
-      await this.#use((counters, wait) => counters.add(this.#keyOf(key), this.#window(), wait)),
+      await this.#use("write", (counters, wait) =>
+        counters.add(this.#keyOf(key), this.#window(), wait),
+      ),
     );
   }
 
@@ -114,7 +116,7 @@ export class RateLimitStore implements Store {
    * `skipFailedRequests`. A count never falls below 0.
    */
   async decrement(key: string): Promise<void> {
-    await this.#use((counters, wait) => counters.subtract(this.#keyOf(key), wait));
+    await this.#use("write", (counters, wait) => counters.subtract(this.#keyOf(key), wait));
   }
 
   /**
@@ -122,18 +124,20 @@ export class RateLimitStore implements Store {
    * window.
    */
   async get(key: string): Promise<ClientRateLimitInfo | undefined> {
-    const count = await this.#use((counters, wait) => counters.read(this.#keyOf(key), wait));
+    const count = await this.#use("read", (counters, wait) =>
+      counters.read(this.#keyOf(key), wait),
+    );
     return count && infoOf(count);
   }
 
   /** Forgets the requests of one client, on every process. */
   async resetKey(key: string): Promise<void> {
-    await this.#use((counters, wait) => counters.delete(this.#keyOf(key), wait));
+    await this.#use("write", (counters, wait) => counters.delete(this.#keyOf(key), wait));
   }
 
   /** Forgets the requests of all clients, for all limiters with this `name`. */
   async resetAll(): Promise<void> {
-    await this.#use((counters, wait) => counters.clear(wait));
+    await this.#use("write", (counters, wait) => counters.clear(wait));
   }
 
   /** It does not throw, because tests and hot reloads create the same limiter several times on one node. */
@@ -152,8 +156,11 @@ export class RateLimitStore implements Store {
       );
   }
 
-  #use<Result>(work: (counters: Counters, wait: WaitOptions) => Promise<Result>): Promise<Result> {
-    return this.#withinTime(async (wait) => work(await this.#open(), wait));
+  #use<Result>(
+    access: Access,
+    work: (counters: Counters, wait: WaitOptions) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#withinTime(access, async (wait) => work(await this.#open(), wait));
   }
 
   /** The window is part of the key, so that a counter never has the TTL of another limiter or of an earlier release. */

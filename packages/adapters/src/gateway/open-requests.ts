@@ -59,7 +59,9 @@ export class OpenRequests {
   /** Ends the streams, and refuses new ones. Other requests are still accepted. */
   endStreams(): void {
     this.#refusesStreams = true;
-    for (const controller of this.#open.streams.keys()) controller.abort(new HttpProblem("CLOSED"));
+    // A POST streams the output of a function, whose handler may have run. `CLOSED` would invite a second call.
+    for (const [controller, { method }] of this.#open.streams)
+      controller.abort(new HttpProblem(method === "POST" ? "UNKNOWN_OUTCOME" : "CLOSED"));
   }
 
   /** Refuses new requests and ends the streams. Resolves when the other requests have been answered. */

@@ -147,7 +147,11 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = {
     detail: "The gateway is shutting down. Try another one, or try again later.",
     retryable: true,
   },
-  TIMEOUT: { status: 504, detail: "The request was not finished in time.", retryable: true },
+  TIMEOUT: {
+    status: 504,
+    detail: "The request was not finished in time, and had no effect.",
+    retryable: true,
+  },
   UNKNOWN_OUTCOME: {
     status: 504,
     detail: "The request was not confirmed. It may or may not have been carried out.",
@@ -257,6 +261,8 @@ export function problemOf(error: unknown): HttpProblem {
       return new HttpProblem(error.code, { detail: error.message });
     case "REJECTED":
       return new HttpProblem(error.code, { members: { reason: error.data["reason"] } });
+    case "TIMEOUT":
+      return new HttpProblem(error.retryable ? "TIMEOUT" : "UNKNOWN_OUTCOME");
     default:
       return new HttpProblem(error.code);
   }

@@ -16,7 +16,7 @@ import * as v from "valibot";
 import { defaultNames, failureLogIntervalMs, staleKeysMax, staleWaitMsDefault } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
 import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
-import { createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
+import { type Access, createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
 import { type EntryKey, StaleKeys } from "./stale-keys.ts";
 
 /** Options of {@link KeyvStore}. */
@@ -32,8 +32,8 @@ export interface KeyvStoreOptions extends SpaceOptions {
    */
   readonly limit?: CacheLimitOptions | undefined;
   /**
-   * How long a call waits for the data nodes before it fails with `TIMEOUT`, in milliseconds. It does not apply to
-   * `clear()` and `iterator()`.
+   * How long a call waits for the data nodes before it fails, in milliseconds. A read fails with `TIMEOUT`, and a write
+   * with `UNKNOWN_OUTCOME`. It does not apply to `clear()` and `iterator()`.
    * Default: the ten seconds after which every request to the data nodes fails.
    */
   readonly timeoutMs?: number | undefined;
@@ -141,7 +141,7 @@ export class KeyvStore {
   async get(key: string): Promise<string | undefined> {
     const entryKey = this.#keyOf(key);
     const isStale = this.#isStale(entryKey);
-    const value = await this.#use((entries, wait) => entries.get(entryKey, wait));
+    const value = await this.#use("read", (entries, wait) => entries.get(entryKey, wait));
     return isStale ? undefined : textOf(value);
   }
 
@@ -149,7 +149,7 @@ export class KeyvStore {
   async getMany(keys: string[]): Promise<(string | undefined)[]> {
     const entryKeys = this.#keysOf(keys);
     const areStale = entryKeys.map((key) => this.#isStale(key));
-    const values = await this.#use((entries, wait) => entries.getMany(entryKeys, wait));
+    const values = await this.#use("read", (entries, wait) => entries.getMany(entryKeys, wait));
     return values.map((value, at) => (areStale[at] ? undefined : textOf(value)));
   }
 
@@ -157,7 +157,7 @@ export class KeyvStore {
   async has(key: string): Promise<boolean> {
     const entryKey = this.#keyOf(key);
     const isStale = this.#isStale(entryKey);
-    return (await this.#use((entries, wait) => entries.has(entryKey, wait))) && !isStale;
+    return (await this.#use("read", (entries, wait) => entries.has(entryKey, wait))) && !isStale;
   }
 
   /** Returns for each key whether it has a value. */
@@ -258,7 +258,7 @@ export class KeyvStore {
   ): Promise<Result> {
     const write = this.#stale.begin(keys);
     try {
-      const result = await this.#use(work);
+      const result = await this.#use("write", work);
       for (const key of keys) this.#stale.succeed(key, write);
       return result;
     } catch (error) {
@@ -279,8 +279,13 @@ export class KeyvStore {
     }
   }
 
-  #use<Result>(work: (entries: Entries, wait: WaitOptions) => Promise<Result>): Promise<Result> {
-    return this.#logFailure(() => this.#withinTime(async (wait) => work(await this.#open(), wait)));
+  #use<Result>(
+    access: Access,
+    work: (entries: Entries, wait: WaitOptions) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#logFailure(() =>
+      this.#withinTime(access, async (wait) => work(await this.#open(), wait)),
+    );
   }
 
   async #logFailure<Result>(work: () => Promise<Result>): Promise<Result> {

@@ -2,8 +2,14 @@ import { type Clock, MosaikError } from "@mosaik/primitives";
 import { abortable, checkInteger, Deadline } from "@mosaik/primitives/internal";
 import type { WaitOptions } from "@mosaik/store";
 
+/** What a call of a store does. A write that is late may still be applied, so it must not look retryable. */
+export type Access = "read" | "write";
+
 /** Runs one call of a store. The work passes `wait` to each of its reads and writes. */
-export type TimeLimit = <Result>(work: (wait: WaitOptions) => Promise<Result>) => Promise<Result>;
+export type TimeLimit = <Result>(
+  access: Access,
+  work: (wait: WaitOptions) => Promise<Result>,
+) => Promise<Result>;
 
 /**
  * The option `timeoutMs` of a store. An application that can do without its cache or its rate limit should not make each
@@ -17,15 +23,16 @@ export function createTimeLimit(
   name: string,
   timeoutMs: number | undefined,
 ): TimeLimit {
-  if (timeoutMs === undefined) return (work) => work({});
+  if (timeoutMs === undefined) return (_access, work) => work({});
   checkInteger("timeoutMs", timeoutMs, 1);
-  const reason = () =>
-    new MosaikError(
-      "TIMEOUT",
-      `the data nodes did not answer a request for "${name}" within the store's timeoutMs of ${timeoutMs}; a write may still be applied`,
-    );
-  return async (work) => {
-    using deadline = new Deadline(clock, timeoutMs, { reason });
+  const late = `the data nodes did not answer a request for "${name}" within the store's timeoutMs of ${timeoutMs}`;
+  const reasons = {
+    read: () => new MosaikError("TIMEOUT", late, { detail: "no-effect" }),
+    write: () =>
+      new MosaikError("UNKNOWN_OUTCOME", `${late}, so the write may or may not be applied`),
+  };
+  return async (access, work) => {
+    using deadline = new Deadline(clock, timeoutMs, { reason: reasons[access] });
     const { signal } = deadline;
     // The work may be waiting for the map to open. All calls share that, so it cannot take the signal of one of them.
     return await abortable(work({ signal }), signal);

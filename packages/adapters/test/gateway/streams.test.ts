@@ -101,3 +101,19 @@ test("close() ends the streams, refuses new requests, and finishes the open requ
   expect(node.now() - startMs).toBeGreaterThanOrEqual(5_000);
   expect((await finish(slow)).body).toBe("done");
 });
+
+test("a call whose streamed output close() cuts off is not retryable", async () => {
+  await using node = await createTestNode();
+  const Endless = defineFunction("endless", { output: itemsOf(z.int()) });
+  node.functions.serve(Endless, async function* (_, { signal }) {
+    yield 1;
+    await node.sleep(Number.POSITIVE_INFINITY, signal);
+  });
+  const { gateway, start } = connect(node, { functions: [Endless] });
+  const client = await follow(node, start("POST /functions/endless"));
+  await client.until(/data: 1/);
+
+  const closed = gateway.close();
+  expect(await client.until(/problem/)).toMatch(/"code":"UNKNOWN_OUTCOME".*"retryable":false/);
+  await node.advanceUntil(closed);
+});

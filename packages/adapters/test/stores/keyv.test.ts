@@ -203,7 +203,7 @@ it("without a quorum each library fails or misses as the guide says, and the sto
     "NO_QUORUM",
   ]);
   const hasty = new KeyvStore(node, { timeoutMs: 200 });
-  await expect(hasty.get("key")).rejects.toMatchObject({ code: "TIMEOUT" });
+  await expect(hasty.get("key")).rejects.toMatchObject({ code: "TIMEOUT", retryable: true });
 
   await restore();
   expect(await loud5.getMany(["key", "untouched"])).toEqual([undefined, "kept"]);
@@ -245,7 +245,7 @@ it("the deletion after a failed write spares the value of a later call that was 
   await Promise.all([hasty.set("key", "old"), patient.get("key")]);
   const restore = await loseQuorum(cluster);
   const [failing, later] = [hasty.set("key", "new"), patient.set("key", "newer")];
-  await expect(failing).rejects.toMatchObject({ code: "TIMEOUT" });
+  await expect(failing).rejects.toMatchObject({ code: "UNKNOWN_OUTCOME" });
   await restore();
   await later;
   await cluster.advance(2_000);

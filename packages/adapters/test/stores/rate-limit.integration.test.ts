@@ -72,7 +72,10 @@ it("with timeoutMs a request fails early without a quorum, and is not counted la
   await store.increment("ann");
   const restore = await loseQuorum(cluster);
   const startMs = cluster.now();
-  await expect(store.increment("ann")).rejects.toMatchObject({ code: "TIMEOUT" });
+  await expect(store.increment("ann")).rejects.toMatchObject({
+    code: "UNKNOWN_OUTCOME",
+    retryable: false,
+  });
   expect(cluster.now() - startMs).toBeLessThan(300);
   await restore();
   expect((await storeOf(node, 600_000).increment("ann")).totalHits).toBe(2);

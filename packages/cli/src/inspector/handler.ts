@@ -149,7 +149,9 @@ export class InspectorHandler {
       reason: () =>
         isChange
           ? new MosaikError("UNKNOWN_OUTCOME", "no answer in time: the change may have been made")
-          : new MosaikError("TIMEOUT", `no answer in ${callTimeoutMs / 1_000} s`),
+          : new MosaikError("TIMEOUT", `no answer in ${callTimeoutMs / 1_000} s`, {
+              detail: "no-effect",
+            }),
     });
     const { signal } = deadline;
     this.#calls += 1;

@@ -212,7 +212,7 @@ async function takeLock(
   } while (leftMs() > 0);
   const cause = isMoving ? ", because it is being moved to another space" : "";
   const message = `the lock "${name}" did not become free within ${waitMs} ms${cause}; try again later, or raise waitMs`;
-  throw new MosaikError("TIMEOUT", message, { data: { name, waitMs } });
+  throw new MosaikError("TIMEOUT", message, { detail: "no-effect", data: { name, waitMs } });
 }
 
 function heldLock(lease: Lease, token: number): Lock {
