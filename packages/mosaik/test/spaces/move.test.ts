@@ -98,7 +98,9 @@ describe("a move", () => {
         writes.push(orders.set("a", String(at)));
         await others.set("a", "not held up");
       }
-      expect(await orders.get("a")).toBe("0");
+      // Reads go on, except that those of this node wait for its writes to their key.
+      expect(await orders.get("b")).toBeUndefined();
+      expect(await (await (await cluster.addNode()).open(Orders)).get("a")).toBe("0");
       const ending =
         end === "finished" ? moveData(node.data.client, request) : cancelMove(node.data.client, to);
       for (let at = 21; at <= 60; at++) {

@@ -16,12 +16,14 @@ import {
   unitOf,
 } from "../engine/spaces/names.ts";
 import { findWhereabouts, moveNoticeOf, movingError } from "../engine/spaces/whereabouts.ts";
+import type { Key } from "../engine/table.ts";
 import type { ClientReport } from "./client-section.ts";
 import { servedSpaces } from "./data-nodes.ts";
 import { Gatherer, type ListOperation } from "./gatherer.ts";
 import type { Lease } from "./leases.ts";
 import { Places } from "./places.ts";
 import {
+  afterParts,
   ByteBudget,
   collectionsOf,
   encodeCheckedWrite,
@@ -31,6 +33,7 @@ import {
 } from "./requests.ts";
 import { SpaceClient, type SpaceRead } from "./space-client.ts";
 import type { ChangeListener, SubscribeOptions } from "./subscriptions.ts";
+import { type EarlierWrites, UnfinishedWrites } from "./unfinished-writes.ts";
 import { Usage } from "./usage.ts";
 import { logWarnings } from "./write-warnings.ts";
 
@@ -44,6 +47,17 @@ export interface Executor {
    */
   run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output>;
 }
+
+/** Options of a read or a write of a client. */
+export interface OrderOptions extends WaitOptions {
+  /**
+   * If true, a read does not wait for the earlier writes of this client, and later reads do not wait for a write. That
+   * is for the requests of transactions, for the reads that are a part of a write, and for readers that follow changes.
+   */
+  readonly isUnordered?: boolean | undefined;
+}
+
+const unordered: OrderOptions = { isUnordered: true };
 
 /** The check of a write whose collections seem to be in different spaces. */
 interface SpaceCheck {
@@ -77,6 +91,7 @@ export class KeyspaceClient implements Executor {
   readonly #spaceChecks = new Set<SpaceCheck>();
   /** Limits the writes that wait for those checks, which no space has counted yet. */
   readonly #waitingBytes = new ByteBudget();
+  readonly #unfinished = new UnfinishedWrites();
   #lastPosition = 0;
   #closing: Promise<void> | undefined;
 
@@ -165,7 +180,7 @@ export class KeyspaceClient implements Executor {
   }
 
   /** Carries out one call, as a linearizable read or as a write, and resolves with its output. */
-  run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output> {
+  run<Output>(call: Call<Output>, options?: OrderOptions): Promise<Output> {
     if (call.operation.access === "read")
       return this.read(call, options).then(({ output }) => output);
     return this.write([call], options).then(({ outputs }) => outputs[0] as Output); // of that call
@@ -189,6 +204,8 @@ export class KeyspaceClient implements Executor {
    * Carries out writes one after the other, and passes each output to `take`. The first error ends
    * the series, so no write is applied after a failed write. Later writes of this client to the same
    * space wait until the series has ended.
+   *
+   * @throws the error of the write that failed. After the first write, a retryable error becomes `UNKNOWN_OUTCOME`.
    */
   async runSeries<Output>(
     calls: readonly Call<Output>[],
@@ -199,19 +216,55 @@ export class KeyspaceClient implements Executor {
     const series = calls.length > 1 ? Symbol("series") : undefined;
     this.#gatherer.flush();
     const position = ++this.#lastPosition;
+    const writes = this.#unfinished.begin(calls);
+    const order = { series, position, isUnordered: true };
+    let done = 0;
     try {
       for (const call of calls) {
-        const { outputs } = await this.#write([call], options?.signal, { series, position });
+        const { outputs } = await this.#write([call], options?.signal, order);
+        done++;
         take(outputs[0] as Output); // the output of that call
       }
+    } catch (error) {
+      if (done === 0) throw error;
+      const name = calls[0]?.collection.name;
+      throw afterParts(
+        error,
+        `the first ${done} of ${calls.length} batches were written to "${name}"`,
+      );
     } finally {
+      this.#unfinished.end(writes);
       if (series !== undefined) for (const client of this.#clients.values()) client.resume(series);
     }
   }
 
   /**
+   * Carries out a plain write that takes several requests. Later reads of its keys wait for all of them, so its own
+   * reads must be unordered.
+   *
+   * @param keys - as in `keysOf` of an operation, or `undefined` if it can change any key.
+   */
+  async runSteps<Result>(
+    collection: CollectionRef,
+    keys: readonly Key[] | undefined,
+    steps: () => Promise<Result>,
+  ): Promise<Result> {
+    const writes = this.#unfinished.beginSteps(collection.name, keys);
+    try {
+      return await steps();
+    } finally {
+      this.#unfinished.end(writes);
+    }
+  }
+
+  /** The plain writes that a transaction must see if it begins now, or `undefined` if none is under way. */
+  earlierWrites(): EarlierWrites | undefined {
+    return this.#unfinished.soFar();
+  }
+
+  /**
    * Carries out a write once `check` has resolved, or rejects with the error of `check`. The write keeps its place
-   * meanwhile, so later writes of this client wait for the check, which must therefore only read.
+   * meanwhile, so later writes of this client wait for the check, which must therefore make only unordered reads.
    */
   async runAfterCheck<Output>(
     call: Call<Output>,
@@ -233,22 +286,25 @@ export class KeyspaceClient implements Executor {
   }
 
   /**
-   * Makes a linearizable read, or a read at the `point` of an earlier read.
+   * Makes a linearizable read, or a read at the `point` of an earlier read. It first waits for the earlier writes of
+   * this client to the keys that it reads.
    *
    * @throws the errors that the class describes, and `CONFLICT` if the data node can no longer read
    * at that point.
    */
   read<Output>(
     call: Call<Output>,
-    options?: WaitOptions & { readonly point?: ReadPoint | undefined },
+    options?: OrderOptions & { readonly point?: ReadPoint | undefined },
   ): Promise<SpaceRead<Output>> {
     const client = this.at(call.collection);
-    return client.read(call, options, (error) =>
+    const refused = (error: unknown) =>
       this.#retryAfterMove(client, error, options?.signal, () => {
         const next = this.at(call.collection);
         return [next, next.read(call, options)];
-      }),
-    );
+      });
+    if (options?.isUnordered) return client.read(call, options, refused);
+    this.#gatherer.flushFor(call.collection);
+    return client.read(call, options, refused, this.#unfinished.before(call));
   }
 
   /**
@@ -259,8 +315,8 @@ export class KeyspaceClient implements Executor {
    * @throws `INVALID_VALUE` if all calls only read; `TOO_LARGE` if together they exceed the budget of a request;
    * `REJECTED` if their collections are in different spaces.
    */
-  write(calls: readonly Call[], options?: WaitOptions): Promise<Written> {
-    return this.#write(calls, options?.signal);
+  write(calls: readonly Call[], options?: OrderOptions): Promise<Written> {
+    return this.#write(calls, options?.signal, options?.isUnordered ? unordered : undefined);
   }
 
   /**
@@ -347,7 +403,7 @@ export class KeyspaceClient implements Executor {
   async #write(
     calls: readonly Call[],
     signal: AbortSignal | undefined,
-    order?: Partial<Pick<RoutedWrite, "series" | "isHeld" | "position">>,
+    order?: Partial<Pick<RoutedWrite, "series" | "isHeld" | "position">> & OrderOptions,
   ): Promise<Written> {
     this.#gatherer.flush();
     signal?.throwIfAborted();
@@ -356,11 +412,16 @@ export class KeyspaceClient implements Executor {
       const { series, isHeld, position = ++this.#lastPosition } = order ?? {};
       this.#submit({ calls, bytes, signal, series, isHeld, position, answered, failed });
     });
-    const answer = await (signal === undefined ? outcome : abortable(outcome, signal));
-    const written = decodeWriteOutcome(answer, calls);
-    this.usage.wrote(calls);
-    logWarnings(this.context.log, calls, written.outputs);
-    return written;
+    const writes = order?.isUnordered ? [] : this.#unfinished.begin(calls);
+    try {
+      const answer = await (signal === undefined ? outcome : abortable(outcome, signal));
+      const written = decodeWriteOutcome(answer, calls);
+      this.usage.wrote(calls);
+      logWarnings(this.context.log, calls, written.outputs);
+      return written;
+    } finally {
+      this.#unfinished.end(writes);
+    }
   }
 
   #submit(write: RoutedWrite): void {

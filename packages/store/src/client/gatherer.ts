@@ -58,6 +58,11 @@ export class Gatherer {
     return (await outputs.promise)[at] as Output; // an output of this operation
   }
 
+  /** Sends the gathered write now if it is for this collection. */
+  flushFor({ name }: CollectionRef): void {
+    if (this.#gathering?.collection.name === name) this.flush();
+  }
+
   /** Sends the gathered write now. */
   flush(): void {
     if (this.#gathering === undefined) return;

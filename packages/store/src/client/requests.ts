@@ -1,4 +1,4 @@
-import { type Clock, MosaikError, type Random } from "@mosaik/primitives";
+import { type Clock, isMosaikError, MosaikError, type Random } from "@mosaik/primitives";
 import {
   bookkeepingBytes,
   pendingBytesMax,
@@ -126,6 +126,23 @@ function checkSize(
     `the ${what} of ${names || "the key space"} has ${bytes.byteLength} bytes, but at most ${bytesMax} are allowed; ` +
     "split it, or store large values elsewhere and keep a reference";
   throw new MosaikError("TOO_LARGE", message, { data: { bytes: bytes.byteLength, collections } });
+}
+
+/**
+ * The error of a call that has failed after some of its parts were written. Most errors promise that nothing has
+ * changed, so the message says what has. A retryable error also invites the caller to write those parts again, so it
+ * becomes `UNKNOWN_OUTCOME`.
+ */
+export function afterParts(
+  error: unknown,
+  what: string,
+  facts?: { readonly written: number },
+): unknown {
+  if (!isMosaikError(error)) return error;
+  const message = `${what}, and then: ${error.message}`;
+  const init = { cause: error, data: { ...error.data, ...facts } };
+  if (error.retryable) return new MosaikError("UNKNOWN_OUTCOME", message, init);
+  return new MosaikError(error.code, message, { ...init, detail: error.detail });
 }
 
 /** The error for a request to a closed client. */

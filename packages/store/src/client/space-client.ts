@@ -31,6 +31,7 @@ import { Leases } from "./leases.ts";
 import { localReaders } from "./local-readers.ts";
 import { ReadQueue } from "./read-queue.ts";
 import {
+  ByteBudget,
   closedError,
   encodeCheckedRead,
   encodeCheckedWrite,
@@ -104,6 +105,8 @@ export class SpaceClient {
   readonly #sessions: readonly WriteSession[];
   readonly #detour: Detour;
   readonly #reads: ReadQueue;
+  /** Limits the reads that wait for earlier writes, which `#reads` has not counted yet. */
+  readonly #heldReads = new ByteBudget();
   readonly #discovery: Discovery;
   #localReads = 0;
   readonly #subscriptions: Subscriptions;
@@ -263,17 +266,22 @@ export class SpaceClient {
    * Makes a linearizable read in this space, or a read at the `point` of an earlier read.
    *
    * @param refused - gets the error if the data node refuses the read, and decides the result.
+   * @param writes - the end of the writes that the read must see. It is not sent before that.
    */
   async read<Output>(
     call: Call<Output>,
     options?: WaitOptions & { readonly point?: ReadPoint | undefined },
     refused?: (error: unknown) => Promise<SpaceRead<Output>>,
+    writes?: Promise<unknown>,
   ): Promise<SpaceRead<Output>> {
     const signal = options?.signal;
     const calls = [call];
     this.#check(calls, signal);
     const bytes = encodeCheckedRead(call, options?.point);
-    const outcome = this.#readLocally(bytes) ?? (await this.#request(this.#reads, bytes, signal));
+    const deadlineMs = writes && (await this.#holdRead(bytes, writes, signal));
+    if (writes !== undefined) this.#check(calls, signal);
+    const outcome =
+      this.#readLocally(bytes) ?? (await this.#request(this.#reads, bytes, signal, deadlineMs));
     this.#check(calls, undefined);
     this.#host.usage.read();
     if (refused !== undefined && isRefusedOutcome(outcome)) return refused(decodeFailure(outcome));
@@ -389,6 +397,25 @@ export class SpaceClient {
     return written;
   }
 
+  /** Waits for the writes before a read, and returns the deadline of that read. */
+  async #holdRead(
+    bytes: Uint8Array,
+    writes: Promise<unknown>,
+    signal: AbortSignal | undefined,
+  ): Promise<number> {
+    const calledAtMs = this.#waitedMs;
+    this.#heldReads.take({ bytes });
+    try {
+      await (signal === undefined ? writes : abortable(writes, signal));
+    } finally {
+      this.#heldReads.give({ bytes });
+    }
+    // The time in which the data nodes were silent counts, or an outage would take twice as long to fail this read. It
+    // still gets a chance of its own, because a move holds up writes while reads are answered.
+    const silentSinceMs = Math.max(calledAtMs, this.#writes.answeredAtMs);
+    return Math.max(silentSinceMs + requestTimeoutMs, this.#waitedMs + 2 * pingIntervalMs);
+  }
+
   /** Returns the outcome of a read if this process is the data node in use, and can answer at once. */
   #readLocally(request: Uint8Array): Uint8Array | undefined {
     const local = localReaders.get(this.#discovery)?.get(this.space);
@@ -416,9 +443,10 @@ export class SpaceClient {
     queue: WriteSession | ReadQueue,
     bytes: Uint8Array,
     signal: AbortSignal | undefined,
+    deadlineMs?: number,
   ): Promise<Uint8Array> {
     const outcome = new Promise<Uint8Array>((answered, failed) =>
-      this.#enqueue(queue, { bytes, signal, answered, failed }),
+      this.#enqueue(queue, { bytes, signal, answered, failed }, undefined, deadlineMs),
     );
     return signal === undefined ? outcome : abortable(outcome, signal);
   }
@@ -428,13 +456,13 @@ export class SpaceClient {
     queue: WriteSession | ReadQueue,
     request: Omit<PendingRequest, "deadlineMs">,
     routed?: RoutedWrite,
+    deadlineMs: number = this.#waitedMs + requestTimeoutMs,
   ): void {
     const { bytes, signal, failed } = request;
     const answered = (answer: Uint8Array): void => {
       this.#sawVersion(versionOfOutcome(answer));
       request.answered(answer);
     };
-    const deadlineMs = this.#waitedMs + requestTimeoutMs;
     queue.add({ bytes, deadlineMs, signal, routed, answered, failed });
     this.#wake();
   }

@@ -91,6 +91,11 @@ export class WriteSession {
     return this.#waiting.length > 0 || this.#frames.length > 0 || this.#series !== undefined;
   }
 
+  /** When a write was last answered, in terms of {@link QueueHost.waitedMs}. */
+  get answeredAtMs(): number {
+    return this.#answeredAtMs;
+  }
+
   /** @throws `OVERLOADED` if too many bytes are pending. */
   add(write: PendingRequest): void {
     this.#budget.take(write);

@@ -27,6 +27,7 @@ const storedLayout = layout.optional(
 /** Reads the bounds of a collection. The output is `undefined` if no definition has created it yet. */
 export const getBounds: ReadOperation<null, StoredBounds | undefined> = defineRead({
   name: "bounds.get",
+  keysOf: () => [],
   // No single grant for a log includes another, and the grant for a consumer group does not even name the log.
   needs: (_input, { collection }) =>
     collection.kind === "event-log" ? [] : [needToOpen(collection)],
@@ -38,6 +39,7 @@ export const getBounds: ReadOperation<null, StoredBounds | undefined> = defineRe
 /** Stores those bounds of a definition that keep more, and returns the bounds from before. */
 export const raiseBounds: WriteOperation<Bounds, StoredBounds | undefined> = defineWrite({
   name: "bounds.raise",
+  keysOf: () => [],
   // A node that may only add could otherwise make a queue or a log fill the key space with the data of others.
   needs: (_input, { collection }) => [
     need(collection, collection.kind === "queue" ? "work" : "write"),

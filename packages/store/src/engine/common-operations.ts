@@ -25,6 +25,7 @@ import { endReservation, reserveKeys } from "./transaction/reservation-operation
 /** Reads one entry. */
 export const getEntry: ReadOperation<Key, Entry | undefined> = defineRead({
   name: "get",
+  keysOf: (key) => [key],
   needs: (key, { collection, kindOf }) => [
     needToRead(keyRange(key), collection, kindOf(collection)),
   ],
@@ -73,6 +74,7 @@ export function pageOf(all: Iterable<readonly [Key, Entry]>, limit: number): Pag
 /** Reads the first page of a range. */
 export const readPage: ReadOperation<PageRequest, Page> = defineRead({
   name: "page",
+  rangeOf: (range) => range,
   needs: (range, { collection, kindOf }) => [needToRead(range, collection, kindOf(collection))],
   input: pageRequestLayout,
   output: pageLayout,
@@ -91,6 +93,7 @@ export const countEntries: ReadOperation<null, number> = defineRead({
 /** Whether a collection is in the inventory. Like every operation, it fails if the name has another kind or codec. */
 export const exists: ReadOperation<null, boolean> = defineRead({
   name: "exists",
+  keysOf: () => [],
   needs: (_input, { collection }) => [needToOpen(collection)],
   input: noInput,
   output: layout.flag,
@@ -100,6 +103,7 @@ export const exists: ReadOperation<null, boolean> = defineRead({
 /** Adds a collection to the inventory, which fixes its kind and its codec, and stores its bounds. */
 export const createCollection: WriteOperation<null, void> = defineWrite({
   name: "create",
+  keysOf: () => [],
   needs: (_input, { collection }) => [
     collection.kind === "queue" ? need(collection, "add", "work") : need(collection, "add"),
   ],

@@ -20,6 +20,7 @@ export const putEntry: WriteOperation<
   void
 > = defineWrite({
   name: "put",
+  keysOf: ({ key }) => [key],
   needs: "write",
   input: layout.struct({
     key: keyLayout,
@@ -35,6 +36,7 @@ export const putEntry: WriteOperation<
 /** Removes an entry, and returns whether there was one. */
 export const deleteEntry: WriteOperation<Key, boolean> = defineWrite({
   name: "delete",
+  keysOf: (key) => [key],
   needs: "write",
   input: keyLayout,
   output: layout.flag,

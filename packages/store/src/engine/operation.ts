@@ -206,6 +206,14 @@ interface OperationBase<Input, Output> {
   /** The layout of the input. Its bounds are the only check of what an untrusted client has sent. */
   readonly input: Layout<Input>;
   readonly output: Layout<Output>;
+  /**
+   * The keys that a call reads or writes: those of entries, or the ids of jobs. A client's read waits for its earlier
+   * writes to the same keys. A call without keys neither waits nor makes a read wait, which suits the bookkeeping of a
+   * worker. Default: the call is about the whole collection.
+   */
+  keysOf?(input: Input): readonly Key[];
+  /** Takes the place of `keysOf` in a read of a range of keys. */
+  rangeOf?(input: Input): Range;
 }
 
 /** An operation that changes nothing. One data node runs it, and it does not pass through the log. */
@@ -253,8 +261,17 @@ export type AnyOperation = Operation<unknown, unknown>;
 export function defineRead<Input, Output>(
   declaration: NoInfer<Omit<ReadOperation<Input, Output>, "access">>,
 ): ReadOperation<Input, Output> {
-  const { name, needs, input, output, run } = declaration;
-  return { name, access: "read", needs, input, output, run };
+  const { name, needs, input, output, run, keysOf, rangeOf } = declaration;
+  return {
+    name,
+    access: "read",
+    needs,
+    input,
+    output,
+    run,
+    ...(keysOf && { keysOf }),
+    ...(rangeOf && { rangeOf }),
+  };
 }
 
 /** Declares a write. Its allowance is `quota` by default. */
@@ -264,7 +281,7 @@ export function defineWrite<Input, Output>(
   },
 ): WriteOperation<Input, Output> {
   const { name, needs, input, output, run, allowance = "quota" } = declaration;
-  const { countAdded, incrementedKey, warning } = declaration;
+  const { keysOf, countAdded, incrementedKey, warning } = declaration;
   return {
     name,
     access: "write",
@@ -273,6 +290,7 @@ export function defineWrite<Input, Output>(
     output,
     run,
     allowance,
+    ...(keysOf && { keysOf }),
     ...(countAdded && { countAdded }),
     ...(incrementedKey && { incrementedKey }),
     ...(warning && { warning }),

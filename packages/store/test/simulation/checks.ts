@@ -27,7 +27,8 @@ const busySecondsMax = 4;
  *
  * A write has its place in the log. A read may take any place whose state it matches. Each operation, in the order of the
  * calls, gets the earliest place that is not before the place of anything that had returned by then; an earlier place
- * never harms a later operation, so if this fails, every assignment does.
+ * never harms a later operation, so if this fails, every assignment does. A read also comes after the writes to its
+ * key that its process has not awaited.
  */
 export function* checkOrder(journal: Journal, steps: readonly Step[]): Generator<string> {
   const operations = [...journal.operations.values()].sort((a, b) => a.calledAt - b.calledAt);
@@ -38,7 +39,11 @@ export function* checkOrder(journal: Journal, steps: readonly Step[]): Generator
     // While data nodes change over to a restored state, some still serve the old one.
     const isInRestore = overlaps(journal.restores, calledAt, returnedAt);
     const before = isInRestore ? [] : placed.filter((other) => other.returnedAt < calledAt);
-    const earliest = Math.max(0, ...before.map(({ place }) => place));
+    const ownPlaces = (isInRestore ? [] : (operation.follows ?? [])).flatMap((id) => {
+      const write = journal.operations.get(id);
+      return write?.outcome === "ok" ? placesOfWrite(steps, write.writes) : [];
+    });
+    const earliest = Math.max(0, ...before.map(({ place }) => place), ...ownPlaces);
     const matching = Object.keys(writes).length === 0 ? [] : placesOfWrite(steps, writes);
     // The counter reaches the same numbers again after a restore.
     const isOwn = (place: number): boolean =>

@@ -35,6 +35,18 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 1,
   },
   {
+    name: "read-overtakes-write",
+    bug: "a read does not wait for the earlier writes of its node to its key",
+    needs: seedsWith(["registers"]),
+    seed: 2,
+  },
+  {
+    name: "timeouts-are-retryable",
+    bug: "every timeout is retryable, even if it ends a write that is under way",
+    needs: seedsWith(["registers"]),
+    seed: 3,
+  },
+  {
     name: "revoked-at-once",
     bug: "a lease that an operator ends without force passes on before its holder has been told",
     needs: (plan, conditions) => plan.endsLeases && seedsWith(["elect"])(plan, conditions),

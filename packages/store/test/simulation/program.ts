@@ -4,6 +4,7 @@ import {
   defineMap,
   defineQueue,
   isMosaikError,
+  MosaikError,
   type Node,
   type Queue,
   type SharedMap,
@@ -78,11 +79,15 @@ export interface Setting {
   now(): number;
   /** The mean pause between two operations of a role, in milliseconds. */
   readonly pauseMs: number;
+  /** Whether it gives up some writes. A soak test does not, because each unknown outcome slows Porcupine down. */
+  readonly abortsWrites?: boolean;
   report(event: Event): void;
 }
 
-/** The errors after which nothing was written. */
-const refusals = ["UNAVAILABLE", "NO_QUORUM", "CONFLICT", "TIMEOUT", "LEASE_LOST", "CLOSED"];
+/** Whether an error promises that nothing was written. */
+function isRefusal(error: unknown): boolean {
+  return isMosaikError(error) && (error.retryable || ["LEASE_LOST", "CLOSED"].includes(error.code));
+}
 
 /** What an operation knows so far. The code of the operation fills it in. */
 type Draft = { -readonly [Field in keyof Operation]: Operation[Field] };
@@ -167,7 +172,7 @@ export class Program {
       await this.#pause(2 * this.#setting.pauseMs);
       if (until.aborted) return;
       await step().catch((error: unknown) => {
-        if (!isMosaikError(error) || !refusals.includes(error.code)) this.#unexpected(error);
+        if (!isRefusal(error)) this.#unexpected(error);
       });
     }
   }
@@ -190,16 +195,63 @@ export class Program {
     if (this.#chance(0.5)) {
       // Writes that are not awaited one by one share frames, and are in flight together.
       const values = [value, ...(this.#chance(0.3) ? [this.#tag(), this.#tag()] : [])];
-      await Promise.all(
-        values.map((one) => this.#record("set", { [name]: one }, () => book.set(key, one))),
+      // The value of a write is also its id.
+      const writes = values.map((one) =>
+        this.#record("set", { [name]: one }, () => book.set(key, one), one),
       );
+      await Promise.all([...writes, this.#chance(0.5) && this.#readOwnWrites(book, key, values)]);
       return;
     }
+    if (this.#setting.abortsWrites && this.#chance(0.15)) return this.#setInHaste(book, key, value);
     await this.#record("compareAndSet", { [name]: value }, async (draft) => {
       const expected = { [name]: seen ?? null };
       if (await book.compareAndSet(key, seen, value)) draft.reads = expected;
       else Object.assign(draft, { excluded: expected, outcome: "failed" });
     });
+  }
+
+  /** Reads a register whose writes are still under way. */
+  #readOwnWrites(
+    book: SharedMap<string, string | number>,
+    key: string,
+    follows: readonly string[],
+  ): Promise<void> {
+    const ways = [
+      () => book.get(key),
+      async () => (await book.getMany(["counter", key]))[1],
+      async () => (await collect(book.values({ prefix: key })))[0],
+      () =>
+        this.#node.transaction(async (tx) => {
+          // The first read chooses the version, before the transaction knows that it will read the register.
+          await tx.open(Book).get("counter");
+          return tx.open(Book).get(key);
+        }),
+    ];
+    const read = ways[this.#upTo(ways.length - 1)];
+    return this.#record("get", {}, async (draft) => {
+      draft.follows = follows;
+      draft.reads = { [`book/${key}`]: (await read?.()) ?? null };
+    });
+  }
+
+  /** Gives up a write that may be under way, and believes the error if it says that the write can be repeated. */
+  async #setInHaste(
+    book: SharedMap<string, string | number>,
+    key: string,
+    value: string,
+  ): Promise<void> {
+    const [id, haste] = [this.#tag(), new AbortController()];
+    const draft = this.#draft("set", this.#setting.now(), { [`book/${key}`]: value });
+    const reason = new MosaikError("TIMEOUT", "the program has run out of time");
+    this.#setting.clock.after(1 + this.#upTo(10), () => haste.abort(reason));
+    this.#begin(id, draft);
+    try {
+      await book.set(key, value, { signal: haste.signal });
+      this.#finish(id, draft, "ok");
+    } catch (error) {
+      if (error === reason) this.#finish(id, draft, reason.retryable ? "failed" : "unknown");
+      else this.#finish(id, draft, this.#outcomeOf(error), error);
+    }
   }
 
   async #counter(): Promise<void> {
@@ -543,8 +595,8 @@ export class Program {
     name: string,
     writes: Values,
     run: (draft: Draft) => Promise<unknown>,
+    id: string = this.#tag(),
   ): Promise<void> {
-    const id = this.#tag();
     const draft = this.#draft(name, this.#setting.now(), writes);
     const running = run(draft);
     this.#begin(id, draft);
@@ -581,8 +633,7 @@ export class Program {
   }
 
   #outcomeOf(error: unknown): Operation["outcome"] {
-    if (error instanceof ChangedMyMind || (isMosaikError(error) && refusals.includes(error.code)))
-      return "failed";
+    if (error instanceof ChangedMyMind || isRefusal(error)) return "failed";
     if (!isMosaikError(error, "UNKNOWN_OUTCOME")) this.#unexpected(error);
     return "unknown";
   }

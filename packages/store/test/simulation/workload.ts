@@ -192,6 +192,7 @@ class DataRun implements WorkloadRun {
         clock,
         random: dice,
         pauseMs: 500,
+        abortsWrites: true,
         now: () => sim.now,
         report: (event) => {
           if (!process.isAlive) return; // the promises of a dead process still settle

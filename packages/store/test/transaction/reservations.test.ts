@@ -131,6 +131,7 @@ describe("a transaction that keeps losing", () => {
       await cluster.dataNodes();
       const [holder, writer] = [await cluster.client(), await cluster.client()];
       const views = await writer.open(Views);
+      const reader = await (await cluster.client()).open(Views);
       await holdHome(holder);
       cluster.kill(holder);
       await cluster.within(50, views.increment("other"));
@@ -138,7 +139,7 @@ describe("a transaction that keeps losing", () => {
       const writes = ["home", "other"].map((key) =>
         views.increment(key).then(() => order.push(key)),
       );
-      expect(await cluster.within(50, views.get("home"))).toBe(3);
+      expect(await cluster.within(50, reader.get("home"))).toBe(3);
       await cluster.within(100, writer.lock("door"));
       expect(order).toEqual([]);
       await cluster.within(reservationMs, Promise.all(writes));

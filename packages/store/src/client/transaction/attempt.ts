@@ -7,6 +7,7 @@ import type { Key } from "../../engine/table.ts";
 import { spanOf } from "../../engine/transaction/range-set.ts";
 import type { KeyspaceClient, WaitOptions } from "../client.ts";
 import type { TransactionExecutor } from "../definition.ts";
+import type { EarlierWrites, MissedWrites } from "../unfinished-writes.ts";
 import { DraftContext } from "./draft-context.ts";
 import { AccessLog, DraftTable } from "./draft-table.ts";
 import { type Need, Snapshot } from "./snapshot.ts";
@@ -50,6 +51,8 @@ export class Attempt implements TransactionExecutor {
   readonly #dueErrors: unknown[] = [];
   /** The collections and keys of the calls of the ordinary `increment`. */
   readonly #increments: { readonly name: string; readonly key: Key }[] = [];
+  readonly #earlier: EarlierWrites | undefined;
+  #missed: MissedWrites | undefined;
   #accessLog = new AccessLog();
   #pending: PendingCall[] = [];
   #working: Promise<void> | undefined;
@@ -58,8 +61,12 @@ export class Attempt implements TransactionExecutor {
   #lateErrors: unknown[] | undefined;
   #hasEnded = false;
 
-  /** @param signal - stops further fetches. */
-  constructor(client: KeyspaceClient, signal: AbortSignal) {
+  /**
+   * @param signal - stops further fetches.
+   * @param earlier - the plain writes that its reads must see.
+   */
+  constructor(client: KeyspaceClient, signal: AbortSignal, earlier?: EarlierWrites) {
+    this.#earlier = earlier;
     this.#client = client;
     this.#snapshot = new Snapshot(client, signal);
     this.#context = new DraftContext(client.context.peer, this.#snapshot, (ref) =>
@@ -315,6 +322,11 @@ export class Attempt implements TransactionExecutor {
       }
     }
     accessLog.rollback();
+    if (this.#earlier !== undefined) {
+      const reads = [...wanted.values()].flatMap(({ calls }) => [...calls].map(({ call }) => call));
+      await this.#awaitWrites(this.#earlier, reads);
+      if (this.#conflict !== undefined) return;
+    }
     // The first read chooses the version, and the other collections have to wait for it.
     const tables = [...wanted].slice(0, this.#snapshot.version === undefined ? 1 : undefined);
     await Promise.all(
@@ -327,6 +339,24 @@ export class Attempt implements TransactionExecutor {
         }
       }),
     );
+  }
+
+  /**
+   * Makes sure that some calls will see the plain writes from before the transaction. The first fetch waits for those
+   * that concern its keys. A later fetch cannot change the version, so the attempt has to be repeated instead.
+   */
+  async #awaitWrites(earlier: EarlierWrites, calls: readonly Call[]): Promise<void> {
+    if (this.#snapshot.version === undefined) {
+      await Promise.all(calls.map((call) => earlier.before(call)));
+      this.#missed = earlier.missedFromNow();
+      return;
+    }
+    const missed = calls.flatMap((call) => this.#missed?.(call) ?? []);
+    if (missed.length === 0) return;
+    await Promise.all(missed);
+    const message =
+      "an earlier write of this node was still under way when the transaction began to read";
+    this.#conflict ??= new MosaikError("CONFLICT", message);
   }
 
   #evaluate(call: Call, accessLog: AccessLog): Result<unknown, unknown> {

@@ -85,7 +85,7 @@ export class Snapshot {
     const { collection } = request;
     const locating = this.#client.together([collection]);
     if (locating !== undefined) await locating;
-    const { output, point, space } = await this.#client.read(request);
+    const { output, point, space } = await this.#client.read(request, { isUnordered: true });
     this.#point = point;
     this.#origin = { collection, space };
     return output;
@@ -94,7 +94,8 @@ export class Snapshot {
   async #readAgain<Output>(request: Call<Output>, origin: Origin): Promise<Output> {
     const locating = this.#client.together([origin.collection, request.collection]);
     if (locating !== undefined) await locating;
-    const { output, space } = await this.#client.read(request, { point: this.#point });
+    const options = { point: this.#point, isUnordered: true };
+    const { output, space } = await this.#client.read(request, options);
     // A version means nothing in another space.
     if (space === origin.space) return output;
     throw new MosaikError(

@@ -102,7 +102,7 @@ export interface Transact extends Service {
   /**
    * Runs a serializable transaction over any collections and queues. It resolves with the
    * callback's result once the writes are committed. All reads in the callback see one version of
-   * the data.
+   * the data, which has the plain writes that this node made before the call, awaited or not.
    *
    * **The callback runs again if something that it has read changes before the commit**, so it
    * should have no side effects. Only handles from `tx.open` belong to the transaction. A handle
@@ -201,6 +201,7 @@ async function runAttempts<Value>(
   let wanted: CollectionKeys[] = [];
   let home = client.inSpace();
   let pauseMs = 0;
+  const earlier = client.earlierWrites();
   for (;;) {
     using reservation =
       wanted.length > 0 ? await home.reserver.reserve(wanted, deadline.signal) : undefined;
@@ -209,7 +210,7 @@ async function runAttempts<Value>(
     checkCanGoOn();
     span?.set("mosaik.transaction.attempts", conflicts.count + 1);
     const startedMs = clock.monotonic();
-    const attempt = new Attempt(client, deadline.signal);
+    const attempt = new Attempt(client, deadline.signal, earlier);
     const result = await runCallback(client, attempt, callback, deadline.signal);
     const isShort = clock.monotonic() - startedMs < reservationMs;
     // After a conflict the outcome of the callback means nothing: it may have caught the error, or wrapped it.
@@ -336,7 +337,7 @@ async function commit(
   const writes = attempt.writes();
   if (writes.length === 0 && fences.every(({ operation }) => operation.access === "read")) {
     // All reads were made at one version, which is the place of this transaction in the order of all writes.
-    await Promise.all(fences.map((fence) => client.read(fence, { signal })));
+    await Promise.all(fences.map((fence) => client.read(fence, { signal, isUnordered: true })));
     reportTies(client, attempt, fences);
     return;
   }
@@ -346,7 +347,7 @@ async function commit(
     reservation !== undefined && calls.some(({ operation }) => operation === checkReads);
   if (!isReserved) reservation?.[Symbol.dispose]();
   try {
-    const write = () => client.write(calls, { signal });
+    const write = () => client.write(calls, { signal, isUnordered: true });
     const waitForMove = (error: unknown) => (moveNoticeOf(error) ? write() : Promise.reject(error));
     const { outputs } = await (isReserved
       ? reservation.commit(calls, signal).catch(waitForMove)
@@ -376,13 +377,14 @@ function reportTies(client: KeyspaceClient, attempt: Attempt, fences: readonly C
   if (reported.size >= placesMax) reported.clear();
   reportedTies.set(client, reported.add(key));
   const ties = collections.map((one) => call(one, tieCollection, null));
-  client.write([...fences, ...ties]).catch(() => {}); // A node that may only read cannot report anything.
+  // A node that may only read cannot report anything.
+  client.write([...fences, ...ties], { isUnordered: true }).catch(() => {});
 }
 
 function timedOut(timeoutMs: number, { count, last, hasIncremented }: Conflicts) {
   if (last === undefined) {
     const message = `the transaction did not finish within ${timeoutMs} ms, and nothing was written; raise timeoutMs`;
-    return new MosaikError("TIMEOUT", message);
+    return new MosaikError("TIMEOUT", message, { detail: "no-effect" });
   }
   const remedy = hasIncremented
     ? "increment() reads its key, so call incrementAtCommit() if you do not need the result"

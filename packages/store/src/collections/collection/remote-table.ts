@@ -1,6 +1,6 @@
-import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { inBatches } from "@mosaik/primitives/internal";
-import type { Executor, WaitOptions } from "../../client/client.ts";
+import { type Executor, KeyspaceClient, type WaitOptions } from "../../client/client.ts";
+import { afterParts } from "../../client/requests.ts";
 import { pageBytesMax, pageEntriesMax } from "../../config.ts";
 import { type Page, type PageRequest, readPage } from "../../engine/common-operations.ts";
 import {
@@ -78,29 +78,32 @@ export class RemoteTable {
   /**
    * Writes many items in atomic parts, one part after the other, and returns the sum of what `write` returns.
    *
+   * @param keyOf - the key that an item changes. Default: it can change any key.
    * @throws the error of the part that failed, with the number of items before that part in `data.written`.
    */
   async writeInParts<Item>(
     items: readonly Item[],
     bytesOf: (item: Item) => number,
     write: (part: readonly Item[]) => Promise<number>,
+    keyOf?: (item: Item) => Key,
   ): Promise<number> {
-    let sum = 0;
-    let written = 0;
     const limits = { itemsMax: pageEntriesMax, bytesMax: pageBytesMax, bytesOf };
-    for (const part of inBatches(items, limits)) {
-      try {
-        sum += await write(part);
-      } catch (error) {
-        throw afterParts(
-          error,
-          written,
-          `the first ${written} of ${items.length} items were written to "${this.collection.name}"`,
-        );
+    const parts = [...inBatches(items, limits)];
+    const writeAll = async (): Promise<number> => {
+      let sum = 0;
+      let written = 0;
+      for (const part of parts) {
+        try {
+          sum += await write(part);
+        } catch (error) {
+          const what = `the first ${written} of ${items.length} items were written to "${this.collection.name}"`;
+          throw written === 0 ? error : afterParts(error, what, { written });
+        }
+        written += part.length;
       }
-      written += part.length;
-    }
-    return sum;
+      return sum;
+    };
+    return parts.length > 1 ? this.inSteps(keyOf && items.map(keyOf), writeAll) : writeAll();
   }
 
   /**
@@ -108,30 +111,35 @@ export class RemoteTable {
    *
    * @throws the error of the step that failed, with the number of entries removed before it in `data.written`.
    */
-  async removeInSteps(step: () => Promise<number>): Promise<number> {
-    for (let total = 0; ; ) {
-      const removed = await step().catch((error: unknown) => {
-        throw afterParts(
-          error,
-          total,
-          `${total} entries were removed from "${this.collection.name}"`,
-        );
-      });
-      total += removed;
-      if (removed < pageEntriesMax) return total;
-    }
+  removeInSteps(step: () => Promise<number>): Promise<number> {
+    return this.inSteps(undefined, async () => {
+      for (let written = 0; ; ) {
+        const removed = await step().catch((error: unknown) => {
+          const what = `${written} entries were removed from "${this.collection.name}"`;
+          throw written === 0 ? error : afterParts(error, what, { written });
+        });
+        written += removed;
+        if (removed < pageEntriesMax) return written;
+      }
+    });
   }
-}
 
-/** Most errors promise that nothing has changed, which is not true of a call whose earlier parts were written. */
-function afterParts(error: unknown, written: number, what: string): unknown {
-  if (written === 0 || !isMosaikError(error)) return error;
-  const { code, detail, message, data } = error;
-  return new MosaikError(code, `${what}, and then: ${message}`, {
-    detail,
-    cause: error,
-    data: { ...data, written },
-  });
+  /** Carries out a write that may take several requests. See `KeyspaceClient.runSteps`. */
+  inSteps<Result>(keys: readonly Key[] | undefined, steps: () => Promise<Result>): Promise<Result> {
+    const executor = this.#executor;
+    if (!(executor instanceof KeyspaceClient)) return steps();
+    return executor.runSteps(this.collection, keys, steps);
+  }
+
+  /** Makes a read that is one of such steps. It must follow a write, which proves that all earlier writes have ended. */
+  readInSteps<Input, Output>(
+    operation: Operation<Input, Output>,
+    input: NoInfer<Input>,
+    options: WaitOptions | undefined,
+  ): Promise<Output> {
+    const unordered = { signal: options?.signal, isUnordered: true };
+    return this.#executor.run(call(this.collection, operation, input), unordered);
+  }
 }
 
 /** What a key counts towards the size of a request. It is a generous bound, on which the documented batch sizes rest. */

@@ -97,9 +97,11 @@ export class RemoteValues<Value> {
     const swap = (expected: Comparison | null, next: Uint8Array | null): Promise<boolean> =>
       this.#table.run(swapEntry, { key: slot.encoded, expected, next, lifetime }, options);
     if (expectedValue === undefined) return swap(null, next);
-    const read = () => this.#table.run(getValue, slot.encoded, options);
+    const read = () => this.#table.readInSteps(getValue, slot.encoded, options);
     const change = { key: slot.key, expected: expectedValue, next };
-    return swapIfEqual<typeof next>(this.#values, change, swap, read);
+    return this.#table.inSteps([slot.encoded], () =>
+      swapIfEqual<typeof next>(this.#values, change, swap, read),
+    );
   }
 
   async increment(slot: Slot, by: number, options: IncrementOptions = {}): Promise<number> {
@@ -215,7 +217,9 @@ export async function swapIfEqual<Next extends Uint8Array | null>(
     bytes.byteLength > comparedBytesMax ? { sha256: sha256(bytes) } : bytes;
   let next: Next | Uint8Array = change.next;
   for (let bytes = expected.bytes; ; ) {
-    if (bytes !== undefined && (await swap(comparisonOf(bytes), next))) return true;
+    // Without bytes the swap cannot match, but it keeps the read behind the earlier writes of this node.
+    const comparison = bytes === undefined ? { sha256: new Uint8Array() } : comparisonOf(bytes);
+    if (await swap(comparison, next)) return true;
     bytes = await read();
     if (bytes === undefined || !expected.matches(bytes)) return false;
     if (change.next !== null) next = values.keepUnknownFields(bytes, change.next, change.key);

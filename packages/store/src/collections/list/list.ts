@@ -95,7 +95,8 @@ export function defineList<Value, Input = Value>(
   return {
     ...collection,
     createHandle: (client) => new SharedList(client, partsOf(client)),
-    createTransactionHandle: (transaction, client) => new ListHandle(transaction, partsOf(client)),
+    createTransactionHandle: (transaction, client) =>
+      new ListHandle(transaction, partsOf(client, transaction)),
   };
 }
 
@@ -298,12 +299,14 @@ export class ListHandle<Value = unknown, Input = Value> {
     checkOptions("compareAndSet()", options, ttlOptions);
     const lifetime = lifetimeOf(this.name, options, "keep");
     const input = { index: this.#index(index), lifetime };
-    return swapIfEqual(
-      this.#values,
-      { expected, next: this.#encode(next) },
-      (bytes, value) =>
-        this.#table.run(changeListItem, { ...input, expected: bytes, value }, options),
-      async () => (await this.#table.run(readListItem, index, options))?.value,
+    return this.#table.inSteps(undefined, () =>
+      swapIfEqual(
+        this.#values,
+        { expected, next: this.#encode(next) },
+        (bytes, value) =>
+          this.#table.run(changeListItem, { ...input, expected: bytes, value }, options),
+        async () => (await this.#table.readInSteps(readListItem, index, options))?.value,
+      ),
     );
   }
 

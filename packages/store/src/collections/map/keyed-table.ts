@@ -29,7 +29,12 @@ export class KeyedTable extends RemoteTable {
 
   deleteMany(keys: readonly Key[], options: WaitOptions | undefined): Promise<number> {
     checkOptions("deleteMany()", options, waitOptions);
-    return this.writeInParts(keys, keyBytes, (part) => this.run(deleteEntries, part, options));
+    return this.writeInParts(
+      keys,
+      keyBytes,
+      (part) => this.run(deleteEntries, part, options),
+      (key) => key,
+    );
   }
 
   clear(options: WaitOptions | undefined): Promise<void> {

@@ -144,7 +144,7 @@ export function mapDefinition<K extends CollectionKey = string, Value = unknown,
     schemas: { value: schema, key: options.key },
     createHandle: (client) => new SharedMap(client, partsOf(client)),
     createTransactionHandle: (transaction, client) =>
-      new TransactionMap(transaction, partsOf(client)),
+      new TransactionMap(transaction, partsOf(client, transaction)),
   };
 }
 
@@ -152,7 +152,8 @@ export function mapDefinition<K extends CollectionKey = string, Value = unknown,
  * The read and write methods of a map. `node.open` returns a {@link SharedMap}, which adds `watch()`
  * and `replica()`. `tx.open` returns a {@link TransactionMap}, which adds `incrementAtCommit()`.
  *
- * Reads are linearizable: they see every write that was acknowledged earlier, on any node. A write
+ * Reads are linearizable: they see every write that was acknowledged earlier, on any node. They also
+ * see the writes that this node has not awaited, except for `update` and transactions. A write
  * resolves once a majority of the data nodes has stored it. In a transaction, writes take effect at
  * the commit instead.
  *
@@ -259,9 +260,10 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * a new `ttlMs`.
    *
    * To change a part of a value, use `update`. A stored value may have fields that another release
-   * has added, and that this schema strips. A transaction that has read the key keeps them. Any
-   * other `set` replaces the value unseen, until this node has read a value with such fields from
-   * this map. From then on, it reads the stored value first, and refuses to erase them.
+   * has written, and that this schema strips or replaces with a fallback. A transaction that has
+   * read the key keeps them. Any other `set` replaces the value unseen, until this node has read a
+   * value with such fields from this map. From then on, it reads the stored value first, and
+   * refuses to erase them.
    *
    * @throws `REJECTED` if the write would erase unknown fields. `data.reason` is `unknown-fields`,
    * and `data.fields` names them.
@@ -279,8 +281,8 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
 
   /**
    * Atomically replaces a value by what `change` makes of it, and resolves with the new value. The
-   * entry keeps its TTL unless you pass `ttlMs`, and it keeps the fields that another release has
-   * added and this schema strips.
+   * entry keeps its TTL unless you pass `ttlMs`. A field that `change` leaves alone keeps its
+   * stored value, even if this schema strips it or reads it as a fallback.
    *
    * The call is a transaction, so `change` runs again if another write comes between, and should
    * have no side effects. The updates that one node makes to a key run in the order of the calls.
@@ -422,6 +424,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
         await this.#table.overwrite(setEntries, { entries: part, lifetime }, options);
         return part.length;
       },
+      ([key]) => key,
     );
   }
 

@@ -40,6 +40,7 @@ export function expiryOf(lifetime: Lifetime, before: Entry | undefined, now: num
 /** Whether there is an entry, without sending its value. */
 export const hasEntry: ReadOperation<Key, boolean> = defineRead({
   name: "has",
+  keysOf: (key) => [key],
   needs: "read",
   input: keyLayout,
   output: layout.flag,
@@ -49,6 +50,7 @@ export const hasEntry: ReadOperation<Key, boolean> = defineRead({
 /** Reads the value of an entry, without its version and its expiry. */
 export const getValue: ReadOperation<Key, Uint8Array | undefined> = defineRead({
   name: "value",
+  keysOf: (key) => [key],
   needs: "read",
   input: keyLayout,
   output: layout.optional(layout.bytes()),
@@ -58,6 +60,7 @@ export const getValue: ReadOperation<Key, Uint8Array | undefined> = defineRead({
 /** Reads the values of the first keys, as many as fit into a page. `null` stands for a missing entry. */
 export const getValues: ReadOperation<readonly Key[], readonly (Uint8Array | null)[]> = defineRead({
   name: "getMany",
+  keysOf: (keys) => keys,
   needs: "read",
   input: keysLayout,
   output: layout.list(layout.nullable(layout.bytes())),
@@ -77,6 +80,7 @@ export const getValues: ReadOperation<readonly Key[], readonly (Uint8Array | nul
 /** The milliseconds that an entry has left, `null` if it never expires, or `undefined` if there is none. */
 export const getTtl: ReadOperation<Key, number | null | undefined> = defineRead({
   name: "ttl",
+  keysOf: (key) => [key],
   needs: "read",
   input: keyLayout,
   output: layout.optional(layout.nullable(layout.float)),
@@ -101,6 +105,7 @@ const insertionLayout = layout.struct({
 /** Stores entries. */
 export const setEntries: WriteOperation<Insertion, void> = defineWrite({
   name: "set",
+  keysOf: ({ entries }) => entries.map(([key]) => key),
   needs: "write",
   input: insertionLayout,
   output: layout.nothing,
@@ -116,6 +121,7 @@ export const setEntries: WriteOperation<Insertion, void> = defineWrite({
 /** Stores the entries whose keys are free, and returns their number. */
 export const addEntries: WriteOperation<Insertion, number> = defineWrite({
   name: "add",
+  keysOf: ({ entries }) => entries.map(([key]) => key),
   needs: "write",
   input: insertionLayout,
   output: layout.uint(),
@@ -133,6 +139,7 @@ export const addEntries: WriteOperation<Insertion, number> = defineWrite({
 /** Removes entries, and returns how many there were. */
 export const deleteEntries: WriteOperation<readonly Key[], number> = defineWrite({
   name: "deleteMany",
+  keysOf: (keys) => keys,
   needs: "write",
   input: keysLayout,
   output: layout.uint(),
@@ -145,6 +152,7 @@ export const expireEntry: WriteOperation<
   boolean
 > = defineWrite({
   name: "expire",
+  keysOf: ({ key }) => [key],
   needs: "write",
   allowance: "always",
   input: layout.struct({ key: keyLayout, lifetime: lifetimeLayout }),
@@ -182,6 +190,7 @@ interface Swap {
 /** Replaces or removes an entry if it has the expected bytes, and returns true if it did. */
 export const swapEntry: WriteOperation<Swap, boolean> = defineWrite({
   name: "swap",
+  keysOf: ({ key }) => [key],
   needs: "write",
   input: layout.struct({
     key: keyLayout,
@@ -224,6 +233,7 @@ export interface Increment {
 /** Adds to a number, and returns the result. It refuses with `REJECTED`, and says why in `data.reason`. */
 export const incrementEntry: WriteOperation<Increment, number> = defineWrite({
   name: "increment",
+  keysOf: ({ key }) => [key],
   needs: "write",
   incrementedKey: ({ key }) => key,
   input: layout.struct({

@@ -158,10 +158,15 @@ export class SetHandle<Value extends CollectionKey> {
     const keys = arrayFrom("the values of addMany()", values).map((one) =>
       this.#members.encode(one),
     );
-    return this.#table.writeInParts(keys, keyBytes, (part) => {
-      const entries = part.map((key) => [key, noValue] as const);
-      return this.#table.run(addEntries, { entries, lifetime }, options);
-    });
+    return this.#table.writeInParts(
+      keys,
+      keyBytes,
+      (part) => {
+        const entries = part.map((key) => [key, noValue] as const);
+        return this.#table.run(addEntries, { entries, lifetime }, options);
+      },
+      (key) => key,
+    );
   }
 
   /**

@@ -164,6 +164,7 @@ export interface RankedInsertion {
  */
 export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWrite({
   name: "priority-queue.put",
+  keysOf: ({ items }) => items.map(([, key]) => itemPrefix + key),
   needs: "write",
   input: layout.struct({
     items: layout.list(layout.tuple(layout.float, keyLayout, layout.bytes()), pageEntriesMax),
@@ -208,6 +209,7 @@ interface RankedChange {
 /** Changes an item. Returns false if the item is missing or does not have the expected value. */
 export const changeRankedItem: WriteOperation<RankedChange, boolean> = defineWrite({
   name: "priority-queue.change",
+  keysOf: ({ key }) => [itemPrefix + key],
   needs: "write",
   input: layout.struct({
     key: keyLayout,
@@ -249,6 +251,7 @@ export const popRankedItem: WriteOperation<"min" | "max", readonly [Key, Entry] 
 /** Removes the items of some keys, and returns how many there were. */
 export const deleteRankedItems: WriteOperation<readonly Key[], number> = defineWrite({
   name: "priority-queue.delete",
+  keysOf: (keys) => keys.map((key) => itemPrefix + key),
   needs: "write",
   input: layout.list(keyLayout, pageEntriesMax),
   output: layout.uint(),

@@ -145,7 +145,7 @@ export function definePriorityQueue<
     ...collection,
     createHandle: (client) => new SharedPriorityQueue(client, partsOf(client)),
     createTransactionHandle: (transaction, client) =>
-      new PriorityQueueHandle(transaction, partsOf(client)),
+      new PriorityQueueHandle(transaction, partsOf(client, transaction)),
   };
 }
 
@@ -353,6 +353,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
       items,
       ([, key, value]) => keyBytes(key) + value.byteLength,
       (part) => this.#put(part, false, options),
+      ([, key]) => itemPrefix + key,
     );
   }
 
@@ -418,15 +419,17 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     const nextBytes =
       next === undefined ? null : encodeToFit(this.name, this.#values, { encoded, key }, next);
     const change = { key: encoded, lifetime: lifetimeOf(this.name, options, "keep") };
-    return swapIfEqual(
-      this.#values,
-      { key, expected, next: nextBytes },
-      (bytes, value) =>
-        this.#table.run(changeRankedItem, { ...change, expected: bytes, value }, options),
-      async () => {
-        const item = await this.#table.run(getEntry, itemPrefix + encoded, options);
-        return item && decodeRankedItem(item).value;
-      },
+    return this.#table.inSteps([itemPrefix + encoded], () =>
+      swapIfEqual(
+        this.#values,
+        { key, expected, next: nextBytes },
+        (bytes, value) =>
+          this.#table.run(changeRankedItem, { ...change, expected: bytes, value }, options),
+        async () => {
+          const item = await this.#table.readInSteps(getEntry, itemPrefix + encoded, options);
+          return item && decodeRankedItem(item).value;
+        },
+      ),
     );
   }
 
@@ -492,8 +495,11 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     const encoded = arrayFrom("the keys of deleteMany()", keys).map((key) =>
       this.#keys.encode(key),
     );
-    return this.#table.writeInParts(encoded, keyBytes, (part) =>
-      this.#table.run(deleteRankedItems, part, options),
+    return this.#table.writeInParts(
+      encoded,
+      keyBytes,
+      (part) => this.#table.run(deleteRankedItems, part, options),
+      (key) => itemPrefix + key,
     );
   }
 

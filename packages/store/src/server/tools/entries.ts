@@ -1,6 +1,7 @@
-import { MosaikError } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
 import { checkInteger } from "@mosaik/primitives/internal";
 import type { WaitOptions } from "../../client/client.ts";
+import { afterParts } from "../../client/requests.ts";
 import { RemoteTable } from "../../collections/collection/remote-table.ts";
 import { sliceList } from "../../collections/list/operations.ts";
 import { decodeRankedItem, itemPrefix } from "../../collections/priority-queue/operations.ts";
@@ -129,12 +130,14 @@ export async function writeEntries(
   const writes = edits.map((edit) => prepareWrite(opened, edit, options));
   const outcomes = await Promise.allSettled(writes.map((write) => write()));
   const written = outcomes.filter((one) => one.status === "fulfilled" && one.value).length;
-  const failure = outcomes.find((one) => one.status === "rejected");
-  if (failure === undefined) return written;
-  const { reason: cause } = failure;
-  if (written === 0 || !(cause instanceof MosaikError)) throw cause;
-  const { code, message, detail, data } = cause;
-  throw new MosaikError(code, message, { cause, detail, data: { ...data, written } });
+  const errors = outcomes.flatMap((one): unknown[] =>
+    one.status === "rejected" ? [one.reason] : [],
+  );
+  if (errors.length === 0) return written;
+  // The first failure may promise that nothing was written, although another write is in doubt.
+  const error = errors.find((one) => isMosaikError(one, "UNKNOWN_OUTCOME")) ?? errors[0];
+  if (written === 0) throw error;
+  throw afterParts(error, `${written} of ${edits.length} entries were written`, { written });
 }
 
 /** Checks an entry, and returns the function that writes it and tells whether it was stored. */

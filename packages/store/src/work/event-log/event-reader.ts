@@ -152,8 +152,9 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   #read(start: Start, isPatient: boolean): Promise<ReadResult<EventPage>> {
     const { signal } = this.#ended;
     const read = call(this.#log, readEvents, start);
+    // A reader that follows the log gets every event anyway, and would only lag behind the appends of its own node.
     return isPatient
-      ? readPatiently(this.#client, read, signal)
+      ? readPatiently(this.#client, read, { signal, isUnordered: true })
       : this.#client.read(read, { signal });
   }
 

@@ -7,7 +7,7 @@ import {
   waitOptions,
 } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
-import { exists } from "../../../engine/common-operations.ts";
+import { countEntries } from "../../../engine/common-operations.ts";
 import { type CollectionRef, call, type ReadOperation } from "../../../engine/operation.ts";
 import { loadCheckMs } from "../config.ts";
 import { type ChangeStream, changeStream, Feed, type Follower, throwUnlessClosed } from "./feed.ts";
@@ -168,7 +168,8 @@ class FeedSource implements ReplicaSource {
   async catchUp(signal: AbortSignal | undefined): Promise<void> {
     const client = this.#client;
     const feed = this.#feed;
-    const probe = () => client.read(call(this.collection, exists, null), { signal });
+    // Counting is about all keys, so it comes after every earlier write of this node.
+    const probe = () => client.read(call(this.collection, countEntries, null), { signal });
     const { version } = (await probe()).point;
     const isThere = (): boolean => (feed.table?.version ?? 0) >= version;
     while (!isThere()) {

@@ -151,6 +151,7 @@ const idLayout = encodedText(queueLimits.idLength);
 /** Returns for each id whether it is taken. */
 export const findIds: ReadOperation<readonly Key[], readonly boolean[]> = defineRead({
   name: "log.find-ids",
+  keysOf: () => [],
   needs: "add",
   input: layout.list(idLayout, logLimits.batchEvents),
   output: layout.list(layout.flag),

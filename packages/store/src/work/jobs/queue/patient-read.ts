@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
-import type { KeyspaceClient } from "../../../client/client.ts";
+import type { KeyspaceClient, OrderOptions } from "../../../client/client.ts";
 import type { Call } from "../../../engine/operation.ts";
 import type { ReadResult } from "../../../engine/requests.ts";
 import { workerBackoff } from "../config.ts";
@@ -9,14 +9,14 @@ import { workerBackoff } from "../config.ts";
 export async function readPatiently<Output>(
   client: KeyspaceClient,
   read: Call<Output>,
-  signal: AbortSignal | undefined,
+  options: OrderOptions,
 ): Promise<ReadResult<Output>> {
   for (;;) {
     try {
-      return await client.read(read, { signal });
+      return await client.read(read, options);
     } catch (error) {
       if (!isMosaikError(error) || !error.retryable) throw error;
-      await sleep(client.context.clock, workerBackoff.longestMs, signal);
+      await sleep(client.context.clock, workerBackoff.longestMs, options.signal);
     }
   }
 }

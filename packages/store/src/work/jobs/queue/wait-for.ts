@@ -37,7 +37,7 @@ export async function waitForOutput(
       // removed the job, and the data node may have forgotten how it ended.
       using live = new JobEnds(client, queue, key, undefined);
       // A job may take days, so the wait must outlast outages of the data nodes.
-      const { output, point } = await readPatiently(client, call(queue, getJob, key), signal);
+      const { output, point } = await readPatiently(client, call(queue, getJob, key), { signal });
       const job = output?.record;
       if (job !== undefined && (version === undefined || job.addedIn <= version)) {
         const existedAt = version ?? point.version;

@@ -51,6 +51,7 @@ export const reportRuns: WriteOperation<
   }
 > = defineWrite({
   name: "queue.report",
+  keysOf: () => [],
   needs: "work",
   allowance: "always",
   input: layout.struct({

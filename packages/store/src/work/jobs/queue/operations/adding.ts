@@ -13,7 +13,7 @@ import { need } from "../../../../engine/rights.ts";
 import type { Key, Table } from "../../../../engine/table.ts";
 import { findSchedule, scheduleId, schedulesCollection } from "../../schedule/record-operations.ts";
 import { change } from "./change.ts";
-import { holderOfName, openWindow, readWindow } from "./duplicates.ts";
+import { holderOfName, keysOfJob, openWindow, readWindow } from "./duplicates.ts";
 import {
   batchOf,
   counterLayout,
@@ -100,6 +100,7 @@ const hasOtherValue = layout.optional(layout.constant(true));
 /** Adds a job. For a duplicate, the output is the job that was there first. */
 export const addJob: WriteOperation<NewJob, AddReceipt | ExistingJob> = defineWrite({
   name: "queue.add",
+  keysOf: keysOfJob,
   countAdded: () => 1,
   needs: (job, { collection }) => [
     ...needsToAdd([job], collection),
@@ -150,6 +151,15 @@ function removedJob(table: Table, job: NewJob): StoredJob | undefined {
 export const addJobs: WriteOperation<readonly NewJob[], readonly (AddReceipt | Duplicate)[]> =
   defineWrite({
     name: "queue.add-many",
+    keysOf: (jobs) => {
+      // `flatMap` is several times slower, and this runs for every job.
+      const keys: Key[] = [];
+      for (const { id, unique } of jobs) {
+        keys.push(id);
+        if (unique !== undefined) keys.push(unique);
+      }
+      return keys;
+    },
     countAdded: (jobs) => jobs.length,
     needs: (jobs, { collection }) => [
       ...needsToAdd(jobs, collection),

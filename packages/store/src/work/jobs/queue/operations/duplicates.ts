@@ -139,11 +139,17 @@ interface JobNames {
   readonly unique?: Key | undefined;
 }
 
+/** The `keysOf` of a call that adds a job, or looks for its original. */
+export function keysOfJob({ id, unique }: JobNames): Key[] {
+  return unique === undefined ? [id] : [id, unique];
+}
+
 const nameFields = { id: keyLayout, unique: layout.optional(keyLayout) };
 
 /** Returns the id of the job that a new job would be a duplicate of, if there is one. */
 export const findOriginal: ReadOperation<JobNames, Key | undefined> = defineRead({
   name: "queue.find-original",
+  keysOf: keysOfJob,
   needs: "add",
   input: layout.struct(nameFields),
   output: layout.optional(keyLayout),

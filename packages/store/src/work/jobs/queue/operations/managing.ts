@@ -51,6 +51,7 @@ const selectionLayout: Layout<JobSelection> = layout.struct({
  */
 export const retryJobs: WriteOperation<JobSelection, number> = defineWrite({
   name: "queue.retry",
+  keysOf: ({ ids }) => ids,
   needs: "manage",
   allowance: "always",
   input: selectionLayout,
@@ -72,6 +73,7 @@ export const retryJobs: WriteOperation<JobSelection, number> = defineWrite({
 /** Ends the delay of jobs, and returns the number of those that were delayed. */
 export const promoteJobs: WriteOperation<JobSelection, number> = defineWrite({
   name: "queue.promote",
+  keysOf: ({ ids }) => ids,
   needs: "manage",
   allowance: "always",
   input: selectionLayout,
@@ -83,6 +85,7 @@ export const promoteJobs: WriteOperation<JobSelection, number> = defineWrite({
 /** Cancels jobs, and returns the number of those that had not ended. */
 export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite({
   name: "queue.cancel",
+  keysOf: ({ ids }) => ids,
   needs: "manage",
   allowance: "always",
   input: selectionLayout,
@@ -111,6 +114,7 @@ export interface RemovedJob {
 /** Removes jobs, and returns those that existed, with their encoded ids. */
 export const removeJobs: WriteOperation<JobSelection, readonly RemovedJob[]> = defineWrite({
   name: "queue.remove",
+  keysOf: ({ ids }) => ids,
   needs: "manage",
   allowance: "always",
   input: selectionLayout,

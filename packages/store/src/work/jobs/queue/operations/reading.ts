@@ -48,6 +48,7 @@ export const storedJobLayout: Layout<StoredJob> = layout.struct({
 /** Reads one job. */
 export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead({
   name: "queue.get",
+  keysOf: (id) => [id],
   needs: "read",
   input: keyLayout,
   output: layout.optional(storedJobLayout),
@@ -57,6 +58,7 @@ export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead({
 /** Reads the attempts of a job, oldest first. A job that does not exist has none. */
 export const getJobAttempts: ReadOperation<Key, readonly JobAttempt[]> = defineRead({
   name: "queue.attempts",
+  keysOf: (id) => [id],
   needs: "read",
   input: keyLayout,
   output: layout.list(jobAttemptLayout),
@@ -69,6 +71,7 @@ export const getJobAttempts: ReadOperation<Key, readonly JobAttempt[]> = defineR
 /** Reads the log of a job. That of a job that does not exist is empty. */
 export const getJobLog: ReadOperation<Key, JobLog> = defineRead({
   name: "queue.log",
+  keysOf: (id) => [id],
   needs: "read",
   input: keyLayout,
   output: jobLogLayout,

@@ -38,6 +38,7 @@ export const registerWorker: WriteOperation<
   { readonly worker: number; readonly now: number }
 > = defineWrite({
   name: "queue.register",
+  keysOf: () => [],
   needs: "work",
   allowance: "always",
   input: layout.struct({
@@ -72,6 +73,7 @@ export const changeWorkerLease: WriteOperation<
   void
 > = defineWrite({
   name: "queue.change-lease",
+  keysOf: () => [],
   needs: "work",
   allowance: "always",
   input: layout.struct({ from: leaseIdLayout, to: leaseIdLayout }),

@@ -53,6 +53,7 @@ function queueOf({ name, codec }: CollectionRef): CollectionRef {
  */
 export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
   name: "queue.start-child",
+  keysOf: () => [],
   needs: ({ queue }, { collection }) => [need(collection, "work"), need(queue, "add")],
   input: layout.struct({
     ...runFields,

@@ -35,6 +35,7 @@ export interface RestartPage {
  */
 export const restartJob: WriteOperation<Restart, RestartPage | null> = defineWrite({
   name: "queue.restart",
+  keysOf: ({ id }) => [id],
   needs: "manage",
   allowance: "always",
   input: layout.struct({

@@ -15,6 +15,7 @@ export const signalOrAddJob: WriteOperation<
   { readonly isNew: boolean; readonly version: number }
 > = defineWrite({
   name: "queue.signal-or-add",
+  keysOf: ({ job }) => [job.id],
   countAdded: () => 1,
   needs: "manage",
   input: layout.struct({ job: newJobLayout, ...signalFields }),

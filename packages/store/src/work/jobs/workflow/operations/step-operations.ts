@@ -80,6 +80,7 @@ export const commitStep: WriteOperation<
   StepReceipt
 > = defineWrite({
   name: "queue.commit-step",
+  keysOf: () => [],
   needs: "work",
   allowance: "always",
   input: layout.struct({ ...runFields, change: stepChangeLayout }),
@@ -102,6 +103,7 @@ export const commitStep: WriteOperation<
 /** Sends a signal to a job, and returns false if the job can no longer receive one. A duplicate has been sent, whatever has become of its job. */
 export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, boolean> = defineWrite({
   name: "queue.signal",
+  keysOf: ({ id }) => [id],
   needs: "manage",
   allowance: "reserve",
   input: layout.struct({ id: keyLayout, ...signalFields }),
@@ -117,6 +119,7 @@ export const readSteps: ReadOperation<
   StepPage
 > = defineRead({
   name: "queue.read-steps",
+  keysOf: () => [],
   needs: "work",
   input: layout.struct({ ...runFields, start: keyLayout, after: layout.nullable(counterLayout) }),
   output: stepPageLayout,
@@ -136,6 +139,7 @@ export const listSteps: ReadOperation<
   StepPage | null
 > = defineRead({
   name: "queue.steps",
+  keysOf: ({ id }) => [id],
   needs: "read",
   input: layout.struct({ id: keyLayout, start: keyLayout, earlier: layout.flag }),
   output: layout.nullable(stepPageLayout),

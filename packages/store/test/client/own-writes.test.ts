@@ -1,0 +1,178 @@
+import { describe, expect, test } from "vitest";
+import { z } from "zod";
+import { requestTimeoutMs } from "../../src/config.ts";
+import { createCollection } from "../../src/engine/common-operations.ts";
+import {
+  defineCell,
+  defineList,
+  defineMap,
+  defineOnce,
+  definePriorityQueue,
+  defineSet,
+} from "../../src/index.ts";
+import { call } from "../../src/internal.ts";
+import { defineEventLog } from "../../src/work/event-log/index.ts";
+import { defineQueue } from "../../src/work/jobs/index.ts";
+import { all, withClients } from "../clients.ts";
+import { type Client, inCluster } from "../cluster.ts";
+
+const schema = z.number();
+const Stock = defineMap("stock", { schema });
+const Other = defineMap("other", { schema });
+
+/** Keeps all writes of a node from being sent, as a very slow disk would, until the returned function is called. */
+function holdWrites({ data }: Client): () => Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const held = data.client.runAfterCheck(call(Other, createCollection, null), () => promise);
+  return () => {
+    resolve();
+    return held;
+  };
+}
+
+async function openAll(node: Client) {
+  const stock = await node.open(Stock);
+  await stock.set("old", 1);
+  return {
+    node,
+    stock,
+    again: await node.open(defineMap("stock", { schema })),
+    other: await node.open(Other),
+    set: await node.open(defineSet("set", { schema })),
+    cell: await node.open(defineCell("cell", { schema })),
+    once: await node.open(defineOnce("once", { schema })),
+    list: await node.open(defineList("list", { schema })),
+    ranks: await node.open(definePriorityQueue("ranks", { schema })),
+    jobs: await node.open(defineQueue("jobs", { schema })),
+    log: await node.open(defineEventLog("log", { schema })),
+  };
+}
+
+type Call = (handles: Awaited<ReturnType<typeof openAll>>) => Promise<unknown>;
+type Case = readonly [write: Call, read: Call, expected: unknown];
+
+const setA: Call = ({ stock }) => stock.set("a", 5);
+const many = Array.from({ length: 1_001 }, (_, value) => ({ value }));
+const setMany: Call = ({ stock }) => stock.setMany(many.map(({ value }) => [`${value}`, value]));
+const rankA: Call = ({ ranks }) => ranks.set(1, "a", 5);
+const addA: Call = ({ jobs }) => jobs.add(5, { id: "a" });
+const readTwice =
+  (first: string, second: string): Call =>
+  ({ node }) =>
+    node.transaction(async (tx) => [
+      await tx.open(Stock).get(first),
+      await tx.open(Stock).get(second),
+    ]);
+
+describe("a read sees a write that its node has not awaited", () => {
+  const cases: Record<string, Case> = {
+    get: [setA, ({ stock }) => stock.get("a"), 5],
+    "another handle": [setA, ({ again }) => again.get("a"), 5],
+    has: [setA, ({ stock }) => stock.has("a"), true],
+    ttl: [setA, ({ stock }) => stock.ttl("a"), Number.POSITIVE_INFINITY],
+    getMany: [setA, ({ stock }) => stock.getMany(["old", "a"]), [1, 5]],
+    size: [setA, ({ stock }) => stock.size(), 2],
+    "a range": [setA, ({ stock }) => all(stock.values({ prefix: "a" })), [5]],
+    "a new replica": [setA, async ({ stock }) => (await stock.replica()).get("a"), 5],
+    update: [setA, ({ stock }) => stock.update("a", (count) => count + 1), 6],
+    "a transaction's first read": [setA, readTwice("a", "old"), [5, 1]],
+    "a transaction's later read": [setA, readTwice("old", "a"), [1, 5]],
+    clear: [({ stock }) => stock.clear(), ({ stock }) => stock.has("old"), false],
+    delete: [({ stock }) => stock.delete("old"), ({ stock }) => stock.has("old"), false],
+    increment: [({ stock }) => stock.increment("old"), ({ stock }) => stock.get("old"), 2],
+    "the last part of setMany": [setMany, ({ stock }) => stock.get("1000"), 1_000],
+    "a set": [({ set }) => set.add(5), ({ set }) => set.has(5), true],
+    "a cell": [({ cell }) => cell.set(5), ({ cell }) => cell.get(), 5],
+    "a write-once value": [({ once }) => once.set(5), ({ once }) => once.get(), 5],
+    "a list": [({ list }) => list.push(5), ({ list }) => list.at(0), 5],
+    "a ranked item": [rankA, ({ ranks }) => ranks.has("a"), true],
+    "the lowest rank": [rankA, async ({ ranks }) => (await ranks.min())?.value, 5],
+    "a job": [addA, async ({ jobs }) => (await jobs.get("a"))?.value, 5],
+    "a gathered job": [
+      ({ jobs }) => jobs.add(5),
+      async ({ jobs }) => (await jobs.counts()).waiting,
+      1,
+    ],
+    "the last batch of jobs": [
+      ({ jobs }) => jobs.addMany(many),
+      async ({ jobs }) => (await jobs.counts()).waiting,
+      1_001,
+    ],
+    "an event": [
+      ({ log }) => log.append(5),
+      async ({ log }) => (await all(log.read({ start: "first", follow: false }))).length,
+      1,
+    ],
+  };
+  test.each(Object.entries(cases))("%s", (_, [write, read, expected]) =>
+    withClients(async (node, _other, cluster) => {
+      const handles = await openAll(node);
+      const release = holdWrites(node);
+      const [writing, reading] = [write(handles), read(handles)];
+      await cluster.sleep(500);
+      await Promise.all([release(), writing]);
+      expect(await reading).toEqual(expected);
+    }),
+  );
+
+  test("a compareAndSet that needs a second try", () =>
+    withClients(async (node) => {
+      const raw = await node.open(defineCell("point", { schema: z.unknown() }));
+      const point = await node.open(
+        defineCell("point", { schema: z.object({ x: schema, y: schema }) }),
+      );
+      await raw.set({ y: 2, x: 1 });
+      const swapping = point.compareAndSet({ x: 1, y: 2 }, { x: 3, y: 4 });
+      expect(await point.get()).toEqual({ x: 3, y: 4 });
+      expect(await swapping).toBe(true);
+    }));
+});
+
+describe("a read does not wait for a write to another key", () => {
+  const cases: Record<string, Case> = {
+    get: [setA, ({ stock }) => stock.get("old"), 1],
+    "another collection": [setA, ({ other }) => other.get("a"), undefined],
+    "a range": [setA, ({ stock }) => all(stock.values({ prefix: "o" })), [1]],
+    "a transaction": [setA, readTwice("old", "b"), [1, undefined]],
+    setMany: [setMany, ({ stock }) => stock.get("old"), 1],
+    "opening a handle": [setA, async ({ node }) => (await node.open(Stock)).name, "stock"],
+    "a ranked item": [rankA, ({ ranks }) => ranks.has("b"), false],
+    "a job": [addA, ({ jobs }) => jobs.get("b"), undefined],
+  };
+  test.each(Object.entries(cases))("%s", (_, [write, read, expected]) =>
+    withClients(async (node, _other, cluster) => {
+      const handles = await openAll(node);
+      const release = holdWrites(node);
+      const writing = write(handles);
+      expect(await cluster.within(500, read(handles))).toEqual(expected);
+      await Promise.all([release(), writing]);
+    }),
+  );
+});
+
+test("a read that waits can be aborted, and goes on if the write is aborted", () =>
+  withClients(async (node, _other, cluster) => {
+    const stock = await node.open(Stock);
+    const release = holdWrites(node);
+    const [write, read] = [new AbortController(), new AbortController()];
+    const writing = stock.set("a", 5, { signal: write.signal });
+    const [aborted, patient] = [stock.get("a", { signal: read.signal }), stock.get("a")];
+    read.abort(new Error("read"));
+    await expect(aborted).rejects.toThrow("read");
+    write.abort(new Error("write"));
+    await expect(writing).rejects.toThrow("write");
+    expect(await cluster.within(500, patient)).toBeUndefined();
+    await release();
+  }));
+
+test("in an outage, a read behind a write does not wait twice as long", () =>
+  inCluster(async (cluster) => {
+    const dataNodes = await cluster.dataNodes(1);
+    const stock = await (await cluster.client()).open(Stock);
+    for (const dataNode of dataNodes) cluster.kill(dataNode);
+    const outcomes = Promise.allSettled([stock.set("a", 5), stock.get("a")]);
+    expect(await cluster.within(requestTimeoutMs + 2_000, outcomes)).toMatchObject([
+      { status: "rejected" },
+      { reason: { retryable: true } },
+    ]);
+  }));
