@@ -179,7 +179,7 @@ const places: Record<string, (trial: Trial) => Promise<unknown>> = {
   },
   async "the outbox"({ node, name, schema, attempt }) {
     const inserted: string[] = [];
-    const query = async (_: string, parameters: string[]) => inserted.push(...parameters);
+    const query = async (sql: string) => inserted.push(...(sql.match(/(?<=decode\(')\w+/g) ?? []));
     await attempt(createOutbox(node).add(query, defineQueue(name, { schema }), input));
     return /{"json":"?([^"}]*)/.exec(inserted.map((hex) => Buffer.from(hex, "hex")).join())?.[1];
   },

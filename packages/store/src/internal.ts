@@ -105,4 +105,5 @@ export {
   prepareEvent,
   prepareJob,
 } from "./work/outbox/entries.ts";
+export { originOf } from "./work/outbox/origin.ts";
 export { type ReportedView, ViewsSection } from "./work/view/diagnostics.ts";

@@ -14,6 +14,8 @@ export interface PgPool {
 
 /** What the relay needs of a client from a {@link PgPool}. */
 export interface PgConnection {
+  /** The process id that the other side has named when the client connected. */
+  readonly processID?: number | null | undefined;
   /** Runs one or more statements. */
   query(sql: string): Promise<unknown>;
   /** Listens for the notifications of `LISTEN`, or for the error that ends the connection. */
@@ -41,18 +43,20 @@ export type RelayDatabase = PgPool | PGliteDatabase;
 export interface RelayConnection extends Disposable {
   /** Runs statements as one transaction, and resolves with the rows of the last statement. */
   run(sql: string): Promise<readonly unknown[]>;
+  /** Whether the connection leads straight to a session of the server, rather than to a proxy such as PgBouncer. */
+  isDirect(): Promise<boolean>;
   /** Calls `wake` for each notification, and when the connection breaks. */
   listen(channel: string, wake: () => void): Promise<void>;
 }
 
 /** @throws `TypeError` or `RangeError` unless the relay can have a connection of its own. */
-export function checkRelayDatabase(database: RelayDatabase): void {
+export function checkRelayDatabase(owner: string, database: RelayDatabase): void {
   const has = (member: string): boolean => member in Object(database);
   // On a client that the application shares, the relay would see rows that have not been committed.
   const expected =
     "a Pool of pg (not a client or a transaction; Drizzle has it as db.$client), or a PGlite database";
   const isValid = (has("connect") && has("idleCount")) || (has("exec") && has("waitReady"));
-  checkType("the first argument of relay()", expected, database, isValid);
+  checkType(`the first argument of ${owner}`, expected, database, isValid);
   if ("connect" in database && database.options?.max === 1) {
     throw new RangeError(
       "the relay keeps one connection of its pool, so the pool must have a max of at least 2, got 1",
@@ -103,6 +107,9 @@ async function connectToPool(pool: PgPool, inTime: InTime): Promise<RelayConnect
   };
   return {
     run,
+    // A proxy names a process of its own, because it must receive the requests to cancel a statement.
+    isDirect: async () =>
+      (await run(`SELECT WHERE pg_backend_pid() = ${Number(client.processID ?? 0)}`)).length > 0,
     async listen(channel, wake) {
       onBroken = wake;
       client.on("notification", wake);
@@ -124,6 +131,7 @@ function usePGlite(database: PGliteDatabase, inTime: InTime): RelayConnection {
   let listening: Promise<() => Promise<void>> | undefined;
   return {
     run: async (sql) => lastRows(await inTime(() => database.exec(sql))),
+    isDirect: async () => true,
     async listen(channel, wake) {
       const started = database.listen(`"${channel}"`, wake);
       listening = started;

@@ -1,101 +1,125 @@
-/** Runs one SQL statement, in which `$1`, `$2` and so on stand for the parameters. Its result is ignored. */
-export type RunQuery = (sql: string, parameters: string[]) => PromiseLike<unknown>;
+/** Runs one SQL statement, which has no parameters. Its result is ignored. */
+export type RunQuery = (sql: string) => PromiseLike<unknown>;
 
 /**
- * Anything that can run a query: an object of `pg` or PGlite (`query`), Drizzle (`execute`), Kysely
- * (`executeQuery`), Prisma (`$executeRawUnsafe`) or Postgres.js (`unsafe`). For another library,
- * pass a function that runs the query.
+ * Anything that can run a query: an object of `pg`, TypeORM or PGlite (`query`), Drizzle
+ * (`execute`), Kysely (`executeQuery`), knex (`raw`), Prisma 7 (`$executeRawUnsafe`) or Postgres.js
+ * (`unsafe`). For another library, pass a function that runs the query, and await the call.
  */
 export type Queryable =
   | RunQuery
-  | { query(sql: string, parameters: never): unknown }
+  | { query(sql: string): unknown }
   | { execute(sql: string): unknown }
   | { executeQuery(query: never): unknown }
-  | { $executeRawUnsafe(sql: string, ...parameters: string[]): unknown }
-  | { unsafe(sql: string, parameters: never): unknown };
+  | { raw(sql: string): unknown }
+  | { $executeRawUnsafe(sql: string): unknown }
+  | { unsafe(sql: string): unknown };
 
-/** How to use a {@link Queryable}. */
-export interface QueryDriver {
-  /** The parameters must consist of hexadecimal digits. */
-  readonly run: RunQuery;
-  /** Set if the object is certainly not a transaction. It shows how to get a transaction from that library. */
-  readonly remedy: string | undefined;
-}
-
-/** The members by which the libraries are recognised. */
+/** The members through which the libraries are used. They say how to send a statement, and never prove a transaction. */
 interface Members {
-  readonly $executeRawUnsafe?: (sql: string, ...parameters: string[]) => Promise<unknown>;
-  readonly $connect?: unknown;
+  readonly $executeRawUnsafe?: RunQuery;
   readonly executeQuery?: (query: object) => Promise<unknown>;
-  readonly isTransaction?: boolean;
-  readonly execute?: (sql: string) => PromiseLike<unknown>;
-  readonly rollback?: unknown;
   readonly unsafe?: RunQuery;
-  readonly savepoint?: unknown;
   readonly query?: RunQuery;
-  readonly idleCount?: number;
-  readonly getTransactionStatus?: () => string | null;
-  readonly waitReady?: unknown;
+  readonly execute?: RunQuery;
+  readonly raw?: RunQuery;
+  /** Drizzle's handle of the driver below it. */
+  readonly session?: { readonly client?: Members };
+  /** The connection of an entity manager of TypeORM. */
+  readonly queryRunner?: object;
+  /** Prisma's engine, which begins and ends the transactions of all its clients. */
+  readonly _engine?: object;
+  readonly [prismaScope]?: { readonly txId?: string };
+  readonly [formerPrismaId]?: string;
 }
 
-/** @throws `TypeError` if the value cannot run a query. */
-export function driverOf(owner: string, queryable: Queryable): QueryDriver {
+const prismaScope: unique symbol = Symbol.for("prisma.client.transaction.scope_context");
+const formerPrismaId: unique symbol = Symbol.for("prisma.client.transaction.id");
+
+/**
+ * Returns a function that sends a statement, so that no later commit, rollback or savepoint can overtake it.
+ *
+ * pg, Postgres.js, Kysely and PGlite have one queue for all statements of a transaction. knex, TypeORM and Prisma take a
+ * shorter way for those that end it, which are therefore made to wait.
+ *
+ * @throws `TypeError` if the value cannot run a query.
+ */
+export function senderOf(owner: string, queryable: Queryable): (sql: string) => Promise<unknown> {
   const db: Members = Object(queryable);
-  const { $executeRawUnsafe, executeQuery, execute, unsafe, query } = db;
+  const { $executeRawUnsafe, executeQuery, unsafe, query, execute, raw } = db;
   if (typeof $executeRawUnsafe === "function") {
-    return {
-      run: (sql, parameters) => $executeRawUnsafe.call(db, sql, ...parameters),
-      remedy: db.$connect === undefined ? undefined : "the `tx` of prisma.$transaction((tx) => …)",
-    };
+    const id = db[prismaScope]?.txId ?? db[formerPrismaId];
+    const send = eagerly(db, $executeRawUnsafe);
+    if (id === undefined) return send;
+    return (sql) => holdBack(Object(db._engine), ["transaction"], send(sql), id);
   }
   if (typeof executeQuery === "function") {
-    return {
-      run: (sql, parameters) => {
-        const node = { kind: "RawNode", sqlFragments: [sql], parameters: [] };
-        return executeQuery.call(db, {
-          sql,
-          parameters,
-          query: node,
-          queryId: { queryId: "outbox" },
-        });
-      },
-      remedy:
-        db.isTransaction === false ? "the `tx` of db.transaction().execute((tx) => …)" : undefined,
-    };
+    return eagerly(db, (sql) => {
+      const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] };
+      return executeQuery.call(db, { sql, parameters: [], query, queryId: { queryId: "outbox" } });
+    });
   }
-  if (typeof unsafe === "function") {
-    return {
-      run: (sql, parameters) => unsafe.call(db, sql, parameters),
-      remedy: db.savepoint === undefined ? "the `tx` of sql.begin((tx) => …)" : undefined,
-    };
+  if (typeof unsafe === "function") return eagerly(db, unsafe);
+  // The `query` of Prisma 8 takes no text, and nothing can make its commit wait.
+  if (typeof Object(raw).sql === "function") {
+    throw new TypeError(
+      `${owner} cannot use an object of Prisma 8, so nothing was added; await the call, and pass ` +
+        "(sql) => tx.execute(tx.raw.sql(Object.assign([sql], { raw: [sql] })).affectedCount().build())",
+    );
   }
   if (typeof query === "function") {
-    return { run: (sql, parameters) => query.call(db, sql, parameters), remedy: remedyOfQuery(db) };
+    const methods = ["startTransaction", "commitTransaction", "rollbackTransaction"];
+    return (sql) => holdBack(db.queryRunner ?? db, methods, eagerly(db, query)(sql));
   }
   if (typeof execute === "function") {
-    return {
-      // Drizzle takes parameters only in objects of its own classes. Hexadecimal digits need no escaping.
-      run: (sql, parameters) =>
-        execute.call(
-          db,
-          sql.replaceAll(/\$(\d)/g, (_, number) => `'${parameters[number - 1]}'`),
-        ),
-      remedy: db.rollback === undefined ? "the `tx` of db.transaction((tx) => …)" : undefined,
-    };
+    // Drizzle hands a statement on a few steps later, when Postgres.js or PGlite may have committed already.
+    const client = db.session?.client;
+    const below = client?.unsafe ?? client?.query;
+    return typeof below === "function" ? eagerly(client, below) : eagerly(db, execute);
   }
-  // This comes last, because the objects of Postgres.js are functions too.
-  if (typeof queryable === "function") return { run: queryable, remedy: undefined };
+  if (typeof raw === "function")
+    return (sql) => holdBack(db, ["commit", "rollback"], eagerly(db, raw)(sql));
+  // This comes last, because the objects of Postgres.js and knex are functions too.
+  if (typeof queryable === "function") return eagerly(undefined, queryable);
   throw new TypeError(
-    `the first argument of ${owner} must be an object of pg, Drizzle, Kysely, Prisma, Postgres.js or PGlite, ` +
-      "or a function (sql, parameters) that runs a query",
+    `the first argument of ${owner} must be an object of pg, Postgres.js, Drizzle, Kysely, knex, TypeORM, Prisma or PGlite, ` +
+      "or a function (sql) that runs a query",
   );
 }
 
-function remedyOfQuery(db: Members): string | undefined {
-  if (db.waitReady !== undefined) return "the `tx` of db.transaction((tx) => …)";
-  // Older versions of pg do not tell whether a client is idle.
-  const isOutside = db.idleCount !== undefined || db.getTransactionStatus?.() === "I";
-  return isOutside
-    ? 'a client from pool.connect(), after `await client.query("BEGIN")`'
-    : undefined;
+/** Most libraries start a query when its `then` is called, which `await` would put off. */
+function eagerly(db: unknown, run: RunQuery): (sql: string) => Promise<unknown> {
+  return (sql) => new Promise((resolve, reject) => run.call(db, sql).then(resolve, reject));
+}
+
+/** The statements that have not been answered, by the object that ends their transaction, each with Prisma's id of it. */
+const unanswered = new WeakMap<object, Map<Promise<unknown>, string | undefined>>();
+
+/** Makes some methods of an object wait until a statement has been answered, if it has those methods. */
+function holdBack(
+  owner: object,
+  methods: readonly string[],
+  statement: Promise<unknown>,
+  transactionId?: string,
+): Promise<unknown> {
+  if (!methods.every((name) => typeof Reflect.get(owner, name) === "function")) return statement;
+  const statements = unanswered.get(owner) ?? wrapMethods(owner, methods);
+  statements.set(statement, transactionId);
+  return statement.finally(() => statements.delete(statement));
+}
+
+function wrapMethods(owner: object, methods: readonly string[]) {
+  const statements = new Map<Promise<unknown>, string | undefined>();
+  unanswered.set(owner, statements);
+  for (const name of methods) {
+    const method: (...given: unknown[]) => unknown = Reflect.get(owner, name);
+    Reflect.set(owner, name, function (this: unknown, ...given: unknown[]): unknown {
+      // Prisma names the transaction in its third argument. Waiting for the statements of another one could deadlock.
+      const { id, newTxId } = Object(given[2]);
+      const own = [...statements].flatMap(([one, of]) => (of === (id ?? newTxId) ? [one] : []));
+      if (own.length === 0) return method.apply(this, given);
+      return Promise.allSettled(own).then(() => method.apply(this, given));
+    });
+  }
+  return statements;
 }

@@ -2,6 +2,7 @@ import { condition, MosaikError, WatchSource } from "@mosaik/primitives";
 import { onAbort } from "@mosaik/primitives/internal";
 import type { KeyspaceServices, Leadership } from "@mosaik/store";
 import { defaultSpace } from "@mosaik/store/internal";
+import type { RelayBond } from "./bond.ts";
 
 /**
  * The elections of one outbox, one in each space, so that a space which is down costs no other space its relay. They
@@ -12,6 +13,7 @@ export class SpaceElections implements AsyncDisposable {
   readonly signal: AbortSignal;
   readonly #node: Pick<KeyspaceServices, "data" | "elect">;
   readonly #name: string;
+  readonly #bond: RelayBond;
   readonly #failure = new AbortController();
   readonly #stopping: Disposable;
   readonly #standing = new Map<string, { stop: AbortController; done: Promise<unknown> }>();
@@ -19,7 +21,13 @@ export class SpaceElections implements AsyncDisposable {
   /** The present term, which lasts while this relay leads in any space. */
   readonly #term = new WatchSource<AbortController | undefined>(undefined);
 
-  constructor(node: Pick<KeyspaceServices, "data" | "elect">, outbox: string, stop: AbortSignal) {
+  constructor(
+    node: Pick<KeyspaceServices, "data" | "elect">,
+    outbox: string,
+    bond: RelayBond,
+    stop: AbortSignal,
+  ) {
+    this.#bond = bond;
     this.#node = node;
     this.#name = `outbox/${outbox}`;
     this.signal = this.#failure.signal;
@@ -77,6 +85,13 @@ export class SpaceElections implements AsyncDisposable {
   }
 
   async #lead(space: string, { signal }: Leadership): Promise<void> {
+    // This is checked for each lead, because data nodes that come back with other data end the lead too.
+    try {
+      await this.#bond.admit(space, signal);
+    } catch (error) {
+      if (!signal.aborted) this.#fail(error);
+      return;
+    }
     this.#led.add(space);
     if (this.#term.value === undefined) this.#term.set(new AbortController());
     await new Promise((resolve) => onAbort(signal, resolve));

@@ -6,6 +6,7 @@ import {
   countEntries,
   type KeyspaceClient,
 } from "@mosaik/store/internal";
+import type { RelayBond } from "./bond.ts";
 import { foreignTarget, relayBackoff } from "./config.ts";
 import {
   deliver,
@@ -24,6 +25,7 @@ export interface LaneParts {
   /** The name of the outbox. */
   readonly outbox: string;
   readonly elections: Pick<SpaceElections, "isInChargeOf">;
+  readonly bond: RelayBond;
   readonly report: RelayReport;
   /** Aborts when the term ends. */
   readonly signal: AbortSignal;
@@ -52,11 +54,10 @@ export class TargetLane {
 
   /** Delivers some rows. Without a claim it makes one instead, and the rows must be read again. */
   send(candidates: readonly SendableRow[]): Promise<StepResult> {
-    const { client, elections, report } = this.#parts;
+    const { client, report } = this.#parts;
     return this.#step(async () => {
       const claim = this.#claim;
-      if (claim === undefined || !elections.isInChargeOf(client.spaceOf(claim.target)))
-        return this.#makeClaim(candidates);
+      if (claim === undefined || !this.#isOurs(claim.target)) return this.#makeClaim(candidates);
       const outcome = await deliver(candidates, claim.receipts, client.spaceOf(claim.target));
       report.delivered(outcome.delivered.size);
       this.#failures = 0;
@@ -72,8 +73,15 @@ export class TargetLane {
     return this.#step(() => receipts.remove(spent).then(() => ({})));
   }
 
+  /** Whether this relay is in charge of a target, and the table belongs to the data in which that target is now. */
+  #isOurs(target: Pick<CollectionRef, "name" | "space">): boolean {
+    const { client, elections, bond } = this.#parts;
+    const { origin } = client.at(target);
+    return elections.isInChargeOf(client.spaceOf(target)) && bond.includes(origin);
+  }
+
   async #makeClaim(candidates: readonly SendableRow[]): Promise<StepResult> {
-    const { client, outbox, elections, report, signal } = this.#parts;
+    const { client, outbox, report, signal } = this.#parts;
     const isServed = (space: string): boolean => client.spaces().includes(space);
     const [first] = candidates as [SendableRow]; // a step has at least one row
     const { entry } = candidates.find((each) => isServed(each.entry.space)) ?? first;
@@ -91,7 +99,7 @@ export class TargetLane {
       // While another relay is in charge, this step keeps the rows out of our pages. Only a request shows a move.
       for (let checks = 0; ; checks++) {
         const map = receiptMapOf({ name: target.name, space: client.spaceOf(target) });
-        if (elections.isInChargeOf(client.spaceOf(target))) {
+        if (this.#isOurs(target)) {
           const { receipts, added } = await Receipts.claim({ client, map, outbox, signal });
           this.#claim = { target, receipts };
           if (client.at(target).isDurable === false) report.inMemory();

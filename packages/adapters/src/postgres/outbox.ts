@@ -1,25 +1,22 @@
 import type { Discovery } from "@mosaik/discovery";
-import {
-  checkOptions,
-  checkType,
-  encodeHex,
-  inSpan,
-  type OptionNames,
-} from "@mosaik/primitives/internal";
+import { checkOptions, checkType, inSpan, type OptionNames } from "@mosaik/primitives/internal";
 import type { KeyspaceServices } from "@mosaik/store";
 import type { EventLogDefinition, EventOptions } from "@mosaik/store/event-log";
 import { attachedName, type PreparedEntry, prepareEvent, prepareJob } from "@mosaik/store/internal";
 import type { JobOptions, QueueDefinition } from "@mosaik/store/jobs";
+import { type BindResult, bindTable } from "./bond.ts";
 import { tableDefault } from "./config.ts";
-import type { RelayDatabase } from "./connection.ts";
-import { driverOf, type Queryable, type RunQuery } from "./drivers.ts";
+import { checkRelayDatabase, type RelayDatabase } from "./connection.ts";
+import { type Queryable, senderOf } from "./drivers.ts";
 import { presenceOf } from "./presence.ts";
 import { receiptsName } from "./receipts.ts";
 import { ElectedRelay, type OutboxRelay, type RelayOptions } from "./relay.ts";
-import { createStatement, insertStatement, parseTableName, textToHex } from "./table.ts";
+import { createStatement, failStatement, insertStatement, parseTableName } from "./table.ts";
 
 /** What an outbox needs of a node. Every node from `createNode` has it, whether or not it is a data node. */
 export type OutboxNode = Pick<KeyspaceServices, "data" | "elect"> & {
+  /** The name of the network. */
+  readonly name: string;
   readonly discovery: Discovery;
 };
 
@@ -43,13 +40,16 @@ const outboxOptions: OptionNames<OutboxOptions> = { table: true, notify: "boolea
 export interface Outbox {
   /**
    * Adds a job if, and only if, the PostgreSQL transaction commits. It needs no answer from the
-   * data nodes, so it also works while they are away.
+   * data nodes, so it also works while they are away. A call that is made before the commit, awaited
+   * or not, commits with the transaction or makes it fail.
    *
    * @param transaction - the open transaction: a `pg` client after `BEGIN`, or the `tx` of another library.
    * @param options - as in `queue.add`. A `delayMs` counts from this call.
    * @returns The id of the job. The queue has the job a moment after the commit, unless it is a duplicate.
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `TypeError` or `RangeError` for a
-   * bad option, or for a pool in place of a transaction. Errors of PostgreSQL are passed on.
+   * bad option. Errors of PostgreSQL are passed on: `25P01` if the transaction has ended or is a
+   * pool, and `23514` if the table belongs to another network. After any error, the transaction
+   * can only be rolled back.
    * @example
    * ```ts
    * await db.transaction(async (tx) => {
@@ -85,8 +85,9 @@ export interface Outbox {
     options?: EventOptions,
   ): Promise<void>;
   /**
-   * Creates the table and its schema, unless they exist. Any number of processes may call it at
-   * once. If you use a migration tool, give it `outboxSql()` instead.
+   * Creates the table and its schema, unless they exist. A new table belongs to this node's network.
+   * Any number of processes may call it at once. If you use a migration tool, give it
+   * `outboxSql()` instead.
    *
    * @param database - a pool, a client or a transaction of any library.
    * @throws The errors of PostgreSQL.
@@ -100,7 +101,8 @@ export interface Outbox {
    * Starts the relay, which moves committed rows into their queues and logs. Call it in several
    * processes: one relay is elected for each table and space, and keeps one connection of its pool. A relay
    * needs no definitions. It retries after every failure, and reports the problems
-   * `outbox.stalled` and `outbox.held` in `node.status`.
+   * `outbox.stalled` and `outbox.held` in `node.status`. If the table belongs to another network,
+   * or to other data under the same name, it leaves the rows alone and reports `outbox.refused`.
    *
    * @param database - a `Pool` of `pg`, or a PGlite database.
    * @throws `TypeError` for anything else, and `RangeError` for a pool with only one connection.
@@ -110,6 +112,24 @@ export interface Outbox {
    * ```
    */
   relay(database: RelayDatabase, options?: RelayOptions): OutboxRelay;
+  /**
+   * Gives the table, with the rows that wait in it, to the data that this network has now. Any other
+   * network is refused from then on. This is what `mosaik outbox bind` does. Never call it when a
+   * program starts, because that would let a laptop take the jobs of production.
+   *
+   * @param database - a `Pool` of `pg`, or a PGlite database.
+   * @throws `NOT_FOUND` if the table does not exist, `UNAVAILABLE` or `NO_QUORUM` if a space does
+   * not answer, and the errors of PostgreSQL.
+   * @example
+   * ```ts
+   * const { formerNetwork, waitingRows } = await outbox.bind(db);
+   * console.log(`${waitingRows} rows of ${formerNetwork} now go to ${node.name}`);
+   * ```
+   */
+  bind(
+    database: RelayDatabase,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): Promise<BindResult>;
 }
 
 /**
@@ -145,41 +165,61 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
   const { table: tableText = tableDefault, notify = true } = options ?? {};
   const table = parseTableName(tableText);
   const { client } = node.data;
-  const statement = insertStatement(table, notify);
+  const network = node.name;
   const presence = presenceOf(node.discovery, client.context, table.text);
 
-  // Nothing is awaited before the query, so calls in one transaction insert their rows in the order of the calls.
-  const insert = (run: RunQuery, target: string, { key = "", bytes, span }: PreparedEntry) =>
-    inSpan(span, async () => {
-      attachedName(target, receiptsName); // refuses a name that leaves no room for that of the receipts
-      await run(statement, [textToHex(target), textToHex(key), encodeHex(bytes)]);
-      presence.expect();
-    });
+  // Nothing is awaited before a statement is sent, so it keeps its place before later calls and before the commit.
+  async function insert<Entry extends PreparedEntry>(
+    owner: string,
+    transaction: Queryable,
+    target: { readonly name: string },
+    prepare: () => Entry,
+  ): Promise<Entry> {
+    const send = senderOf(owner, transaction);
+    // PGlite has one session, so the statement would wait for the end of the transaction, which waits for this call.
+    if ("waitReady" in transaction) {
+      throw new TypeError(
+        `the first argument of ${owner} is a PGlite database, so nothing was added; pass the \`tx\` of db.transaction((tx) => …)`,
+      );
+    }
+    let entry: Entry;
+    let inserting: Promise<unknown>;
+    try {
+      entry = prepare();
+      const { key = "", bytes: payload, span } = entry;
+      inserting = inSpan(span, () => {
+        attachedName(target.name, receiptsName); // refuses a name that leaves no room for that of the receipts
+        return send(insertStatement(table, notify, { network, target: target.name, key, payload }));
+      });
+    } catch (error) {
+      // The caller may not be waiting for this call, and must not commit without its row.
+      await send(failStatement).catch(() => {});
+      throw error;
+    }
+    await inserting;
+    presence.expect();
+    return entry;
+  }
 
   return {
     async add(transaction, queue, value, jobOptions) {
-      const run = inTransaction("add()", transaction);
-      const job = prepareJob(client, queue, value, jobOptions);
-      await insert(run, queue.name, job);
-      return job.id;
+      const prepare = () => prepareJob(client, queue, value, jobOptions);
+      return (await insert("add()", transaction, queue, prepare)).id;
     },
     async append(transaction, log, event, eventOptions) {
-      const run = inTransaction("append()", transaction);
-      const prepared = prepareEvent(client, log, event, eventOptions);
-      await insert(run, log.name, prepared);
+      const prepare = () => prepareEvent(client, log, event, eventOptions);
+      await insert("append()", transaction, log, prepare);
     },
     async createTable(database) {
-      await driverOf("createTable()", database).run(createStatement(table), []);
+      await senderOf("createTable()", database)(createStatement(table, network));
     },
     relay: (database, relayOptions) =>
-      new ElectedRelay({ node, table, notify, presence }, database, relayOptions),
+      new ElectedRelay({ node, network, table, notify, presence }, database, relayOptions),
+    async bind(database, bindOptions) {
+      checkRelayDatabase("bind()", database);
+      checkOptions("bind()", bindOptions, { signal: true });
+      const { signal = client.context.signal } = bindOptions ?? {};
+      return bindTable({ client, network, database, table }, signal);
+    },
   };
-}
-
-function inTransaction(owner: string, transaction: Queryable): RunQuery {
-  const { run, remedy } = driverOf(owner, transaction);
-  if (remedy === undefined) return run;
-  throw new TypeError(
-    `the first argument of ${owner} is not an open transaction, so a rollback would not undo it; pass ${remedy}`,
-  );
 }

@@ -10,6 +10,7 @@ import {
   sleep,
 } from "@mosaik/primitives/internal";
 import type { KeyspaceServices } from "@mosaik/store";
+import { RelayBond, type TakeOver } from "./bond.ts";
 import { endCheckMs, pollMsDefault, relayBackoff } from "./config.ts";
 import { checkRelayDatabase, connect, isDatabaseClosed, type RelayDatabase } from "./connection.ts";
 import { SpaceElections } from "./elections.ts";
@@ -23,12 +24,28 @@ import { Term } from "./term.ts";
 export interface RelayOptions {
   /**
    * How often the relay looks for rows without being notified, in milliseconds, from 10 to 60,000.
-   * Lower it if notifications cannot arrive, as behind PgBouncer in transaction mode. Default: 1,000.
+   * Lower it if notifications cannot arrive, as behind PgBouncer. Default: 1,000.
    */
   readonly pollMs?: number | undefined;
+  /**
+   * Whether the relay waits for notifications with `LISTEN`. Pass `true` for a proxy that keeps
+   * each session on one connection. Default: only if it connects directly, because PgBouncer in
+   * transaction mode would send the notifications to other clients.
+   */
+  readonly listen?: boolean | undefined;
+  /**
+   * For development, where the data nodes often start empty: the relay takes the table and its
+   * rows, even if they belong to another network or to other data. **If the database is that of
+   * production, this takes its jobs away.** Default: `false`, and such a relay is refused.
+   */
+  readonly takeOver?: boolean | undefined;
 }
 
-const relayOptions: OptionNames<RelayOptions> = { pollMs: true };
+const relayOptions: OptionNames<RelayOptions> = {
+  pollMs: true,
+  listen: "boolean",
+  takeOver: "boolean",
+};
 
 /** This process's candidate for the relay of an outbox, as returned by `outbox.relay`. */
 export interface OutboxRelay extends AsyncDisposable {
@@ -42,6 +59,7 @@ export interface OutboxRelay extends AsyncDisposable {
 /** What a relay needs to know about its outbox. */
 export interface RelayedOutbox {
   readonly node: Pick<KeyspaceServices, "data" | "elect">;
+  readonly network: string;
   readonly table: TableName;
   readonly notify: boolean;
   readonly presence: RelayPresence;
@@ -55,18 +73,22 @@ export class ElectedRelay implements OutboxRelay {
   readonly #outbox: RelayedOutbox;
   readonly #database: RelayDatabase;
   readonly #pollMs: number;
+  readonly #listen: boolean | undefined;
+  readonly #takeOver: TakeOver | undefined;
   readonly #report: RelayReport;
   readonly #stop = new AbortController();
   readonly #done: Promise<void>;
 
   constructor(outbox: RelayedOutbox, database: RelayDatabase, options: RelayOptions | undefined) {
-    checkRelayDatabase(database);
+    checkRelayDatabase("relay()", database);
     checkOptions("relay()", options, relayOptions);
-    const { pollMs = pollMsDefault } = options ?? {};
+    const { pollMs = pollMsDefault, listen, takeOver = false } = options ?? {};
     checkInteger("pollMs", pollMs, 10, 60_000);
     this.#outbox = outbox;
     this.#database = database;
     this.#pollMs = pollMs;
+    this.#listen = listen;
+    this.#takeOver = takeOver ? { served: new Set() } : undefined;
     this.#report = new RelayReport(outbox.node.data.client.context, outbox.table.text);
     const announcement = outbox.presence.announce();
     this.#done = detached(() => this.#run()).finally(() => announcement[Symbol.dispose]());
@@ -106,17 +128,20 @@ export class ElectedRelay implements OutboxRelay {
 
   /** Stands for election, and works whenever it leads. It ends only by throwing. */
   async #stand(): Promise<never> {
-    const { node } = this.#outbox;
-    const { clock } = node.data.client.context;
+    const { node, network, table } = this.#outbox;
+    const { client } = node.data;
+    const { clock } = client.context;
     const name = await this.#identify();
-    await node.data.client.meetNetwork({ signal: this.#stop.signal });
-    await using elections = new SpaceElections(node, name, this.#stop.signal);
+    await client.meetNetwork({ signal: this.#stop.signal });
+    const parts = { client, network, table, database: this.#database };
+    const bond = new RelayBond(parts, this.#report, this.#takeOver);
+    await using elections = new SpaceElections(node, name, bond, this.#stop.signal);
     using _reviewing = { [Symbol.dispose]: every(clock, endCheckMs, () => elections.review()) };
     for (;;) {
       // After a failure, this node may now wait for ever behind a leader that does the work.
       const standingBy = clock.after(2 * relayBackoff.longestMs, () => this.#report.recovered());
       const term = await elections.nextTerm().finally(() => standingBy.cancel());
-      await this.#lead(name, elections, term).catch((error: unknown) => {
+      await this.#lead(name, elections, bond, term).catch((error: unknown) => {
         if (!term.aborted) throw error;
       });
     }
@@ -129,7 +154,12 @@ export class ElectedRelay implements OutboxRelay {
     return await new OutboxRows(connection, table).identify();
   }
 
-  async #lead(name: string, elections: SpaceElections, term: AbortSignal): Promise<never> {
+  async #lead(
+    name: string,
+    elections: SpaceElections,
+    bond: RelayBond,
+    term: AbortSignal,
+  ): Promise<never> {
     const { node, table, notify } = this.#outbox;
     const { client } = node.data;
     const report = this.#report;
@@ -145,8 +175,10 @@ export class ElectedRelay implements OutboxRelay {
     if ((await rows.identify()) !== name)
       throw new MosaikError("UNAVAILABLE", "the pool now connects to another database");
     const pollMs = this.#pollMs;
-    const work = new Term({ client, outbox: name, elections, rows, report, pollMs, signal });
-    if (notify) await connection.listen(table.bare, work.wake);
+    const work = new Term({ client, outbox: name, elections, bond, rows, report, pollMs, signal });
+    const listens = notify && (this.#listen ?? (await connection.isDirect()));
+    if (listens) await connection.listen(table.bare, work.wake);
+    else if (notify && this.#listen === undefined) report.polls();
     return await work.run();
   }
 }

@@ -29,6 +29,7 @@ export class RelayReport implements Disposable {
   readonly #table: string;
   readonly #problems = new Map<string, { readonly message: string; readonly shown: Disposable }>();
   #hasWarnedOfMemory = false;
+  #hasNotedPolling = false;
 
   constructor(context: KeyspaceClient["context"], table: string) {
     this.#context = context;
@@ -60,6 +61,32 @@ export class RelayReport implements Disposable {
     this.#show("outbox.stalled", message, { error: inspectable(error) });
   }
 
+  /** @param reason - why the table does not belong to the data of a space, or `undefined` if that is over. */
+  refused(space: string, reason: string | undefined): void {
+    const key = `outbox.refused ${space}`;
+    if (reason === undefined) return void this.#end(key);
+    const message =
+      `the relay leaves the rows of ${this.#table} in the table, because ${reason}. Give each application its own table, ` +
+      "or restore the table's data. To give the table and its rows to this network, run `mosaik outbox bind`, " +
+      "or in development pass { takeOver: true } to relay()";
+    this.#show("outbox.refused", message, { space }, key);
+  }
+
+  tookOver(reason: string): void {
+    const message = `the relay has taken over ${this.#table} and its rows, as its option takeOver allows, although ${reason}`;
+    this.#context.log.warn(message, { table: this.#table });
+  }
+
+  polls(): void {
+    if (this.#hasNotedPolling) return;
+    this.#hasNotedPolling = true;
+    this.#context.log.info(
+      "the relay only polls, because it reaches PostgreSQL through a proxy, which may pass its LISTEN on to other " +
+        "clients; lower pollMs, or pass { listen: true } if the proxy keeps each session on one connection",
+      { table: this.#table },
+    );
+  }
+
   recovered(): void {
     if (this.#end("outbox.stalled"))
       this.#context.log.info("the relay of the outbox has recovered", { table: this.#table });
@@ -79,13 +106,13 @@ export class RelayReport implements Disposable {
     for (const name of [...this.#problems.keys()]) this.#end(name);
   }
 
-  #show(name: string, message: string, facts: LogFacts): void {
-    if (this.#problems.get(name)?.message === message) return;
-    this.#end(name);
+  #show(name: string, message: string, facts: LogFacts, key: string = name): void {
+    if (this.#problems.get(key)?.message === message) return;
+    this.#end(key);
     const { log, diagnostics } = this.#context;
     const table = this.#table;
     log.warn(message, { table, ...facts });
-    this.#problems.set(name, { message, shown: diagnostics.addProblem(name, message, { table }) });
+    this.#problems.set(key, { message, shown: diagnostics.addProblem(name, message, { table }) });
   }
 
   #end(name: string): boolean {

@@ -2,7 +2,7 @@ import { digest, MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
 import { errorLengthMax, heldCount, pageLimits, statementTimeoutMs } from "./config.ts";
 import type { RelayConnection } from "./connection.ts";
-import { type TableName, textFromHex, textToHex, waitForDisk } from "./table.ts";
+import { type TableName, textFromHex, textLiteral, textToHex, waitForDisk } from "./table.ts";
 
 /** The id of a row. Ids are written into SQL, so nothing else may pass for an id. */
 export const RowId: v.GenericSchema<string> = v.pipe(v.string(), v.regex(/^[0-9a-f-]{36}$/));
@@ -21,6 +21,8 @@ export interface Row {
   readonly ageMs: number;
   readonly attempts: number;
   readonly state: "new" | "held";
+  /** The id of the table's bond at the moment at which the row was read. */
+  readonly bond: string | null;
 }
 
 const Row: v.GenericSchema<unknown, Row> = v.object({
@@ -31,6 +33,22 @@ const Row: v.GenericSchema<unknown, Row> = v.object({
   ageMs: Count,
   attempts: Count,
   state: v.picklist(["new", "held"]),
+  bond: v.nullable(RowId),
+});
+
+/** The data to which a table belongs. */
+export interface Bond {
+  /** It changes whenever the table is given to other data, but not when a space is added. */
+  readonly id: string;
+  readonly network: string;
+  /** The origin of each space. It is empty until the first relay has run. */
+  readonly origins: Readonly<Record<string, string>>;
+}
+
+const Bond: v.GenericSchema<unknown, Bond> = v.object({
+  id: RowId,
+  network: v.string(),
+  origins: v.pipe(v.string(), v.parseJson(), v.record(v.string(), v.string())),
 });
 
 /** A row that stays in the table for now. */
@@ -94,6 +112,40 @@ export class OutboxRows {
     return `${text}/${digest("mosaik/adapters/outbox", place).slice(0, 16)}`;
   }
 
+  /** Reads the bond. A table that has none is given to `network`. */
+  async readBond(network: string): Promise<Bond> {
+    const { bond } = this.#table;
+    const [row] = await this.#run(
+      "bond",
+      `INSERT INTO ${bond} (network) VALUES (${textLiteral(network)}) ON CONFLICT DO NOTHING;
+      SELECT id::text, network, origins::text FROM ${bond}`,
+    );
+    return v.parse(Bond, row);
+  }
+
+  /** Changes the bond, and returns false if it is no longer as it was read. */
+  async changeBond(
+    before: Bond,
+    { network, origins }: Omit<Bond, "id">,
+    how: "extend" | "replace",
+  ): Promise<boolean> {
+    const json = (value: object): string => `${textLiteral(JSON.stringify(value))}::jsonb`;
+    const changed = await this.#run(
+      how,
+      `SELECT ${waitForDisk};
+      UPDATE ${this.#table.bond} SET id = ${how === "extend" ? "id" : "gen_random_uuid()"},
+        network = ${textLiteral(network)}, origins = ${json(origins)}
+      WHERE id = '${before.id}' AND origins = ${json(before.origins)} RETURNING true`,
+    );
+    return changed.length > 0;
+  }
+
+  /** Counts all rows. */
+  async count(): Promise<number> {
+    const [row] = await this.#run("total", `SELECT count(*)::text AS rows FROM ${this.#table.sql}`);
+    return v.parse(v.object({ rows: Count }), row).rows;
+  }
+
   /**
    * Reads the first new rows of each target, in equal shares, and the held rows that are due, in the order of their
    * insertion. It always starts from the beginning, because a transaction can commit a low position at any time.
@@ -102,8 +154,8 @@ export class OutboxRows {
    * @param exceptTargets - the targets whose rows are left out.
    */
   async read(except: readonly string[], exceptTargets: readonly string[]): Promise<Row[]> {
-    const { sql } = this.#table;
-    const targets = exceptTargets.map((target) => textFromHex(`'${textToHex(target)}'`));
+    const { sql, bond } = this.#table;
+    const targets = exceptTargets.map(textLiteral);
     const isFree = `target <> ALL (ARRAY[${targets}]::text[])`;
     const isWanted = `id <> ALL (${idArray(except)})`;
     const upToBytes = (order: string, rows: string) => `SELECT * FROM (
@@ -127,7 +179,7 @@ export class OutboxRows {
     const rows = await this.#run(
       "read",
       `SET LOCAL synchronous_commit = off;
-      ${waiting} SELECT id::text, target, attempts::text,
+      ${waiting} SELECT id::text, target, attempts::text, (SELECT id::text FROM ${bond}) AS bond,
         CASE WHEN retry_at IS NULL THEN 'new' ELSE 'held' END AS state,
         CASE WHEN length(payload) <= ${pageLimits.payloadBytes} THEN encode(payload, 'hex') END AS payload,
         floor(1000 * greatest(0, extract(epoch FROM now()) - extract(epoch FROM created_at)))::text AS "ageMs",

@@ -10,6 +10,8 @@ export interface TableName {
   readonly bare: string;
   /** The name as it stands in SQL. */
   readonly sql: string;
+  /** The table with its bond, as it stands in SQL. */
+  readonly bond: string;
 }
 
 /** @throws `TypeError` or `RangeError` if a value cannot be the name of the table. */
@@ -22,12 +24,18 @@ export function parseTableName(text: string): TableName {
       `table must be "name" or "schema.name", each with up to ${tableNameLengthMax} lower-case letters, digits and underscores, got "${text}"`,
     );
   }
-  return { text, schema, bare, sql: schema === undefined ? `"${bare}"` : `"${schema}"."${bare}"` };
+  const parts = { schema, bare };
+  return { text, ...parts, sql: inSchema(parts, ""), bond: inSchema(parts, "_bond") };
+}
+
+/** The name of something that stands beside the table. */
+function inSchema({ schema, bare }: Pick<TableName, "schema" | "bare">, suffix: string): string {
+  return `${schema === undefined ? "" : `"${schema}".`}"${bare}${suffix}"`;
 }
 
 /**
- * Returns the SQL statements that create the outbox table, for a migration tool. They can be run
- * more than once, and need PostgreSQL 13 or newer.
+ * Returns the SQL statements that create the outbox table with its bond, its functions and its
+ * trigger, for a migration tool. They can be run more than once, and need PostgreSQL 13 or newer.
  *
  * @param table - the option `table` of the outbox. Default: `"mosaik.outbox"`.
  * @throws `RangeError` if the name is not allowed.
@@ -45,7 +53,8 @@ export function outboxSql(table: string = tableDefault): string {
 }
 
 // Receipts name rows by `id`, because a `position` is used again after TRUNCATE, and in every other database.
-function tableStatements({ sql, bare }: TableName): string {
+function tableStatements(name: TableName): string {
+  const { sql, bare, bond } = name;
   return `CREATE TABLE IF NOT EXISTS ${sql} (
   id uuid PRIMARY KEY DEFAULT gen_random_uuid(),
   position bigint GENERATED ALWAYS AS IDENTITY,
@@ -60,6 +69,68 @@ function tableStatements({ sql, bare }: TableName): string {
 CREATE INDEX IF NOT EXISTS "${bare}_new" ON ${sql} (target, position) WHERE retry_at IS NULL;
 CREATE INDEX IF NOT EXISTS "${bare}_held" ON ${sql} (retry_at, position) WHERE retry_at IS NOT NULL;
 CREATE INDEX IF NOT EXISTS "${bare}_key" ON ${sql} (target, key, position) WHERE key IS NOT NULL;
+CREATE TABLE IF NOT EXISTS ${bond} (
+  is_only_row boolean PRIMARY KEY DEFAULT true CHECK (is_only_row),
+  id uuid NOT NULL DEFAULT gen_random_uuid(),
+  network text NOT NULL,
+  origins jsonb NOT NULL DEFAULT '{}'
+);
+${guardStatements(name)}${addFunction(name)}`;
+}
+
+/** The setting in which a transaction has the beginning of the last statement that has added a row. */
+const addingStatement = "mosaik.outbox_statement";
+const currentStatement = "left(current_query(), 200)";
+
+/**
+ * The trigger that keeps a row from committing by itself. It is deferred, so it runs during the commit. In a transaction,
+ * the current statement is then `COMMIT`. Otherwise it is still the one that has added the row, or there is none.
+ *
+ * `SAVEPOINT` would prove a transaction too, but is a second statement. Drivers that prepare every text cannot send two
+ * at once, and a commit could come between two that are sent apart.
+ */
+function guardStatements(name: TableName): string {
+  const { sql, bare } = name;
+  const guard = inSchema(name, "_guard");
+  return `CREATE OR REPLACE FUNCTION ${guard}() RETURNS trigger LANGUAGE plpgsql AS $guard$
+DECLARE adding text := nullif(current_setting('${addingStatement}', true), '');
+BEGIN
+  IF coalesce(${currentStatement}, adding) = adding THEN
+    RAISE no_active_sql_transaction USING MESSAGE = 'the outbox was called outside a transaction, so nothing was added: '
+      'the transaction had ended, or a pool was passed in its place. Pass the open transaction, and call the outbox before it ends';
+  END IF;
+  RETURN NULL;
+END $guard$;
+DO $trigger$ BEGIN
+  IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = '${sql}'::regclass AND tgname = '${bare}_guard') THEN
+    CREATE CONSTRAINT TRIGGER "${bare}_guard" AFTER INSERT ON ${sql} INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION ${guard}();
+    ALTER TABLE ${sql} ENABLE ALWAYS TRIGGER "${bare}_guard";
+  END IF;
+END $trigger$;
+`;
+}
+
+/**
+ * The function that inserts a row for a network. `SET CONSTRAINTS` undoes an earlier `ALL IMMEDIATE` for the trigger,
+ * and fails if the trigger is missing.
+ */
+function addFunction(name: TableName): string {
+  const { sql, text, bond } = name;
+  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_add")}(text, text, text, bytea) RETURNS void LANGUAGE plpgsql AS $add$
+DECLARE bound text := (SELECT network FROM ${bond});
+BEGIN
+  IF bound IS NULL THEN
+    INSERT INTO ${bond} (network) VALUES ($1) ON CONFLICT DO NOTHING;
+    bound := (SELECT network FROM ${bond});
+  END IF;
+  IF bound IS DISTINCT FROM $1 THEN
+    RAISE check_violation USING MESSAGE = format('${text} belongs to the network "%s", so nothing was added for "%s". '
+      'Give each application its own table with the option "table", or hand this one over with: mosaik outbox bind', bound, $1);
+  END IF;
+  SET CONSTRAINTS ${inSchema(name, "_guard")} DEFERRED;
+  PERFORM set_config('${addingStatement}', ${currentStatement}, true);
+  INSERT INTO ${sql} (target, key, payload) VALUES ($2, nullif($3, ''), $4);
+END $add$;
 `;
 }
 
@@ -67,8 +138,8 @@ CREATE INDEX IF NOT EXISTS "${bare}_key" ON ${sql} (target, key, position) WHERE
  * One statement that creates what is missing. `IF NOT EXISTS` alone is not enough: it fails if two sessions use it at
  * once, needs the right to create even if there is nothing to do, and waits for every open transaction with a row.
  */
-export function createStatement(name: TableName): string {
-  const { schema, sql } = name;
+export function createStatement(name: TableName, network: string): string {
+  const { schema, sql, bond } = name;
   const createSchema = `IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '${schema}') THEN
   CREATE SCHEMA IF NOT EXISTS "${schema}";
 END IF;`;
@@ -76,7 +147,8 @@ END IF;`;
 IF to_regclass('${sql}') IS NOT NULL THEN RETURN; END IF;
 PERFORM pg_advisory_xact_lock(hashtext('mosaik outbox'));
 ${schema === undefined ? "" : createSchema}
-${tableStatements(name)}END $create$`;
+${tableStatements(name)}INSERT INTO ${bond} (network) VALUES (${textLiteral(network)}) ON CONFLICT DO NOTHING;
+END $create$`;
 }
 
 /**
@@ -86,13 +158,24 @@ ${tableStatements(name)}END $create$`;
 export const waitForDisk =
   "CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END";
 
-/** The statement that inserts a row. Its parameters are the target, the key and the payload, in hexadecimal digits. */
-export function insertStatement({ sql, bare }: TableName, notify: boolean): string {
-  return `/* outbox insert */ WITH added AS (
-  INSERT INTO ${sql} (target, key, payload)
-  VALUES (${textFromHex("$1")}, NULLIF(${textFromHex("$2")}, ''), decode($3, 'hex'))
-) SELECT ${waitForDisk}${notify ? `, pg_notify('${bare}', '')` : ""}`;
+/** What a new row consists of. */
+export interface NewRow {
+  readonly network: string;
+  readonly target: string;
+  readonly key: string;
+  readonly payload: Uint8Array;
 }
+
+/** The statement that inserts a row. Its values stand in its text, because libraries disagree on placeholders. */
+export function insertStatement(name: TableName, notify: boolean, row: NewRow): string {
+  const texts = [row.network, row.target, row.key].map(textLiteral).join(", ");
+  const adding = `${inSchema(name, "_add")}(${texts}, decode('${encodeHex(row.payload)}', 'hex'))`;
+  return `/* outbox insert */ SELECT ${adding}, ${waitForDisk}${notify ? `, pg_notify('${name.bare}', '')` : ""}`;
+}
+
+/** The statement that takes the place of an insert whose arguments were refused. */
+export const failStatement =
+  "/* outbox fail */ DO $fail$ BEGIN RAISE 'a call of the outbox has failed, so its transaction must not commit'; END $fail$";
 
 /** PostgreSQL cannot store the character U+0000, so that is replaced. */
 export function storableText(text: string): string {
@@ -107,4 +190,9 @@ export function textToHex(text: string): string {
 /** The SQL expression that decodes a text from an expression with hexadecimal digits. */
 export function textFromHex(expression: string): string {
   return `convert_from(decode(${expression}, 'hex'), 'UTF8')`;
+}
+
+/** The SQL expression for any text. Hexadecimal digits need no escaping, whatever the settings of the server are. */
+export function textLiteral(text: string): string {
+  return textFromHex(`'${textToHex(text)}'`);
 }

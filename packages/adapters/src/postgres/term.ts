@@ -45,6 +45,7 @@ export class Term {
         this.#isWoken = false;
         hasSettled = (await this.#settle()) || hasSettled;
         const page = await rows.read(this.#undeleted, [...this.#busy]);
+        if (page[0] !== undefined) this.#parts.bond.expectId(page[0].bond);
         this.#forgetLanes(page);
         // A read alone proves little, because it may be the deletions that fail.
         const isFailing = [...this.#lanes.values()].some((lane) => lane.isFailing);

@@ -2,6 +2,7 @@
 
 import { PGlite } from "@electric-sql/pglite";
 import { createLogger, silentLogger } from "@mosaik/primitives";
+import { drizzle } from "drizzle-orm/pglite";
 import { defineEventLog, defineMap, defineQueue, jsonCodec } from "mosaik";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
@@ -116,10 +117,42 @@ describe("adding in a transaction", () => {
     expect((await mails.get("b"))?.state).toBe("waiting");
   });
 
-  it("refuses mistakes before it runs a query", async () => {
+  it("fails the transaction of a mistaken call, which nobody may be waiting for", async () => {
     await using node = await createTestNode(quiet);
     const outbox = createOutbox(node);
-    const tx = () => expect.unreachable();
+    let adding: Promise<unknown> | undefined;
+    const committing = db.transaction(async (tx) => {
+      await outbox.add(tx, Mails, "fine");
+      adding = outbox.add(tx, Mails, 7 as never).catch(({ code }) => code);
+    });
+    await expect(committing).rejects.toThrow(/rolled back/);
+    expect(await adding).toBe("INVALID_VALUE");
+    expect(await rowsLeft()).toEqual([]);
+  });
+
+  it("adds no row outside a transaction, with a driver that prepares its statements or with one that does not", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    const refusal = { code: "25P01", message: expect.stringMatching(/outside a transaction/) };
+    for (const run of [(sql: string) => db.query(sql), (sql: string) => db.exec(sql)])
+      await expect(outbox.add(run, Mails, "alone")).rejects.toMatchObject(refusal);
+    expect(await rowsLeft()).toEqual([]);
+  });
+
+  it("commits with a transaction of Drizzle on PGlite that does not wait for it", async () => {
+    await using node = await createTestNode(quiet);
+    let adding: Promise<unknown> | undefined;
+    await drizzle(db).transaction(async (tx) => {
+      adding = createOutbox(node).add(tx, Mails, "ann");
+    });
+    await adding;
+    expect(await rowsLeft()).toHaveLength(1);
+  });
+
+  it("says what is wrong with a call", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    const tx = (sql: string) => db.query(sql);
     const handle = await node.open(Mails);
     await expect(outbox.add(tx, Mails, 7 as never)).rejects.toMatchObject({
       code: "INVALID_VALUE",
@@ -130,8 +163,10 @@ describe("adding in a transaction", () => {
     await expect(outbox.add(tx, Mails, "a", { delay: 1 } as never)).rejects.toThrow(/"delayMs"/);
     await expect(outbox.add(tx, handle as never, "a")).rejects.toThrow(/made by defineQueue/);
     await expect(outbox.append(tx, Mails as never, "a")).rejects.toThrow(/made by defineEventLog/);
-    await expect(outbox.add(db, Mails, "a")).rejects.toThrow(/not an open transaction/);
+    await expect(outbox.add(db, Mails, "a")).rejects.toThrow(/is a PGlite database/);
     await expect(outbox.add({} as never, Mails, "a")).rejects.toThrow(/must be an object of pg/);
+    const prisma8 = { query: tx, execute: tx, raw: { sql: tx } };
+    await expect(outbox.add(prisma8, Mails, "a")).rejects.toThrow(/Prisma 8.*tx.raw.sql/);
     expect(() => createOutbox(node, { table: 'a"; --' })).toThrow(RangeError);
     await db.transaction(async (open) => {
       expect(() => outbox.relay(open as never)).toThrow(/must be a Pool of pg/);

@@ -2,17 +2,20 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@mosaik/primitives";
-import { createProcessReaper } from "@mosaik/testing/internal/processes";
-import { drizzle } from "drizzle-orm/node-postgres";
-import { Kysely, PostgresDialect } from "kysely";
+import { createProcessReaper, type ProcessReaper } from "@mosaik/testing/internal/processes";
 import { createNode, defineEventLog, defineQueue, type Node } from "mosaik";
 import pg from "pg";
-import postgres from "postgres";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
-import { createOutbox, type Outbox, type Queryable } from "../../src/postgres/index.ts";
+import { createOutbox, type Outbox } from "../../src/postgres/index.ts";
 import { countReceipts } from "./receipts.ts";
-import { type Postgres, postgresVersion, startPostgres } from "./server.ts";
+import {
+  findPgBouncer,
+  type Postgres,
+  postgresVersion,
+  startPgBouncer,
+  startPostgres,
+} from "./server.ts";
 
 const Mails = defineQueue("mails", { schema: z.string() });
 /** With this, only a notification can wake the relay before a test gives up. */
@@ -22,7 +25,8 @@ const patiently = { timeout: 40_000 };
 describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () => {
   let server: Postgres;
   let admin: pg.Pool;
-  let close: () => Promise<void>;
+  let folder: string;
+  let reaper: ProcessReaper;
   let databases = 0;
   let url: string;
   let pool: pg.Pool;
@@ -30,9 +34,8 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
   let outbox: Outbox;
 
   beforeAll(async () => {
-    const folder = mkdtempSync(join(tmpdir(), "mosaik-outbox-"));
-    const reaper = createProcessReaper("the outbox's server", folder);
-    close = () => reaper.close();
+    folder = mkdtempSync(join(tmpdir(), "mosaik-outbox-"));
+    reaper = createProcessReaper("the outbox's server", folder);
     server = await startPostgres(folder, reaper);
     admin = new pg.Pool({ connectionString: server.url });
   }, 180_000);
@@ -40,7 +43,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
   afterAll(async () => {
     await admin.end();
     await server.stop();
-    await close();
+    await reaper.close();
   });
 
   function connect(connectionString: string, options: pg.PoolConfig = {}): pg.Pool {
@@ -86,52 +89,66 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
 
   const problems = () => node.status.value.problems.map(({ message }) => message);
 
-  type Work = (tx: Queryable) => Promise<unknown>;
-  const libraries: Record<string, () => { db: Queryable; run(work: Work): Promise<unknown> }> = {
-    pg: () => ({ db: pool, run: (work) => transact(pool, work) }),
-    Drizzle() {
-      const db = drizzle(pool);
-      return { db, run: (work) => db.transaction(work) };
-    },
-    Kysely() {
-      const db = new Kysely({ dialect: new PostgresDialect({ pool }) });
-      return { db, run: (work) => db.transaction().execute(work) };
-    },
-    "Postgres.js"() {
-      const db = postgres(url, { onnotice: () => {} });
-      onTestFinished(() => db.end());
-      return { db, run: (work) => db.begin(work) };
-    },
-  };
-
-  it.each(Object.entries(libraries))(
-    "%s creates the table and adds in a transaction, and is refused outside of one",
-    async (_name, open) => {
-      const { db, run } = open();
-      const own = createOutbox(node, { table: "own" });
-      await own.createTable(db);
-      own.relay(pool, rarely);
-      await expect(own.add(db, Mails, "outside")).rejects.toThrow(/not an open transaction/);
-      const undone = run(async (tx) => {
-        await own.add(tx, Mails, "undone");
-        throw new Error("roll back");
-      });
-      await expect(undone).rejects.toThrow("roll back");
-      for (const text of ["'; $1 \\", "second"]) {
-        await run((tx) => own.add(tx, Mails, text, { key: text }));
-        await expect.poll(mails, patiently).toContain(text);
-      }
-      expect(await mails()).toHaveLength(2);
-    },
-  );
-
   it("refuses a client before BEGIN, and a relay without a connection of its own", async () => {
     const client = await pool.connect();
-    await expect(outbox.add(client, Mails, "a")).rejects.toThrow(/BEGIN/);
+    await expect(outbox.add(client, Mails, "a")).rejects.toMatchObject({ code: "25P01" });
     expect(() => outbox.relay(client as never)).toThrow(/not a client/);
     expect(() => outbox.relay(connect(url, { max: 1 }))).toThrow(/at least 2/);
     client.release();
   });
+
+  it.each(["SET CONSTRAINTS ALL IMMEDIATE", "SET session_replication_role = replica"])(
+    "tells a transaction from none after %s",
+    async (setting) => {
+      await transact(pool, async (tx) => {
+        await tx.query(setting);
+        await outbox.add(tx, Mails, "inside");
+        await tx.query(`${setting}; COMMIT`);
+        await expect(outbox.add(tx, Mails, "late")).rejects.toMatchObject({ code: "25P01" });
+      });
+      expect((await pool.query("SELECT FROM mosaik.outbox")).rowCount).toBe(1);
+    },
+  );
+
+  it("gives a new table to only one of two networks whose first transactions overlap", async () => {
+    await pool.query("DELETE FROM mosaik.outbox_bond");
+    const { data, elect, discovery } = node;
+    const blog = createOutbox({ name: "blog", data, elect, discovery });
+    let second: Promise<unknown> | undefined;
+    await transact(pool, async (tx) => {
+      await outbox.add(tx, Mails, "first");
+      second = transact(pool, (other) => blog.add(other, Mails, "second")).catch(
+        ({ code }) => code,
+      );
+      const isWaiting = async () =>
+        (await pool.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount;
+      await vi.waitUntil(isWaiting, patiently);
+    });
+    expect(await second).toBe("23514");
+  });
+
+  it.skipIf(findPgBouncer() === undefined)(
+    "delivers behind PgBouncer, and leaves no LISTEN on the connection that other clients share",
+    async () => {
+      await using bouncer = await startPgBouncer(folder, reaper, server);
+      const pooled = new pg.Pool({
+        connectionString: Object.assign(new URL(url), { port: bouncer.port }).href,
+      });
+      await using _ending = { [Symbol.asyncDispose]: () => pooled.end() };
+      const channels = async () => (await pooled.query("SELECT pg_listening_channels()")).rowCount;
+      await expect(outbox.add(pooled, Mails, "alone")).rejects.toMatchObject({ code: "25P01" });
+      const relay = outbox.relay(pooled, { pollMs: 50 });
+      for (const text of ["first", "second"]) {
+        await send(text, pooled);
+        await expect.poll(mails, patiently).toContain(text);
+      }
+      expect([await mails(), await channels()]).toEqual([["first", "second"], 0]);
+
+      await relay.close();
+      outbox.relay(pooled, { listen: true });
+      await expect.poll(channels, patiently).toBe(1);
+    },
+  );
 
   it("many sessions can create the table at once, and no open transaction holds that up", async () => {
     const fresh = connect(await createDatabase(), { max: 20 });
@@ -245,7 +262,8 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
 
   it("needs few privileges, and adds nothing twice if a policy hides rows from its deletion", async () => {
     await pool.query(`CREATE ROLE modest LOGIN; GRANT USAGE ON SCHEMA mosaik TO modest;
-      GRANT SELECT, INSERT, UPDATE, DELETE ON mosaik.outbox TO modest`);
+      GRANT SELECT, INSERT, UPDATE, DELETE ON mosaik.outbox TO modest;
+      GRANT SELECT, INSERT, UPDATE ON mosaik.outbox_bond TO modest`);
     const modest = connect(url.replace("admin", "modest"));
     await outbox.createTable(modest);
     await send("a", modest);

@@ -1,7 +1,15 @@
 // A real PostgreSQL server, for the integration tests and the benchmarks.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, chownSync, existsSync, globSync, mkdirSync, realpathSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  realpathSync,
+  writeFileSync,
+} from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort, type ProcessReaper } from "@mosaik/testing/internal/processes";
@@ -41,8 +49,7 @@ export async function startPostgres(folder: string, reaper: ProcessReaper): Prom
   if (programs === "") throw new Error("PostgreSQL is not installed");
   const data = join(folder, "postgres");
   mkdirSync(data);
-  // PostgreSQL refuses to run as root.
-  const user = process.getuid?.() === 0 ? { uid: idOf("-u"), gid: idOf("-g") } : undefined;
+  const user = unprivileged();
   if (user !== undefined) {
     chmodSync(folder, 0o755);
     chownSync(data, user.uid, user.gid);
@@ -107,6 +114,60 @@ export async function startPostgres(folder: string, reaper: ProcessReaper): Prom
       return end("SIGKILL");
     },
   };
+}
+
+/** The program of PgBouncer, if it is installed. Debian keeps it off the PATH of ordinary users. */
+export function findPgBouncer(): string | undefined {
+  const path = (process.env["PATH"] ?? "").split(delimiter);
+  return [...path, "/usr/sbin"].map((folder) => join(folder, "pgbouncer")).find(existsSync);
+}
+
+/** Starts PgBouncer in transaction mode, with one connection to each database of a server, which all clients share. */
+export async function startPgBouncer(
+  folder: string,
+  reaper: ProcessReaper,
+  server: Pick<Postgres, "url">,
+): Promise<{ readonly port: number } & AsyncDisposable> {
+  const port = await freePort();
+  const file = join(folder, "pgbouncer.ini");
+  const lines = [
+    "[databases]",
+    `* = host=127.0.0.1 port=${new URL(server.url).port} user=admin`,
+    "[pgbouncer]",
+    "listen_addr = 127.0.0.1",
+    `listen_port = ${port}`,
+    "unix_socket_dir =",
+    "auth_type = any",
+    "pool_mode = transaction",
+    "default_pool_size = 1",
+  ];
+  writeFileSync(file, `${lines.join("\n")}\n`, { mode: 0o644 });
+  const child = spawn(findPgBouncer() ?? "pgbouncer", [file], {
+    ...unprivileged(),
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  reaper.add(child.pid ?? 0);
+  const ended = once(child, "exit").then(() => reaper.remove(child.pid ?? 0));
+  let log = "";
+  await new Promise((resolve, reject) => {
+    child.stderr.on("data", (text) => {
+      log = (log + text).slice(-2_000);
+      if (log.includes("process up")) resolve(undefined);
+    });
+    ended.then(() => reject(new Error(`PgBouncer did not start: ${log}`)), reject);
+  });
+  return {
+    port,
+    [Symbol.asyncDispose]() {
+      child.kill("SIGKILL");
+      return ended;
+    },
+  };
+}
+
+/** PostgreSQL and PgBouncer refuse to run as root. */
+function unprivileged(): { uid: number; gid: number } | undefined {
+  return process.getuid?.() === 0 ? { uid: idOf("-u"), gid: idOf("-g") } : undefined;
 }
 
 function idOf(flag: "-u" | "-g"): number {

@@ -213,6 +213,11 @@ export class SpaceClient {
     return this.#known?.isDurable;
   }
 
+  /** What tells this key space from every other, or `undefined` before the first contact. A restore brings back that of its backup. */
+  get origin(): string | undefined {
+    return this.#known?.origin;
+  }
+
   /**
    * An estimate of the time of the key space, and of the wall-clock time that the data nodes agree on, in milliseconds
    * since 1970. Both are at most a moment behind, and are this node's own wall clock before the first contact.

@@ -25,7 +25,7 @@ export const context = {
   async prisma() {
     const db = await createDatabase();
     const clientOf = (tx: Transaction) => ({
-      $executeRawUnsafe: (sql: string, ...parameters: unknown[]) => tx.query(sql, parameters),
+      $executeRawUnsafe: (sql: string) => tx.query(sql),
       user: {
         create: ({ data }: { data: { email: string } }) =>
           tx.query("INSERT INTO users VALUES ($1)", [data.email]),

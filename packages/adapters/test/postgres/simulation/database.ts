@@ -20,15 +20,20 @@ interface StoredRow {
 /** An open transaction of the application. */
 export interface ModelTransaction {
   readonly run: RunQuery;
-  /** Returns false if the database is down, which rolls the transaction back. */
+  /** Returns false if the database is down or a statement has failed, which rolls the transaction back. */
   commit(): boolean;
 }
 
 const idPattern = /[0-9a-f-]{36}/g;
 
+const hexValuesOf = (sql: string) =>
+  [...sql.matchAll(/decode\('(\w*)'/g)].map(([, hex = ""]) => hex);
+const textOf = (hex: string) => decodeUtf8(decodeHex(hex));
+
 /**
  * What the outbox may assume of PostgreSQL: positions rise in the order of the insertions, rows appear when they are
- * committed, a statement is atomic, and locked rows are skipped. Statements and answers can be late or lost, and so can notifications.
+ * committed, a statement is atomic, locked rows are skipped, and an insert is refused unless its network is that of the
+ * bond. Statements and answers can be late or lost, and so can notifications.
  *
  * The model recognises each statement by its comment. The tests with PGlite check the SQL itself.
  */
@@ -41,6 +46,8 @@ export class ModelDatabase {
   readonly #number: number;
   readonly #rows = new Map<string, StoredRow>();
   readonly #listeners = new Set<() => void>();
+  #bond: { id: string; network: string; origins: string } | undefined;
+  #bonds = 0;
   #lastPosition = 0;
   #lastRead = 0;
 
@@ -54,17 +61,27 @@ export class ModelDatabase {
     return this.#rows.size;
   }
 
+  /** Whether a relay has given the table to its data. */
+  get hasOrigins(): boolean {
+    return this.#bond !== undefined && this.#bond.origins !== "{}";
+  }
+
   begin(): ModelTransaction {
     const inserted: StoredRow[] = [];
+    let hasFailed = false;
     return {
-      run: async (_sql, [target = "", key = "", payload = ""]) => {
+      run: async (sql) => {
+        const [network = "", target = "", key = "", payload = ""] = hexValuesOf(sql);
+        hasFailed ||=
+          !sql.includes("outbox insert") || this.#bondFor(network).network !== textOf(network);
+        if (hasFailed) throw new Error("the transaction has failed");
         const position = ++this.#lastPosition;
         const id = `${this.#number}-${position}`.padStart(36, "0");
-        const line = key === "" ? undefined : decodeUtf8(decodeHex(`${target}00${key}`));
+        const line = key === "" ? undefined : textOf(`${target}00${key}`);
         inserted.push({
           id,
           position,
-          target: decodeUtf8(decodeHex(target)),
+          target: textOf(target),
           line,
           payload,
           attempts: 0,
@@ -72,7 +89,7 @@ export class ModelDatabase {
         });
       },
       commit: () => {
-        if (this.isDown) return false;
+        if (this.isDown || hasFailed) return false;
         for (const row of inserted) this.#rows.set(row.id, row);
         if (inserted.some(({ position }) => position < this.#lastRead))
           this.#sim.count("lateCommits");
@@ -111,6 +128,8 @@ export class ModelDatabase {
 
   #execute(sql: string): object[] {
     if (sql.includes("outbox identify")) return [{ place: `database ${this.#number}` }];
+    if (sql.includes("outbox bond")) return [{ ...this.#bondFor(hexValuesOf(sql)[0] ?? "") }];
+    if (/outbox (extend|replace)/.test(sql)) return this.#changeBond(sql);
     if (sql.includes("outbox read")) return this.#read(sql);
     if (sql.includes("outbox settle")) {
       const statements = sql.split(";").map((part) => part.trim());
@@ -121,6 +140,24 @@ export class ModelDatabase {
     }
     const held = this.#sorted().filter(({ retryAt }) => retryAt !== undefined);
     return [{ rows: `${held.length}`, error: null }];
+  }
+
+  #bondFor(networkHex: string) {
+    this.#bond ??= { id: this.#nextBondId(), network: textOf(networkHex), origins: "{}" };
+    return this.#bond;
+  }
+
+  #changeBond(sql: string): object[] {
+    const [network = "", origins = "", before] = hexValuesOf(sql).map(textOf);
+    const bond = this.#bond;
+    if (bond === undefined || !sql.includes(bond.id) || bond.origins !== before) return [];
+    const id = sql.includes("outbox extend") ? bond.id : this.#nextBondId();
+    this.#bond = { id, network, origins };
+    return [{}];
+  }
+
+  #nextBondId(): string {
+    return `b-${++this.#bonds}`.padStart(36, "0");
   }
 
   #read(sql: string): object[] {
@@ -150,6 +187,7 @@ export class ModelDatabase {
         target,
         payload,
         ageMs: "0",
+        bond: this.#bond?.id ?? null,
         attempts: `${attempts}`,
         state: retryAt === undefined ? "new" : "held",
         previous:

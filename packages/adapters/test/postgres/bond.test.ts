@@ -1,0 +1,173 @@
+/** @module-tag slow */
+
+import { PGlite } from "@electric-sql/pglite";
+import { silentLogger } from "@mosaik/primitives";
+import { defineQueue } from "mosaik";
+import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
+import { afterAll, beforeEach, expect, it } from "vitest";
+import { z } from "zod";
+import { downloadSnapshot, uploadSnapshot } from "../../../groups/src/index.ts";
+import { createOutbox, type OutboxNode, outboxSql } from "../../src/postgres/index.ts";
+import { startTwoSpaces } from "../stores/cluster.ts";
+
+const Mails = defineQueue("mails", { schema: z.string() });
+
+const db = new PGlite();
+beforeEach(() => db.exec(`DROP SCHEMA IF EXISTS mosaik CASCADE; ${outboxSql()}`));
+afterAll(() => db.close());
+
+/** All test nodes have the same network name, and the seed decides the origin of their data. */
+const startWithData = (seed: number) => createTestNode({ seed, log: silentLogger });
+
+function renamed(node: TestNode, name: string): OutboxNode {
+  return { name, data: node.data, elect: node.elect, discovery: node.discovery };
+}
+
+const send = (node: OutboxNode, queue = Mails) =>
+  db.transaction((tx) => createOutbox(node).add(tx, queue, "ann"));
+const waitingIn = async (node: TestNode, queue = Mails) =>
+  (await (await node.open(queue)).counts()).waiting;
+const problemsOf = (node: TestNode) => node.status.value.problems.map(({ name }) => name);
+const rowsLeft = async () => (await db.query("SELECT attempts FROM mosaik.outbox")).rows;
+
+/** Runs a relay for long enough to bind the table. */
+async function bindTo(node: TestNode): Promise<void> {
+  const relay = createOutbox(node).relay(db);
+  await node.advance(3_000);
+  await node.advanceUntil(relay.close());
+}
+
+it("the first insert gives the table to its network, and the data nodes are not asked", async () => {
+  await using cluster = await createTestCluster({ log: silentLogger });
+  const node = await cluster.addNode();
+  for (const dataNode of cluster.dataNodes) cluster.crash(dataNode);
+  await send(renamed(node, "shop's"));
+  await expect(send(renamed(node, "blog"))).rejects.toMatchObject({
+    code: "23514",
+    message: expect.stringMatching(
+      /belongs to the network "shop's", so nothing was added for "blog"/,
+    ),
+  });
+  expect(await rowsLeft()).toHaveLength(1);
+});
+
+it("a table belongs to the network that has created it, whoever calls createTable later", async () => {
+  await using node = await startWithData(1);
+  await db.exec("DROP SCHEMA mosaik CASCADE");
+  for (const name of ["shop", "blog"]) await createOutbox(renamed(node, name)).createTable(db);
+  await db.exec(outboxSql());
+  await expect(send(renamed(node, "blog"))).rejects.toThrow(/belongs to the network "shop"/);
+});
+
+it.each([
+  ["another network name", "blog", /belongs to the network "test", and this is "blog"/],
+  ["the same name and other data", "test", /also named "test", but has other data/],
+])("a relay with %s leaves the rows alone, and says why", async (_, name, reason) => {
+  await using shop = await startWithData(1);
+  await using other = await startWithData(2);
+  await bindTo(shop);
+  await send(shop);
+  createOutbox(renamed(other, name)).relay(db);
+  await other.advance(10_000);
+  expect(other.status.value.problems).toMatchObject([
+    { name: "outbox.refused", message: expect.stringMatching(reason) },
+  ]);
+  expect([await other.data.list(), await rowsLeft()]).toEqual([[], [{ attempts: 0 }]]);
+
+  createOutbox(shop).relay(db);
+  await shop.advance(1_000);
+  expect(await waitingIn(shop)).toBe(1);
+});
+
+it("a laptop is refused by a table whose data has no default space", async () => {
+  await using laptop = await startWithData(2);
+  await db.exec(
+    `INSERT INTO mosaik.outbox_bond (network, origins) VALUES ('test', '{"jobs": "7"}')`,
+  );
+  await send(laptop);
+  createOutbox(laptop).relay(db);
+  await laptop.advance(10_000);
+  expect([problemsOf(laptop), await laptop.data.list()]).toEqual([["outbox.refused"], []]);
+});
+
+it("a space that has come back empty gets no rows, and the other spaces get theirs", async () => {
+  await using site = await startTwoSpaces();
+  const { node, cluster } = site;
+  const Clicks = defineQueue("clicks", { schema: z.string(), space: "events" });
+  await bindTo(node);
+  await db.exec(`UPDATE mosaik.outbox_bond SET origins = origins || '{"events": "lost"}'`);
+  for (const queue of [Mails, Clicks]) await send(node, queue);
+  createOutbox(node).relay(db);
+  await cluster.advance(10_000);
+  expect([await waitingIn(node), await waitingIn(node, Clicks)]).toEqual([1, 0]);
+  expect([problemsOf(node), await rowsLeft()]).toEqual([["outbox.refused"], [{ attempts: 0 }]]);
+});
+
+it("a restore into new data nodes keeps the bond, even if the backup is older than the bond", async () => {
+  await using lost = await createTestCluster({ seed: 1, dataNodes: 1, log: silentLogger });
+  const former = await lost.leader();
+  const backup: Uint8Array[] = [];
+  async function onGroup(
+    node: TestNode,
+    act: (
+      ...given: [Parameters<typeof uploadSnapshot>[0], Parameters<typeof uploadSnapshot>[1]]
+    ) => Promise<unknown>,
+  ): Promise<void> {
+    await using inspection = await node.diagnostics.inspect(node.peer);
+    await node.advanceUntil(act(inspection, node.dataNode?.group.id ?? expect.unreachable()));
+  }
+  await onGroup(former, async (inspection, group) => {
+    for await (const part of downloadSnapshot(inspection, group)) backup.push(part);
+  });
+  await bindTo(former);
+  await send(former);
+
+  await using fresh = await createTestCluster({ seed: 2, dataNodes: 1, log: silentLogger });
+  const early = await fresh.addNode();
+  createOutbox(early).relay(db);
+  await fresh.advance(5_000);
+  expect([problemsOf(early), await rowsLeft()]).toEqual([["outbox.refused"], [{ attempts: 0 }]]);
+  fresh.crash(early);
+
+  await onGroup(await fresh.leader(), (inspection, group) =>
+    uploadSnapshot(inspection, group, backup),
+  );
+  await fresh.advance(10_000);
+  const node = await fresh.addNode();
+  createOutbox(node).relay(db);
+  await fresh.advance(10_000);
+  expect([await waitingIn(node), problemsOf(node)]).toEqual([1, []]);
+});
+
+it("bind gives the table and its rows to another network, and stops the relay that is running", async () => {
+  await using shop = await startWithData(1);
+  await using next = await startWithData(2);
+  const store = renamed(next, "store");
+  createOutbox(shop, { notify: false }).relay(db);
+  await shop.advance(3_000);
+  createOutbox(store).relay(db);
+  await next.advance(3_000);
+  await db.transaction((tx) => createOutbox(shop, { notify: false }).add(tx, Mails, "ann"));
+  const found = await next.advanceUntil(createOutbox(store).bind(db));
+  expect(found).toEqual({ formerNetwork: "test", waitingRows: 1 });
+
+  await shop.advance(10_000);
+  expect([problemsOf(shop), await waitingIn(shop)]).toEqual([["outbox.refused"], 0]);
+  await expect(send(shop)).rejects.toThrow(/belongs to the network "store"/);
+  await next.advance(3_000);
+  expect([problemsOf(next), await waitingIn(next)]).toEqual([[], 1]);
+});
+
+it("a relay with takeOver takes the table from other data, but does not take it back", async () => {
+  await using first = await startWithData(1);
+  await using second = await startWithData(2);
+  for (const node of [first, second]) {
+    createOutbox(node, { notify: false }).relay(db, { takeOver: true });
+    await node.advance(3_000);
+  }
+  await send(first);
+  await first.advance(10_000);
+  expect([problemsOf(first), await waitingIn(first)]).toEqual([["outbox.refused"], 0]);
+  await second.advance(3_000);
+  expect([problemsOf(second), await waitingIn(second)]).toEqual([[], 1]);
+});

@@ -1,0 +1,188 @@
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { silentLogger } from "@mosaik/primitives";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
+import { createNode, defineQueue, type Node } from "mosaik";
+import pg from "pg";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { z } from "zod";
+import { createOutbox, type Outbox } from "../../src/postgres/index.ts";
+import { installLibraries, type Library, libraries, type Transaction } from "./libraries.ts";
+import { postgresVersion, startPostgres } from "./server.ts";
+
+const Shipments = defineQueue("shipments", { schema: z.string() });
+const soldOut = new Error("sold out");
+
+describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () => {
+  const resources = new AsyncDisposableStack();
+  let url: string;
+  let admin: pg.Pool;
+  let node: Node;
+
+  beforeAll(async () => {
+    await installLibraries();
+    const folder = mkdtempSync(join(tmpdir(), "mosaik-outbox-"));
+    const reaper = createProcessReaper("the server of the database libraries", folder);
+    resources.defer(() => reaper.close());
+    const server = await startPostgres(folder, reaper);
+    resources.defer(() => server.stop());
+    url = server.url;
+    admin = new pg.Pool({ connectionString: url });
+    resources.defer(() => admin.end());
+    await admin.query("CREATE TABLE orders (name text)");
+    const options = { mdns: false, log: silentLogger, listen: ["127.0.0.1:0"] };
+    node = resources.use(await createNode({ network: "outbox", data: "memory", ...options }));
+  }, 600_000);
+
+  afterAll(() => resources.disposeAsync());
+
+  describe.each(Object.entries(libraries))("%s", (_name, open) => {
+    let library: Library;
+    let outbox: Outbox;
+    /** How the calls have ended that their transactions did not wait for. */
+    let outcomes: Promise<unknown>[];
+
+    beforeAll(async () => {
+      library = await open(url);
+      outbox = createOutbox(node);
+      await admin.query("DROP SCHEMA IF EXISTS mosaik CASCADE");
+      await outbox.createTable(library.wrongHandles[0]);
+      return () => library.close();
+    });
+
+    beforeEach(async () => {
+      outcomes = [];
+      await admin.query("TRUNCATE orders, mosaik.outbox");
+    });
+
+    const order = (tx: Transaction) => tx.query("INSERT INTO orders VALUES ('tea')");
+    const add = (tx: Transaction, key: string, value = key) =>
+      outbox.add(tx.handle, Shipments, value, { key });
+    const forget = (adding: Promise<unknown>): void =>
+      void outcomes.push(
+        adding.then(
+          () => "added",
+          () => "refused",
+        ),
+      );
+
+    async function stored() {
+      const calls = await Promise.all(outcomes);
+      const { rows } = await admin.query("SELECT key FROM mosaik.outbox ORDER BY position");
+      const { rowCount: orders } = await admin.query("SELECT FROM orders");
+      return { orders, rows: rows.map(({ key }) => key), calls };
+    }
+
+    it("commit: the relay delivers the job", async () => {
+      const text = "'; $1 ? :name \\";
+      const id = Promise.withResolvers<string>();
+      await library.transaction(async (tx) => {
+        await order(tx);
+        id.resolve(await add(tx, text));
+      });
+      expect(await stored()).toMatchObject({ orders: 1, rows: [text] });
+      await using _relay = outbox.relay(admin);
+      await expect.poll(stored, { timeout: 40_000 }).toMatchObject({ rows: [] });
+      const job = await (await node.open(Shipments)).get(await id.promise);
+      expect(job).toMatchObject({ key: text, value: text });
+    });
+
+    it("commit: calls that are not awaited commit with the transaction, in their order", async () => {
+      const keys = [..."abcdefgh"];
+      await library.transaction(async (tx) => {
+        await order(tx);
+        for (const key of keys) forget(add(tx, key));
+      });
+      expect(await stored()).toEqual({ orders: 1, rows: keys, calls: keys.map(() => "added") });
+    });
+
+    it("commit: a call that is not awaited commits, although the connection is busy", async () => {
+      await library.transaction(async (tx) => {
+        tx.query("SELECT pg_sleep(0.01)::text").then(null, () => {});
+        forget(add(tx, "a"));
+      });
+      expect(await stored()).toMatchObject({ rows: ["a"], calls: ["added"] });
+    });
+
+    it("commit: a call with a bad value fails the transaction, although it is not awaited", async () => {
+      const committing = library.transaction(async (tx) => {
+        await order(tx);
+        forget(add(tx, "a", 7 as never));
+      });
+      await committing.catch(() => {}); // only some libraries notice that their COMMIT has rolled back
+      expect(await stored()).toEqual({ orders: 0, rows: [], calls: ["refused"] });
+    });
+
+    it("rollback: no row stays, whether or not its call was awaited", async () => {
+      const failing = library.transaction(async (tx) => {
+        await order(tx);
+        await add(tx, "awaited");
+        forget(add(tx, "not awaited"));
+        throw soldOut;
+      });
+      await expect(failing).rejects.toThrow(soldOut);
+      expect(await stored()).toMatchObject({ orders: 0, rows: [] });
+    });
+
+    it("late call: no row stays if another branch has caused the rollback", async () => {
+      const failing = library.transaction((tx) => {
+        const checking = tx.query("SELECT 0 AS stock").then(() => Promise.reject(soldOut));
+        const placing = Promise.resolve(order(tx)).then(() => add(tx, "late"));
+        forget(placing);
+        return Promise.all([checking, placing]);
+      });
+      await expect(failing).rejects.toThrow(soldOut);
+      expect(await stored()).toMatchObject({ orders: 0, rows: [] });
+    });
+
+    it.each(["commit", "rollback"])("late call: it is refused after a %s", async (end) => {
+      const ended = Promise.withResolvers<Transaction>();
+      const ending = library.transaction(async (tx) => {
+        ended.resolve(tx);
+        if (end === "rollback") throw soldOut;
+      });
+      await ending.catch(() => {});
+      forget(add(await ended.promise, "late"));
+      expect(await stored()).toMatchObject({ rows: [], calls: ["refused"] });
+    });
+
+    it("wrong handle: the server refuses it, and says why", async () => {
+      await library.transaction(async () => {
+        for (const handle of library.wrongHandles) {
+          const adding = outbox.add(handle, Shipments, "alone");
+          await expect(adding).rejects.toThrow(/the outbox was called outside a transaction/);
+        }
+      });
+      expect(await stored()).toMatchObject({ rows: [] });
+    });
+
+    it.each(["awaited", "not awaited"])(
+      "savepoint: its rollback undoes only its own rows, whose calls are %s",
+      async (how) => {
+        const call =
+          how === "awaited" ? add : (tx: Transaction, key: string) => forget(add(tx, key));
+        await library.transaction(async (tx) => {
+          await call(tx, "before");
+          const failing = tx.nested(async (inner) => {
+            await call(inner, "undone");
+            throw soldOut;
+          });
+          await expect(failing).rejects.toThrow(soldOut);
+          await tx.nested(async (inner) => call(inner, "released"));
+          await call(tx, "after");
+        });
+        expect(await stored()).toMatchObject({ rows: ["before", "released", "after"] });
+      },
+    );
+
+    it("savepoint: the transaction can go on after a call has failed under it", async () => {
+      await library.transaction(async (tx) => {
+        const failing = tx.nested((inner) => add(inner, "bad", 7 as never));
+        await expect(failing).rejects.toMatchObject({ code: "INVALID_VALUE" });
+        await add(tx, "good");
+      });
+      expect(await stored()).toMatchObject({ rows: ["good"] });
+    });
+  });
+});
