@@ -532,6 +532,9 @@ importers:
       '@types/express-session':
         specifier: 1.19.0
         version: 1.19.0
+      '@types/pg':
+        specifier: 8.23.1
+        version: 8.23.1
       '@xterm/headless':
         specifier: 6.0.0
         version: 6.0.0
@@ -550,6 +553,9 @@ importers:
       hono:
         specifier: 5.0.3
         version: 5.0.3
+      pg:
+        specifier: 8.23.1
+        version: 8.23.1
       yaml:
         specifier: 2.9.1
         version: 2.9.1

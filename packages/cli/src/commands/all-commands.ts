@@ -718,6 +718,19 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "The name of its queue is LOG#GROUP, and the ids of its jobs are offsets.",
     ),
 
+    area("outbox", "manage the outbox tables in PostgreSQL", [
+      command("bind", acting, "give an outbox table and its waiting rows to this network's data")
+        .addOption(
+          new CommandLineOption(
+            "--database-url <url>",
+            "URL of the PostgreSQL database (default: the variable DATABASE_URL)",
+          ),
+        )
+        .addOption(new CommandLineOption("--table <name>", "the table (default: mosaik.outbox)"))
+        .addHelpText("after", examples("mosaik outbox bind -n shop -s db-1:4180"))
+        .action(run(async () => (await import("./outbox.ts")).bindOutbox)),
+    ]),
+
     command("lock", joining, "run a command while holding a distributed lock")
       .argument("<name>", "name of the lock, as in node.lock(name)")
       .argument("<command...>", "command and its arguments, after --")
