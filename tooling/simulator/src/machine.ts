@@ -37,7 +37,9 @@ export interface MachineOptions {
   readonly isListening?: boolean;
   /** How far its wall clock is ahead, in milliseconds. Default: 0. */
   readonly clockErrorMs?: number;
-  readonly options?: Pick<NodeOptions, "tags" | "tickets" | "seeds" | "tuning">;
+  readonly options?: Partial<
+    Pick<NodeOptions, "network" | "data" | "tags" | "tickets" | "seeds" | "tuning">
+  >;
   /** Adds services to each of its nodes, or replaces standard ones. */
   readonly services?: (machine: Machine) => ServiceFactories;
   readonly program?: StartProgram;

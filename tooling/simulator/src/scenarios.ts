@@ -29,6 +29,7 @@ const sociable: readonly Workload[] = [
   topics,
   events,
   definitions,
+  outbox,
 ];
 
 /** The workloads that need a cluster to themselves. */
@@ -52,7 +53,6 @@ const solitary: readonly Workload[] = [
   // Their models judge only the faults that they name.
   webClients,
   webStores,
-  outbox,
 ];
 
 /** What `pnpm sim` can run, by name. */

@@ -5,11 +5,16 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "no-receipt",
     bug: "a new relay adds the rows that the last relay could not delete",
-    seed: 2,
+    seed: 1,
   },
   {
     name: "overtakes-held-row",
     bug: "a row is added although an earlier row of its key is held",
+    seed: 2,
+  },
+  {
+    name: "trusts-network-name",
+    bug: "the relay of a laptop takes the rows, because its network has the same name",
     seed: 2,
   },
 ];

@@ -7,7 +7,15 @@ it.each([2, 3, 4])(
   async (seed) => {
     const { violations, errors, counts } = await simulate([outbox], seed);
     expect([...errors, ...violations]).toEqual([]);
-    for (const name of ["arrivals", "rollbacks", "lateCommits", "heldRows", "lockedDeletions"]) {
+    for (const name of [
+      "arrivals",
+      "rollbacks",
+      "lateCommits",
+      "heldRows",
+      "lockedDeletions",
+      "refusedRows",
+      "refusedRelays",
+    ]) {
       expect(counts[name], name).toBeGreaterThan(0);
     }
   },

@@ -1,5 +1,5 @@
 import { invariant } from "@mosaik/primitives/internal";
-import type { FaultName, Process, Program, Workload } from "@mosaik/simulator";
+import type { FaultName, Machine, Process, Program, Workload } from "@mosaik/simulator";
 import { defineEventLog, defineQueue } from "mosaik";
 import { z } from "zod";
 import { createOutbox, type Outbox } from "../../../src/postgres/index.ts";
@@ -28,152 +28,206 @@ interface Item {
 /**
  * Transactions in two databases with the same table name commit out of order or roll back, while relays, data nodes and
  * the databases fail. Exactly the committed items must arrive, each once, and in the order of their keys.
+ *
+ * A second application with another network name, and a laptop with the same name and data of its own, use the same
+ * tables. Their relays must get nothing. The rows of the laptop belong to the cluster, and the others must be refused.
  */
-export const outbox: Workload<{ readonly faults: readonly FaultName[] }> = {
-  name: "outbox",
-  plan: (dice) => ({ faults: dice.some(faults, 0.3) }),
-  conditions: ({ faults }) => ({ faults, faultEveryMs: 3_000, stormMs: 15_000 }),
-  plantedBugs,
-  create(sim, _plan, dice) {
-    const databases = [1, 2].map((number) => new ModelDatabase(sim, dice, number));
-    const items: Item[] = [];
-    const arrived = { job: [] as number[], event: [] as number[] };
-    const application = sim.addMachine({ name: "application", isSpared: true });
-    const running = (): Process => {
-      invariant(application.process !== undefined, "the application is never stopped");
-      return application.process;
-    };
-
-    sim.sets.push({ collections: [Events.name] }, { collections: [Jobs.name] });
-    // The worst moment for a move is when some rows have been added and cannot be deleted.
-    sim.moveListeners.push(({ step }) => {
-      if (step !== "beginning" || !dice.chance(0.3)) return;
-      const database = dice.pick(databases);
-      database.onRead = () => {
-        database.onRead = () => {};
-        database.isDown = true;
-        void sim.sleep(dice.pick([300, 1_500])).then(() => (database.isDown = false));
+export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly stormMs: number }> =
+  {
+    name: "outbox",
+    // Beside other workloads, the longest storm counts, and some seeds of `all` must be cheap.
+    plan: (dice, seed) => ({
+      faults: dice.some(faults, 0.3),
+      stormMs: seed % 8 === 0 ? 8_000 : 15_000,
+    }),
+    conditions: ({ faults, stormMs }) => ({ faults, faultEveryMs: 3_000, stormMs }),
+    // A restore takes back the jobs and events of rows that have been deleted.
+    excludedFaults: ["restore", "recover"],
+    plantedBugs,
+    create(sim, _plan, dice) {
+      const databases = [1, 2].map((number) => new ModelDatabase(sim, dice, number));
+      const items: Item[] = [];
+      let actedUntil = 0;
+      const arrived = { job: [] as number[], event: [] as number[] };
+      const application = sim.addMachine({ name: "application", isSpared: true });
+      const strangers = [
+        { name: "second application", network: "blog" },
+        { name: "laptop", network: "simulation" },
+      ].map(({ name, network }) => {
+        const options = { network, data: "memory", seeds: [] } as const;
+        return sim.addMachine({ name, options, isSpared: true, program: relay });
+      });
+      const running = (): Process => {
+        invariant(application.process !== undefined, "the application is never stopped");
+        return application.process;
       };
-    });
 
-    function relay(process: Process): Program {
-      for (const database of databases) createOutbox(process.node).relay(database.poolOf(process));
-      return {};
-    }
-
-    async function transact(calls: Outbox, database: ModelDatabase): Promise<void> {
-      const tx = database.begin();
-      const own: number[] = [];
-      for (let left = dice.between(1, 4); left > 0; left--) {
-        const target = dice.pick(["job", "event", "event"]);
-        const name = dice.pick(["a", "b", undefined]);
-        const key = name && `${databases.indexOf(database)}${name}`;
-        const after = [...items.keys()].filter((at) => items[at]?.isCommitted || own.includes(at));
-        const value = items.push({ target, key, after, isCommitted: false }) - 1;
-        own.push(value);
-        if (target === "job") await calls.add(tx.run, Jobs, value, { key });
-        else await calls.append(tx.run, Events, value, { key });
-        await sim.sleep(dice.pick([0, 5, 50, 400]));
-      }
-      if (dice.chance(0.2) || !tx.commit()) return sim.count("rollbacks");
-      for (const [at, item] of items.entries()) item.isCommitted ||= own.includes(at);
-    }
-
-    /** A database fails, or a relay is paused for longer than its lease just after it has read some rows. */
-    async function disturb(database: ModelDatabase): Promise<void> {
-      await sim.sleep(dice.between(500, 6_000));
-      if (dice.chance(0.4)) {
-        database.onRead = ({ machine }) => {
+      sim.sets.push({ collections: [Events.name] }, { collections: [Jobs.name] });
+      // The worst moment for a move is when some rows have been added and cannot be deleted.
+      sim.moveListeners.push(({ step }) => {
+        if (step !== "beginning" || !dice.chance(0.3)) return;
+        const database = dice.pick(databases);
+        database.onRead = () => {
           database.onRead = () => {};
-          if (sim.isStormy) void sim.inflict("pause-client", { victim: machine, ms: 6_000 });
+          database.isDown = true;
+          void sim.sleep(dice.pick([300, 1_500])).then(() => (database.isDown = false));
         };
-        return;
-      }
-      database.isDown = true;
-      await sim.sleep(dice.pick([30, 300, 3_000]));
-      database.isDown = false;
-    }
+      });
 
-    function* checkArrivals(target: Item["target"]): Iterable<string> {
-      const seen = new Set<number>();
-      for (const value of arrived[target]) {
-        const { isCommitted = false, key, after = [] } = items[value] ?? {};
-        if (!isCommitted) yield `the ${target} ${value} has arrived without a commit`;
-        // A job may run again, although it was added once.
-        if (seen.has(value) && target === "event") yield `the event ${value} was appended twice`;
-        const isMissing = (at: number) =>
-          items[at]?.target === target && items[at].key === key && !seen.has(at);
-        const overtaken = key === undefined ? undefined : after.find(isMissing);
-        if (overtaken !== undefined) yield `the ${target} ${value} has overtaken ${overtaken}`;
-        seen.add(value);
+      function relay(process: Process): Program {
+        for (const database of databases)
+          createOutbox(process.node).relay(database.poolOf(process));
+        return {};
       }
-    }
 
-    return {
-      async start() {
-        await sim.untilSettled();
-        await application.start();
-        const { node, clock } = running();
-        await node.open(Events);
-        (await node.open(Jobs)).work(
-          async (value) => {
-            arrived.job.push(value);
-            await new Promise<void>((resolve) => clock.after(dice.between(0, 200), resolve));
-          },
-          { concurrency: 4 },
-        );
-        for (const name of ["a", "b", "c"])
-          await sim.addMachine({ name: `relay ${name}`, program: relay }).start();
-      },
-      async act() {
-        const calls = createOutbox(running().node);
-        const repeat = async (step: () => Promise<void>): Promise<void> => {
-          while (sim.isStormy) {
-            await step();
-            await sim.sleep(dice.between(1, 300));
+      async function transact(calls: Outbox, database: ModelDatabase): Promise<void> {
+        const tx = database.begin();
+        const own: number[] = [];
+        for (let left = dice.between(1, 4); left > 0; left--) {
+          const target = dice.pick(["job", "event", "event"]);
+          const name = dice.pick(["a", "b", undefined]);
+          const key = name && `${databases.indexOf(database)}${name}`;
+          const after = [...items.keys()].filter(
+            (at) => items[at]?.isCommitted || own.includes(at),
+          );
+          const value = items.push({ target, key, after, isCommitted: false }) - 1;
+          own.push(value);
+          if (target === "job") await calls.add(tx.run, Jobs, value, { key });
+          else await calls.append(tx.run, Events, value, { key });
+          await sim.sleep(dice.pick([0, 5, 50, 400]));
+        }
+        if (dice.chance(0.2) || !tx.commit()) return sim.count("rollbacks");
+        for (const [at, item] of items.entries()) item.isCommitted ||= own.includes(at);
+      }
+
+      /** Runs a stranger for a while. It has new data in each of its lives. */
+      async function intrude(machine: Machine): Promise<void> {
+        await machine.start();
+        const node = machine.process?.node;
+        invariant(node !== undefined, "a stranger is spared");
+        const calls = createOutbox(node);
+        for (let left = dice.between(3, 8); left > 0; left--) {
+          const database = dice.pick(databases);
+          if (node.name === running().node.name) await transact(calls, database);
+          else {
+            const tx = database.begin();
+            const adding = calls.append(tx.run, Events, -1).catch(() => sim.count("refusedRows"));
+            if (tx.commit()) sim.violation(`a row of the ${machine.name} has been committed`);
+            await adding;
           }
-        };
-        await Promise.all(
-          databases.flatMap((database) => [
-            repeat(() => disturb(database)),
-            ...[1, 2, 3].map(() => repeat(() => transact(calls, database))),
-          ]),
-        );
-      },
-      async settle() {
-        const { node } = running();
-        await sim.expect(
-          "the tables are empty",
-          () => databases.every(({ size }) => !size),
-          600_000,
-        );
-        const hasArrived = ({ target, isCommitted }: Item, value: number) =>
-          !isCommitted || arrived[target].includes(value);
-        const log = await node.open(Events);
-        void (async () => {
-          for await (const { value } of log.read({ start: "first" })) arrived.event.push(value);
-        })().catch(() => {});
-        await sim.expect("every committed item has arrived", () => items.every(hasArrived));
-        // A late statement or a failed term may keep a relay from its work for this long.
-        await sim.sleep(20_000);
-        // The receipts of an earlier term stay until their target's next row.
-        for (const database of databases) {
-          const tx = database.begin();
-          const next = (target: Item["target"]) =>
-            items.push({ target, key: undefined, after: [], isCommitted: true }) - 1;
-          await createOutbox(node).add(tx.run, Jobs, next("job"));
-          await createOutbox(node).append(tx.run, Events, next("event"));
-          tx.commit();
+          await sim.sleep(dice.between(300, 1_000));
         }
-        await sim.expect("the last items have arrived", () => items.every(hasArrived));
-        await sim.sleep(5_000);
-        for (const target of [Jobs, Events]) {
-          const receipts = await countReceipts(node, target);
-          if (receipts > 0) sim.violation(`${receipts} receipts have been left behind`);
+        const taken = (await node.data.list()).map(({ name }) => name);
+        if (taken.length > 0)
+          sim.violation(`the relay of the ${machine.name} has written to ${taken}`);
+        if (node.status.value.problems.some(({ name }) => name === "outbox.refused"))
+          sim.count("refusedRelays");
+        await machine.stop();
+      }
+
+      /** A database fails, or a relay is paused for longer than its lease just after it has read some rows. */
+      async function disturb(database: ModelDatabase): Promise<void> {
+        await sim.sleep(dice.between(500, 6_000));
+        if (dice.chance(0.4)) {
+          database.onRead = ({ machine }) => {
+            database.onRead = () => {};
+            if (sim.isStormy) void sim.inflict("pause-client", { victim: machine, ms: 6_000 });
+          };
+          return;
         }
-        sim.count("arrivals", arrived.job.length + arrived.event.length);
-      },
-      check: () => [...checkArrivals("job"), ...checkArrivals("event")],
-    };
-  },
-};
+        database.isDown = true;
+        await sim.sleep(dice.pick([30, 300, 3_000]));
+        database.isDown = false;
+      }
+
+      function* checkArrivals(target: Item["target"]): Iterable<string> {
+        const seen = new Set<number>();
+        for (const value of arrived[target]) {
+          const { isCommitted = false, key, after = [] } = items[value] ?? {};
+          if (!isCommitted) yield `the ${target} ${value} has arrived without a commit`;
+          // A job may run again, although it was added once.
+          if (seen.has(value) && target === "event") yield `the event ${value} was appended twice`;
+          const isMissing = (at: number) =>
+            items[at]?.target === target && items[at].key === key && !seen.has(at);
+          const overtaken = key === undefined ? undefined : after.find(isMissing);
+          if (overtaken !== undefined) yield `the ${target} ${value} has overtaken ${overtaken}`;
+          seen.add(value);
+        }
+      }
+
+      return {
+        async start() {
+          await sim.untilSettled();
+          await application.start();
+          const { node, clock } = running();
+          await node.open(Events);
+          (await node.open(Jobs)).work(
+            async (value) => {
+              arrived.job.push(value);
+              await new Promise<void>((resolve) => clock.after(dice.between(0, 200), resolve));
+            },
+            { concurrency: 4 },
+          );
+          for (const name of ["a", "b", "c"])
+            await sim.addMachine({ name: `relay ${name}`, program: relay }).start();
+          // A table belongs to whoever uses it first.
+          await sim.expect("the tables are bound", () => databases.every((one) => one.hasOrigins));
+        },
+        async act() {
+          const calls = createOutbox(running().node);
+          const repeat = async (step: () => Promise<void>): Promise<void> => {
+            while (sim.isStormy) {
+              await step();
+              await sim.sleep(dice.between(1, 300));
+            }
+          };
+          await Promise.all([
+            ...databases.flatMap((database) => [
+              repeat(() => disturb(database)),
+              ...[1, 2, 3].map(() => repeat(() => transact(calls, database))),
+            ]),
+            ...strangers.map((machine) => repeat(() => intrude(machine))),
+          ]);
+          actedUntil = sim.now;
+        },
+        async settle() {
+          const { node } = running();
+          await sim.expect(
+            "the tables are empty",
+            () => databases.every(({ size }) => !size),
+            600_000,
+          );
+          const hasArrived = ({ target, isCommitted }: Item, value: number) =>
+            !isCommitted || arrived[target].includes(value);
+          const log = await node.open(Events);
+          void (async () => {
+            for await (const { value } of log.read({ start: "first" })) arrived.event.push(value);
+          })().catch(() => {});
+          await sim.expect("every committed item has arrived", () => items.every(hasArrived));
+          // A late statement or a failed term may keep a relay from its work for this long.
+          const calmSince = Math.max(
+            actedUntil,
+            ...sim.faults.map(({ to }) => Math.min(to, sim.now)),
+          );
+          await sim.sleep(Math.max(0, calmSince + 20_000 - sim.now));
+          // The receipts of an earlier term stay until their target's next row.
+          for (const database of databases) {
+            const tx = database.begin();
+            const next = (target: Item["target"]) =>
+              items.push({ target, key: undefined, after: [], isCommitted: true }) - 1;
+            await createOutbox(node).add(tx.run, Jobs, next("job"));
+            await createOutbox(node).append(tx.run, Events, next("event"));
+            tx.commit();
+          }
+          await sim.expect("the last items have arrived", () => items.every(hasArrived));
+          await sim.sleep(5_000);
+          for (const target of [Jobs, Events]) {
+            const receipts = await countReceipts(node, target);
+            if (receipts > 0) sim.violation(`${receipts} receipts have been left behind`);
+          }
+          sim.count("arrivals", arrived.job.length + arrived.event.length);
+        },
+        check: () => [...checkArrivals("job"), ...checkArrivals("event")],
+      };
+    },
+  };
