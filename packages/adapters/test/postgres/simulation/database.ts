@@ -177,7 +177,7 @@ export class ModelDatabase {
     this.#lastRead = Math.max(this.#lastRead, newRows.at(-1)?.position ?? 0);
     // The worst moment for an operator to lock a row is when the relay has just read it.
     for (const row of [...newRows, ...dueRows]) {
-      if (this.#sim.isStormy && this.#dice.chance(0.02))
+      if (this.#sim.isStormy && this.#dice.chance(0.1))
         row.lockedUntil = this.#sim.now + this.#dice.pick([50, 5_000]);
     }
     return all
