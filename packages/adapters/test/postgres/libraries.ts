@@ -22,7 +22,7 @@ export interface Transaction {
 }
 
 /** The body of a transaction, which is rolled back if it throws. */
-export type Work = (tx: Transaction) => Promise<unknown>;
+type Work = (tx: Transaction) => Promise<unknown>;
 
 /** A library that is connected to a database. */
 export interface Library {
