@@ -26,7 +26,7 @@ import type {
 } from "../../jobs/queue/operations/feed-record.ts";
 import { ranks } from "../../jobs/queue/operations/job-index.ts";
 import type { JobRecord } from "../../jobs/queue/operations/job-record.ts";
-import { defaultQueueRules } from "../../jobs/queue/operations/limits.ts";
+import { defaultQueueRules, queueLimits } from "../../jobs/queue/operations/limits.ts";
 import type { JobAssignment } from "../../jobs/queue/operations/mailbox.ts";
 import { newRecord } from "../../jobs/queue/operations/new-record.ts";
 import type { QueueHead } from "../../jobs/queue/operations/queue-head.ts";
