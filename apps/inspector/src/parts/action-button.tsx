@@ -1,6 +1,6 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useEffect, useId, useRef } from "preact/hooks";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { sanitize } from "../model/sanitize.ts";
 
 /** What a button does and says. */
@@ -77,7 +77,8 @@ export function ActionButton(props: Action) {
 function Confirmation(props: ActionProps & { readonly onAnswer: (isConfirmed: boolean) => void }) {
   const { label, question, discards, onAnswer } = props;
   const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => dialog.current?.showModal(), []);
+  // An ordinary effect would run a frame later, and a key pressed meanwhile would go to the page behind the dialog.
+  useLayoutEffect(() => dialog.current?.showModal(), []);
   // Both buttons close the dialog, as Escape does, so that the browser gives the focus back.
   return (
     <dialog

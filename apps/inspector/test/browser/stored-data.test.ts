@@ -121,6 +121,7 @@ describe("a collection", () => {
     await page.getByRole("status").filter({ hasText: "JSON" }).waitFor();
 
     await page.getByRole("button", { name: "Drop the collection" }).click();
+    await page.getByRole("dialog").waitFor();
     await picture(page, "confirmation");
     expect(await findUnclear(page)).toEqual([]);
     await page.keyboard.press("Enter"); // The focus is on the harmless button.
