@@ -82,6 +82,7 @@ export default defineConfig({
       },
       { text: "Tutorials", link: "/learn/", activeMatch: "^/learn/" },
       { text: "Reference", link: "/reference/", activeMatch: "^/(reference|api)/" },
+      { text: "Rules", link: "/rules" },
       { text: "Guarantees", link: "/guarantees" },
       { text: "Compare", link: "/compare", activeMatch: "^/(compare|benchmarks)" },
       {
