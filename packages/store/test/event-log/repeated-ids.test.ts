@@ -1,6 +1,10 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
+import { encodeKey } from "../../src/engine/encoding/key-format.ts";
+import { call } from "../../src/engine/operation.ts";
+import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
+import { addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { collectWarnings } from "../warnings.ts";
 import { numbers } from "./setup.ts";
@@ -55,16 +59,28 @@ test("jobs that are deduplicated by name or that replace each other cause no war
     expect(warnings).toEqual([]);
   }));
 
-test("a node that may only append cannot find out the value of another node's event by guessing", () =>
+test("a node that may only add cannot find out the value of another node's event or job by guessing", () =>
   inCluster(async (cluster) => {
     const secretKey = new Uint8Array(32).fill(1);
     const probe = await cluster.client({ secretKey, seededWith: "none", isListening: false });
     await probe.close();
-    const grants = { "*": ["append:log:events"], [probe.peer]: ["keep:data"] } as const;
+    const grants = {
+      "*": ["append:log:events", "add:queue:jobs"],
+      [probe.peer]: ["keep:data"],
+    } as const;
     await cluster.dataNode({ founders: 1 }, { grants, secretKey });
-    const own = await (await cluster.client()).open(Events);
-    const other = await (await cluster.client()).open(Events);
+    const [owner, guesser] = [await cluster.client(), await cluster.client()];
+    const [own, other] = [await owner.open(Events), await guesser.open(Events)];
     await own.append(1, { id });
     expect(await other.append(2, { id })).toEqual({ offset: 0, isNew: false });
     expect(await own.append(2, { id })).toEqual({ offset: 0, isNew: false, hasOtherValue: true });
+
+    // No handle sends an id without `opensWindow`, but a hostile client can.
+    await (await owner.open(Jobs)).add(1, { id });
+    const guess = [{ id: encodeKey(id), value: new Uint8Array(1) }];
+    const { client } = guesser.data;
+    expect(await client.run(call(Events, appendEvents, guess))).toEqual([
+      { offset: 0, isNew: false },
+    ]);
+    expect(await client.run(call(Jobs, addJobs, guess))).toEqual([{ original: encodeKey(id) }]);
   }));

@@ -134,7 +134,7 @@ function takeId(
   PLANTED: if (globalThis.plantedBug === "duplicate-event" && entry !== undefined) return undefined;
   if (entry !== undefined) {
     const original = layout.decode(originalLayout, entry.value);
-    const differs = differsFrom(original.fingerprint, value, context);
+    const differs = opensWindow && differsFrom(original.fingerprint, value, context);
     return { offset: original.offset, isNew: false, ...(differs && { hasOtherValue: true }) };
   }
   const duplicateWindowMs = opensWindow ? table.bound("duplicateWindowMs") : 0;

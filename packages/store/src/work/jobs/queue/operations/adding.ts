@@ -194,11 +194,11 @@ function enqueueAll(
     originals: jobs.map((job) => enqueue(queue, job)),
   }));
   // The states are read only now, because the end of the write may have started the jobs.
-  return jobs.map(({ id, value }, at) => {
+  return jobs.map(({ id, value, opensWindow }, at) => {
     const original = originals[at];
     if (original !== undefined) {
       // Jobs with one `unique` name are meant to have different values.
-      const window = original === id ? readWindow(table, id) : undefined;
+      const window = opensWindow && original === id ? readWindow(table, id) : undefined;
       const differs = window !== undefined && differsFrom(window.fingerprint, value, context);
       return differs ? { original, hasOtherValue: true } : { original };
     }

@@ -39,7 +39,8 @@ export function fingerprintOf(value: Uint8Array, context: WriteContext): Fingerp
 
 /**
  * Whether a duplicate has another value than its original. A node that may only add is told this only of its own
- * originals, or it could find out the values of others by guessing.
+ * originals, or it could find out the values of others by guessing. Call it only for an item with `opensWindow`, because
+ * {@link needsToCompare} does not ask for the right to read otherwise.
  */
 export function differsFrom(
   original: Fingerprint,
