@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { encodeKey } from "../../src/engine/encoding/key-format.ts";
 import { call } from "../../src/engine/operation.ts";
+import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
 import { addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
@@ -46,6 +47,18 @@ test.for(Object.entries(ways))(
       expect(warnings).toEqual([expect.stringContaining('the original with the id "A-7"')]);
     }),
 );
+
+test("a difference is found in any character of a value", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.dataNode({ founders: 1 }, { log: collectWarnings().log });
+    const texts = await node.open(defineEventLog("texts", { schema: z.string() }));
+    const original = [..."x".repeat(29)];
+    const values = [original, original, ...original.map((_, at) => original.with(at, "y"))];
+    const outcomes = await texts.appendMany(values.map((value) => ({ value: value.join(""), id })));
+    expect(outcomes.map(({ hasOtherValue }) => hasOtherValue ?? false)).toEqual(
+      values.map((value) => value !== original),
+    );
+  }));
 
 test("jobs that are deduplicated by name or that replace each other cause no warning", () =>
   inCluster(async (cluster) => {
