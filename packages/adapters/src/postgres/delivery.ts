@@ -1,6 +1,6 @@
 import { type ErrorCode, fail, isMosaikError } from "@mosaik/primitives";
 import { decodeHex, inBatches } from "@mosaik/primitives/internal";
-import { callsOfEntries, decodeOutboxEntry, type OutboxEntry } from "@mosaik/store/internal";
+import { decodeOutboxEntry, type OutboxEntry } from "@mosaik/store/internal";
 import { batchLimits, pageLimits } from "./config.ts";
 import type { Receipts } from "./receipts.ts";
 import type { Row } from "./rows.ts";
@@ -91,7 +91,10 @@ export async function deliver(
     if (first === undefined) return;
     const ids = batch.map(({ row }) => row.id);
     try {
-      await receipts.add(ids, callsOfEntries(batch.map(({ entry }) => ({ ...entry, space }))));
+      await receipts.add(
+        ids,
+        batch.map(({ entry }) => ({ ...entry, space })),
+      );
       for (const id of ids) outcome.delivered.add(id);
       return;
     } catch (error) {

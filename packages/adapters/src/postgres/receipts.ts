@@ -5,6 +5,7 @@ import {
   type Call,
   type CollectionRef,
   call,
+  callsOfEntries,
   checkReads,
   defineAttachedMap,
   deleteEntries,
@@ -13,6 +14,7 @@ import {
   followDefinitions,
   type Key,
   type KeyspaceClient,
+  type OutboxEntry,
   pageEntriesMax,
   setEntries,
 } from "@mosaik/store/internal";
@@ -84,20 +86,17 @@ export class Receipts {
   }
 
   /**
-   * Carries out the calls that add some rows, and stores their receipt in the same write.
+   * Adds the jobs or events of some rows, and stores their receipt in the same write.
    *
    * @throws `CONFLICT` if the claim has ended.
    */
-  async add(ids: readonly string[], calls: readonly Call[]): Promise<void> {
+  async add(ids: readonly string[], entries: readonly OutboxEntry[]): Promise<void> {
     const { client, map, outbox, signal } = this.#init;
-    const following = followDefinitions(
-      client,
-      calls.map(({ collection }) => collection),
-      { signal },
-    );
+    // During a deploy, the rows of one batch come from different definitions.
+    const following = followDefinitions(client, entries, { signal });
     if (following !== undefined) await following;
     const key = encodeKey([outbox, ids[0] ?? ""]);
-    await this.#write([store(map, key, ids), ...calls]);
+    await this.#write([store(map, key, ids), ...callsOfEntries(entries)]);
     this.#own.set(key, ids);
   }
 

@@ -94,6 +94,27 @@ describe("adding in a transaction", () => {
     ]);
   });
 
+  it("lets the relay compare the definition of every row with its target", async () => {
+    const logged: string[] = [];
+    await using node = await createTestNode({
+      log: createLogger((_, __, text) => void logged.push(text)),
+    });
+    const define = (bytes: number) =>
+      defineEventLog("clicks", { schema: z.string(), retain: { bytes } });
+    await node.open(define(1_000));
+    const outbox = createOutbox(node);
+    await db.transaction(async (tx) => {
+      for (const bytes of [1_000, 10, 5_000]) await outbox.append(tx, define(bytes), "click");
+    });
+    outbox.relay(db);
+    await node.advance(2_000);
+    expect(await rowsLeft()).toEqual([]);
+    expect(logged.filter((text) => text.includes("retain.bytes")).sort()).toEqual([
+      'a definition has raised retain.bytes of "clicks" from 1000 to 5000',
+      expect.stringContaining("configure({ retain: { bytes: 10 } })"),
+    ]);
+  });
+
   it("gives a job its options, and counts its delay from the call", async () => {
     await using node = await createTestNode(quiet);
     const outbox = createOutbox(node);

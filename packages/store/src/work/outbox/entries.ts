@@ -50,7 +50,7 @@ const target = {
   bounds: layout.optional(boundsLayout),
 };
 
-// An entry is not a call of any operation, so whoever can write to the other database can do nothing but add.
+// An entry is not a call of any operation, so whoever can write to the other database can only add, and raise bounds.
 const entryLayout: Layout<readonly [version: number, OutboxEntry]> = layout.tuple(
   layout.uint(),
   layout.variant("kind", {
