@@ -117,6 +117,21 @@ describe("a later definition", () => {
       await node.transaction((tx) => tx.open(define(3)).set(3, "c", 0));
       expect([await top.size(), await settingsOf("top")]).toEqual([3, { capacity: "3" }]);
     }));
+
+  it("is compared with the queue even if only a parent uses it, to start a child", () =>
+    withNode(async ({ cluster, node, warnings, settingsOf }) => {
+      const define = (jobs: number) => defineQueue("children", { schema, retain: { jobs } });
+      await node.open(define(5));
+      const parents = await node.open(defineQueue("parents", { schema }));
+      parents.work(async (jobs, run) => void (await run.startChild("child", define(jobs), 1)));
+      for (const jobs of [1, 9]) await parents.waitFor(await parents.add(jobs));
+      await cluster.sleep(1_000);
+      expect(await settingsOf("children")).toMatchObject({ "retain.jobs": "9" });
+      expect(warnings).toEqual([
+        expect.stringContaining("configure({ retain: { jobs: 1 } })"),
+        'a definition has raised retain.jobs of "children" from 5 to 9',
+      ]);
+    }));
 });
 
 describe("a new collection gets its bounds", () => {
