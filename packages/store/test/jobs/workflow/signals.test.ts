@@ -7,7 +7,7 @@ import {
   type JobRun,
   type Queue,
 } from "../../../src/work/jobs/index.ts";
-import { entriesOf, hang, nextDecline, numbers, recordingLogger, withQueue } from "../setup.ts";
+import { collect, entriesOf, hang, nextDecline, numbers, recordingLogger, withQueue } from "../setup.ts";
 import { Approval, refuse, timeline, untilState } from "./handlers.ts";
 
 const Deposit = defineSignal("deposit", { schema: z.number() });
@@ -255,15 +255,20 @@ describe("the signals that a job has not received", () => {
       const deaf = (await (await cluster.client({ log })).open(numbers())).work((_, run) =>
         run.step("mail", () => calls.push("mail"), { compensate: () => calls.push("undo") }),
       );
+      const events = collect(deaf.events());
       await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
       await cluster.sleep(60_000);
       expect(calls).toEqual(["mail", "mail"]);
       expect(await queue.get("ann")).toMatchObject({
         state: "failed",
-        error: expect.stringContaining('beginning with "deposit"'),
+        error: expect.stringContaining("without receiving any"),
       });
-      expect(lines).toMatchObject([[expect.stringContaining("dead letter"), { count: 1 }]]);
+      expect(lines).toMatchObject([[expect.stringContaining("dead letter"), { count: 1, names: ["deposit"] }]]);
       await deaf.close();
+      expect((await events).filter(({ kind }) => kind !== "started")).toMatchObject([
+        { kind: "completed" },
+        { kind: "failed", error: { message: (await queue.get("ann"))?.error } },
+      ]);
       const booked: unknown[] = [];
       queue.work(take(booked));
       await queue.retry("ann");

@@ -1,6 +1,8 @@
 import { MosaikError } from "@mosaik/primitives";
+import { PermanentError } from "../failure.ts";
 import { decodeJobId } from "../queue/job-format.ts";
 import type { Report } from "../queue/operations/completing.ts";
+import { type Leftovers, tookNoSignalMessage } from "../workflow/operations/leftovers.ts";
 import type { WorkerEvent } from "./worker-api.ts";
 
 /** A report that the data nodes have not confirmed, with the number of the worker that was given the run. */
@@ -13,9 +15,19 @@ export interface PendingReport {
 }
 
 /** The event that ends a run whose handler has returned, now that the data nodes have answered its report. */
-export function answeredEvent(pending: PendingReport, isRefused: boolean): WorkerEvent {
+export function answeredEvent(
+  pending: PendingReport,
+  isRefused: boolean,
+  leftovers: readonly Leftovers[],
+): WorkerEvent {
   const { report, attempt, sends } = pending;
-  if (!isRefused) return { kind: "completed", id: decodeJobId(report.id), attempt };
+  if (!isRefused) {
+    const id = decodeJobId(report.id);
+    if (!leftovers.some((left) => left.isDeadLetter && left.id === report.id))
+      return { kind: "completed", id, attempt };
+    const error = new PermanentError(tookNoSignalMessage);
+    return { kind: "failed", id, attempt, error, retryInMs: undefined };
+  }
   // An earlier request whose answer was lost may have completed the job.
   if (sends > 1) return unconfirmedEvent(pending);
   const message =

@@ -155,8 +155,8 @@ export type WorkerEvent =
       readonly retryInMs: number;
     }
   /**
-   * The run has thrown `error` or timed out. If `retryInMs` is `undefined`, the job becomes a dead
-   * letter.
+   * The run has thrown `error` or timed out, or has returned without any of the signals for which
+   * its job was started. If `retryInMs` is `undefined`, the job becomes a dead letter.
    */
   | {
       readonly kind: "failed";

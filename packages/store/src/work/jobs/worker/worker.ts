@@ -38,6 +38,7 @@ import type { JobAssignment, JobDelivery } from "../queue/operations/mailbox.ts"
 import type { QueueRules } from "../queue/operations/queue-head.ts";
 import type { StartedRun } from "../queue/operations/rate-limit.ts";
 import { registerWorker } from "../queue/operations/registering.ts";
+import { queueMetrics } from "../metrics.ts";
 import type { WorkerState } from "../queue/operations/workers.ts";
 import { orEndless } from "../queue/settings.ts";
 import type { ThreadPool } from "../thread/thread-pool.ts";
@@ -551,7 +552,10 @@ export class Worker<Value> implements JobWorker {
     answered(now);
     if (this.#unreportedStops.has(worker) && areSameStops(stops, this.#stopsOf(worker)))
       this.#unreportedStops.delete(worker);
-    for (const left of leftovers) logLeftovers(client.context.log, queue.name, left);
+    for (const left of leftovers) {
+      logLeftovers(client.context.log, queue.name, left);
+      if (left.isDeadLetter) client.context.meter.counter(queueMetrics.failures, queue.name).add();
+    }
     for (const [log, report] of logs) {
       log.confirm(report);
       // A log that has grown meanwhile goes to the end of the line, so that it keeps no other log waiting.
@@ -569,7 +573,7 @@ export class Worker<Value> implements JobWorker {
       this.#reports.delete(token);
       if (kind === "suspended" && refused.includes(token)) this.#unpark(token)?.abort(dismissal());
       if (kind === "completed" && this.#streams.size > 0)
-        this.#emit(answeredEvent(pending, refused.includes(token)));
+        this.#emit(answeredEvent(pending, refused.includes(token), leftovers));
     }
     if (this.#registration?.number !== worker) return;
     if (isRegistered) this.#confirmed = state;

@@ -24,12 +24,19 @@ import { storeSuccessor } from "../../queue/operations/successors.ts";
 import { readStepRecords, sectionPrefix } from "./step-layout.ts";
 import { flowOf } from "./step-logs.ts";
 
-/** The signals that stay with a job which has ended. */
+/** The error of a job that becomes a dead letter by rule 3. */
+export const tookNoSignalMessage: string =
+  "the job was started for the signals that the previous job with its id had left, but has returned without " +
+  "receiving any; it keeps them, and steps() lists them, so deploy a handler that waits for them and retry the job, " +
+  "or remove it";
+
+/** The signals that stay with a job whose handler has returned. */
 export interface Leftovers {
   readonly id: Key;
   readonly count: number;
-  /** The names of the first few. */
+  /** The names of the first few, unless the write had no time to read them. */
   readonly names: readonly string[];
+  /** Whether the job has become a dead letter by rule 3, so that its result was not stored. */
   readonly isDeadLetter: boolean;
 }
 
@@ -53,11 +60,7 @@ export function settleOwedSignals(queue: QueueWrite, id: Key, job: JobRecord): J
   const flow = flowOf(job);
   if (flow.owedSignals === 0 || job.successorIn > 0) return job;
   if (flow.mustReceive) {
-    const { names } = leftoversOf(queue, id, job);
-    const error =
-      "the job was started for the signals that the previous job with its id had left, but has returned without " +
-      `receiving any. It keeps them, beginning with "${names[0]}". Deploy a handler that waits for them and retry ` +
-      "the job, or remove it";
+    const error = tookNoSignalMessage;
     const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: context.now });
     // Its handler has succeeded, so its steps are not undone, and its children go on.
     return { ...failed, state: "failed", output: null, flow: { ...flow, isShelved: true } };
@@ -76,10 +79,11 @@ export function settleOwedSignals(queue: QueueWrite, id: Key, job: JobRecord): J
 }
 
 /** Describes the signals that a job has not received. */
-export function leftoversOf({ table }: QueueWrite, id: Key, job: JobRecord): Leftovers {
+export function leftoversOf({ table, context }: QueueWrite, id: Key, job: JobRecord): Leftovers {
   const count = flowOf(job).signals;
   const names: string[] = [];
-  for (const [, { signals }] of readStepRecords(table, job)) {
+  // A name is stored with its value, and one write may end hundreds of jobs.
+  for (const [, { signals }] of context.isBudgetLow() ? [] : readStepRecords(table, job)) {
     if (names.push(...signals) >= Math.min(count, queueLimits.namedLeftovers)) break;
   }
   return { id, count, names, isDeadLetter: job.state === "failed" };

@@ -27,7 +27,7 @@ export class WorkflowExtension implements QueueExtension {
     const queue = this.#queue;
     const undone = applyCompensations(queue.table, job, queue.context.now);
     const ended = undone.state === "completed" ? settleOwedSignals(queue, id, undone) : undone;
-    if (job.state === "completed" && job.flow.signals > 0 && ended.successorIn === 0)
+    if (undone.state === "completed" && job.flow.signals > 0 && ended.successorIn === 0)
       this.leftovers.push(leftoversOf(queue, id, ended));
     return ended;
   }
