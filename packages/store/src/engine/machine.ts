@@ -44,6 +44,7 @@ import {
   type ReadContext,
   type Requirement,
   type WriteContext,
+  type WriteWarning,
 } from "./operation.ts";
 import { noQuota, Quota } from "./quota.ts";
 import type { Registry } from "./registry.ts";
@@ -89,6 +90,8 @@ export interface MachineHost {
   settled(machine: KeyspaceMachine): void;
   /** An operation threw something other than a refusal. That is a bug; its write was undone. */
   failed(error: unknown): void;
+  /** A write that the machine has committed has warnings. */
+  warned?(warnings: readonly WriteWarning[]): void;
 }
 
 /**
@@ -469,8 +472,9 @@ export class KeyspaceMachine
   /** Runs a write of the key space itself, and returns whether it was committed. */
   #housekeep(run: (context: WriteContext) => unknown): boolean {
     this.store.budget.begin(false);
+    const context = this.#context("");
     try {
-      run(this.#context(""));
+      run(context);
     } catch (error) {
       if (isEngineFailure(error)) throw error;
       this.store.rollback();
@@ -478,6 +482,7 @@ export class KeyspaceMachine
       return false;
     }
     this.#host.changed(this, this.store.commit());
+    if (context.warnings !== undefined) this.#host.warned?.(context.warnings);
     return true;
   }
 
@@ -616,6 +621,7 @@ export class KeyspaceMachine
     outcomes.endBytes(mark);
     if (context.used !== undefined && isOfApplication) this.moves.tie(context.used);
     this.#host.changed(this, this.store.commit(context.payer?.peer));
+    if (context.warnings !== undefined) this.#host.warned?.(context.warnings);
     if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
     return "applied";
   }

@@ -148,6 +148,11 @@ export interface WriteContext extends ReadContext {
   kindNamed(name: string): Kind;
   /** Tells the kind that owns a lease that the lease has ended. */
   leaseEnded(lease: EndedLease): void;
+  /**
+   * Has the leader log a warning about the collection of a table, unless this write is undone. It is for what timers
+   * also cause, because their writes have no client that could be told.
+   */
+  warn(table: Table, warning: WriteWarning): void;
   /** Carries out another call as a part of this write, and returns its output. */
   call<Output>(call: Call<Output>): Output;
 }

@@ -160,6 +160,11 @@ export class WritableTable implements Table {
     this.#now = now;
   }
 
+  /** The name of its collection. */
+  get name(): string {
+    return this.#ref.name;
+  }
+
   get(key: Key): Entry | undefined {
     const { budget } = this.#store;
     budget.charge(costs.lookup);

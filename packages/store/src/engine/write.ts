@@ -1,3 +1,4 @@
+import { invariant } from "@mosaik/primitives/internal";
 import { spareBytes, spareTicketShare } from "../config.ts";
 import type { StoredBounds } from "./bounds.ts";
 import type { Head } from "./head.ts";
@@ -11,6 +12,7 @@ import type {
   Payer,
   WriteContext,
   WriteLimits,
+  WriteWarning,
 } from "./operation.ts";
 import { type Quota, reserveAbove } from "./quota.ts";
 import type { Registry } from "./registry.ts";
@@ -47,6 +49,8 @@ export class Write implements WriteContext, WithMoves {
   payer: Payer | undefined;
   /** The units of the collections and locks that it has used so far, once there are several. Most writes use one. */
   used: Set<string> | undefined;
+  /** What is to be logged if it commits, once there is something. */
+  warnings: WriteWarning[] | undefined;
   #firstUnit: string | undefined;
   readonly #target: WriteTarget;
   readonly #placedAfter: number | undefined;
@@ -190,6 +194,12 @@ export class Write implements WriteContext, WithMoves {
     // reused since.
     if (!this.has(collection)) return;
     this.#target.registry.kindOf(collection).leaseEnded?.(this.table(collection), lease, this);
+  }
+
+  warn(table: Table, { message, facts }: WriteWarning): void {
+    invariant(table instanceof WritableTable, "a write warns only about its own tables");
+    this.warnings ??= [];
+    this.warnings.push({ message, facts: { collection: table.name, ...facts } });
   }
 
   call<Output>({ collection, operation, input }: Call<Output>): Output {

@@ -29,6 +29,7 @@ export class DraftContext implements WriteContext {
   readonly drop: () => never = unsupported;
   readonly kindNamed: () => never = unsupported;
   readonly leaseEnded: () => never = unsupported;
+  readonly warn: () => never = unsupported;
   readonly #snapshot: Snapshot;
 
   constructor(peer: string, snapshot: Snapshot, table: WriteContext["table"]) {

@@ -107,6 +107,10 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
     settled: (source) => running?.applied(source),
     failed: (error) =>
       context.log.error("an operation of the key space failed; please report this", { error }),
+    warned: (warnings) => {
+      if (running?.group.status.value.role !== "leader") return;
+      for (const { message, facts } of warnings) context.log.warn(message, facts);
+    },
   };
   const machine = keyspaceMachine(space, host, options.engine);
   const { founders, remedy } = options.foundingBySpace?.get(space) ?? options;

@@ -7,6 +7,7 @@ import {
   type JobRun,
   type Queue,
 } from "../../../src/work/jobs/index.ts";
+import { inCluster } from "../../cluster.ts";
 import { collect, entriesOf, hang, nextDecline, numbers, recordingLogger, withQueue } from "../setup.ts";
 import { Approval, refuse, timeline, untilState } from "./handlers.ts";
 
@@ -290,6 +291,32 @@ describe("the signals that a job has not received", () => {
       await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
       expect(await timeline(queue, "ann")).toEqual(["deposit unreceived"]);
     }));
+
+  const cancel = (queue: Queue<number>) => queue.cancel("ann");
+  const fail = (queue: Queue<number>) => {
+    const worker = queue.work(refuse);
+    return queue.waitFor("ann").catch(() => worker.close());
+  };
+
+  it.each<[string, string, typeof fail | typeof cancel, (queue: Queue<number>) => unknown]>([
+    ["cancelled", "signalOrAdd", cancel, (queue) => queue.signalOrAdd("ann", Stop, 8, { value: 1 })],
+    ["failed", "a replacement", fail, (queue) => queue.add(1, { id: "ann", replace: true })],
+    ["failed", "the retention", fail, () => {}],
+  ])("are logged once when it ends as %s, and when %s deletes them", (state, _, end, replace) =>
+    inCluster(async (cluster) => {
+      const { log, lines } = recordingLogger();
+      for (let started = 0; started < 3; started++) await cluster.dataNode({}, { log });
+      const queue = await (await cluster.client()).open(numbers({ retainFailed: { forMs: 5_000 } }));
+      const logged = () => lines.filter(([message]) => message.includes("signals"));
+      const facts = { collection: "jobs", id: "ann", state, count: 1 };
+      await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
+      await end(queue);
+      expect(logged()).toEqual([[expect.stringContaining("keeps them"), facts]]);
+      await replace(queue);
+      await cluster.sleep(6_000);
+      expect(logged().slice(1)).toEqual([[expect.stringContaining("deleted"), facts]]);
+    }),
+  );
 
   it("are carried over however many there are", { tags: "slow" }, () =>
     withQueue({}, async (queue) => {

@@ -186,7 +186,7 @@ export class QueueWrite {
     for (const extension of this.extensions) job = extension.redirect(job, id);
     indexDeadline(this, id, before, job);
     this.#enter(id, job);
-    for (const extension of this.extensions) extension.moved(before, job, after.state);
+    for (const extension of this.extensions) extension.moved(before, job, after.state, id);
   }
 
   /** Makes a job a dead letter as it is. Its steps stay in effect and its children go on, so a retry can continue it. */
@@ -194,7 +194,7 @@ export class QueueWrite {
     this.#leave(id, before);
     indexDeadline(this, id, before, after);
     this.#enter(id, { ...after, flow: after.flow && { ...after.flow, isShelved: true } });
-    for (const extension of this.extensions) extension.moved(before, after, "shelved");
+    for (const extension of this.extensions) extension.moved(before, after, "shelved", id);
   }
 
   /** Cancels a job, and returns false if there is none, or it has ended or is undoing its steps. */

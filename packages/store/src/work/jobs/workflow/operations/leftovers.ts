@@ -7,9 +7,13 @@
  * 3. If that successor receives no signal at all, it becomes a dead letter, because the next would do the same for ever.
  * 4. Any others stay with the job, where they are listed, and its worker logs them.
  *
+ * A job that fails or is cancelled keeps its signals too, unless it has a successor. That may happen without a worker or
+ * a client, and so may the deletion of a job with its signals, so the data nodes log both.
+ *
  * @module
  */
 import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
+import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import { keyLayout } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
 import { type NewJob, newJobLayout, placeOf } from "../../queue/operations/adding.ts";
@@ -76,6 +80,21 @@ export function settleOwedSignals(queue: QueueWrite, id: Key, job: JobRecord): J
   if (successor.value === null) table.put(valueKey(successor), next.value);
   storeSuccessor(table, id, { ...successor, flow: { ...flowOf(successor), mustReceive: true } });
   return { ...job, successorIn: context.version };
+}
+
+/** Has the data nodes log what becomes of the signals that a job has not received, if there are any. */
+export function warnOfSignals(
+  { table, context }: QueueWrite,
+  id: Key,
+  { state, flow }: JobRecord,
+  fate: "kept" | "deleted",
+): void {
+  if (!flow?.signals) return;
+  const message =
+    fate === "kept"
+      ? "a job has ended with signals that it has not received, and keeps them in case it is retried"
+      : "a job was deleted with signals that it had not received";
+  context.warn(table, { message, facts: { id: decodeKey(id), state, count: flow.signals } });
 }
 
 /** Describes the signals that a job has not received. */

@@ -4,7 +4,7 @@ import { hasEnded, type JobRecord, type JobState } from "../../queue/operations/
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
 import { applyCompensations } from "./compensation.ts";
 import { Family } from "./family.ts";
-import { type Leftovers, leftoversOf, settleOwedSignals } from "./leftovers.ts";
+import { type Leftovers, leftoversOf, settleOwedSignals, warnOfSignals } from "./leftovers.ts";
 import { StepLogs } from "./step-logs.ts";
 
 /** What turns the jobs of a queue into workflows: steps, waits, children and compensations. */
@@ -32,8 +32,10 @@ export class WorkflowExtension implements QueueExtension {
     return ended;
   }
 
-  moved(_before: JobRecord | undefined, job: JobRecord, intended: JobState | "shelved"): void {
+  moved(_before: JobRecord | undefined, job: JobRecord, intended: JobState | "shelved", id: Key): void {
     if (job.flow === null) return;
+    if ((job.state === "failed" || job.state === "cancelled") && job.successorIn === 0)
+      warnOfSignals(this.#queue, id, job, "kept");
     if (hasEnded(job.state)) this.family.ended(job);
     // The children are cancelled at once, even if the job ends only after its compensations.
     const hasGivenUp = intended === "failed" || intended === "cancelled";
@@ -45,7 +47,10 @@ export class WorkflowExtension implements QueueExtension {
     // A job that had ended before it was replaced has listed its signals, and they were not meant for the new job.
     const isContinued = how === "replaced" && (job.successorIn > 0 || !hasEnded(job.state));
     if (isContinued) this.stepLogs.carryOver(id, job);
-    else this.stepLogs.discard(job);
+    else {
+      warnOfSignals(this.#queue, id, job, "deleted");
+      this.stepLogs.discard(job);
+    }
     this.family.gone(job, how);
   }
 
