@@ -77,6 +77,27 @@ describe("a wait for a signal", () => {
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("stand alone");
     }));
 
+  it("fails its job if the handler returns while the job sleeps in it", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work((_, run) => Promise.race([wait(run), cluster.sleep(500)]));
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/has returned.*run\.race/);
+    }));
+
+  it("never takes a signal for a job that completes without it, whenever a timer wins", () =>
+    withQueue({}, async (queue, cluster) => {
+      let isMended = false;
+      const jobs = [];
+      for (let ms = 0; ms < 40; ms += 2) jobs.push(await queue.add(ms));
+      for (const { id } of jobs) await queue.signal(id, Deposit, 7);
+      queue.work((ms, run) => Promise.race([wait(run), isMended ? hang() : cluster.sleep(ms)]));
+      await Promise.allSettled(jobs.map((job) => queue.waitFor(job)));
+      isMended = true;
+      for (const { id } of jobs) {
+        await queue.retry(id);
+        expect(await queue.waitFor(id)).toEqual({ timedOut: false, value: 7 });
+      }
+    }));
+
   it("that a deploy puts beside a sleep has its job declined, and a rollback heals it", () =>
     withQueue({}, async (queue, cluster) => {
       let refunds = 0;

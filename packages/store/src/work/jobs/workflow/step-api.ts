@@ -227,8 +227,9 @@ export interface JobSteps {
    * one wait. If this release cannot read the value, the job waits for a release that can.
    *
    * **The wait must stand alone.** If a step, a sleep or another wait is open beside it, as in
-   * `Promise.race` or `Promise.all`, the job fails at once. If another worker has recorded steps of
-   * the job, it is declined instead. Use {@link race}, or await one after the other.
+   * `Promise.race` or `Promise.all`, the job fails at once, and so it does if the handler returns
+   * while the wait is open. If another worker has recorded steps of the job, it is declined instead.
+   * Use {@link race}, or await one after the other.
    *
    * @throws The reason of `run.signal` if the run has lost its job.
    * @example

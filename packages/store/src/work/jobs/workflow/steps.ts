@@ -150,6 +150,8 @@ export class Steps {
   #storingRefusals: Promise<unknown> | undefined;
   /** A step has completed that began after the outcomes up to this sequence. */
   #movedOnAfter = 0;
+  /** The latest wait for a signal that the handler has listened to. No other wait takes a signal. */
+  #signalWait: Beginning | undefined;
   #handlerEnd: "returned" | "threw" | undefined;
   /** Tells {@link finish} that a step has come further. */
   #onProgress: (() => void) | undefined;
@@ -261,16 +263,21 @@ export class Steps {
       stepLog.wentOn();
       listening.resolve();
       onListen?.();
-      if (isWait && this.#begun.has(beginning)) stepLog.listened();
+      if (!isWait || !this.#begun.has(beginning)) return;
+      if (kind === "signal") this.#signalWait = beginning;
+      stepLog.listened();
     });
+  }
+
+  /** False once the run gives no signal to a wait any more. What it has left open will then never end. */
+  get #givesSignals(): boolean {
+    const { hasEnded, isAtBoundary, ending } = this.#stepLog;
+    return !hasEnded && !isAtBoundary && ending === undefined && this.#handlerEnd === undefined;
   }
 
   /** What is open beside a new wait for a signal, or the wait for a signal that is open beside anything new. */
   #rivalOf({ kind }: Beginning): Beginning | undefined {
-    const stepLog = this.#stepLog;
-    // Such a run gives no signal to a wait, and what it has left open will never end.
-    if (stepLog.hasEnded || stepLog.isAtBoundary || stepLog.ending !== undefined) return undefined;
-    if (this.#handlerEnd !== undefined) return undefined;
+    if (!this.#givesSignals) return undefined;
     // If a wait for a signal is open, nothing else is.
     const [open] = this.#begun;
     return kind === "signal" || open?.kind === "signal" ? open : undefined;
@@ -281,14 +288,18 @@ export class Steps {
    * that wait, so a signal might go to a wait that has lost a race.
    */
   async #refuseBeside(later: Beginning, open: Beginning): Promise<never> {
-    const stepLog = this.#stepLog;
     // A suspended run could not report its end.
-    const waking = stepLog.awake();
+    const waking = this.#stepLog.awake();
     if (waking !== undefined) await waking;
+    return this.#refuseWhileOpen(`${nouns[later.kind]} "${later.name}" has begun`, open);
+  }
+
+  #refuseWhileOpen(event: string, open: Beginning): never {
+    const stepLog = this.#stepLog;
     const message =
-      `${nouns[later.kind]} "${later.name}" has begun while ${nouns[open.kind]} "${open.name}" was open, but a wait ` +
-      "for a signal must stand alone; use run.race() to wait for the first of several signals, children and a " +
-      "timeout, or await one after the other, since signals are kept until a wait takes them";
+      `${event} while ${nouns[open.kind]} "${open.name}" was open, but a wait for a signal must stand alone; use ` +
+      "run.race() to wait for the first of several signals, children and a timeout, or await one after the other, " +
+      "since signals are kept until a wait takes them";
     // A deploy may have brought this code, and must not undo what a sound release has done.
     return stepLog.hasForeignRecords ? stepLog.decline(message) : stepLog.fail(message);
   }
@@ -296,10 +307,14 @@ export class Steps {
   /**
    * Is called when the handler has returned or thrown. Begins nothing more, and resolves when the job may end.
    *
-   * @throws `STEP_FAILED` if a step has failed that nobody has listened to.
+   * @throws `STEP_FAILED` if a step has failed that nobody has listened to, and the reason for which it has ended the
+   * run if the handler has returned from an open wait for a signal.
    */
   async finish(handlerEnd: "returned" | "threw"): Promise<void> {
     const stepLog = this.#stepLog;
+    // Such a wait has lost a race against a timer or a request, and may be taking a signal at this very moment.
+    const wait = this.#signalWait;
+    const isLeftOpen = wait !== undefined && this.#begun.has(wait) && this.#givesSignals;
     // The steps that the handler has begun while the run was suspended start first.
     const waking = stepLog.awake()?.catch(() => {});
     if (waking !== undefined) await waking;
@@ -307,6 +322,8 @@ export class Steps {
     ignoreRejectionsWith(handlerEnded);
     // A run that has ended has lost its job already, and only keeps its slot for its steps.
     if (!stepLog.hasEnded) stepLog.dropWaits();
+    if (isLeftOpen && handlerEnd === "returned")
+      this.#refuseWhileOpen("the handler has returned", wait);
     while (this.#hasStepsToWaitFor()) {
       await new Promise<void>((resolve) => {
         this.#onProgress = resolve;
