@@ -203,7 +203,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     checkOptions("signal()", options, signalOptions);
     const encoded = this.#encodeSignal("signal()", id, signal, value, options);
     try {
-      return await this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options);
+      return (await this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options)).isSent;
     } catch (error) {
       throw isMosaikError(error, "NOT_FOUND") ? missingJob(this.name, id) : error;
     }
@@ -247,7 +247,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set(jobIdAttribute, id);
     const input = { job: withSpanContext(added, span), ...encoded };
-    return { id, ...(await inSpan(span, () => this.#run(signalOrAddJob, input, options))) };
+    const { isNew, version } = await inSpan(span, () => this.#run(signalOrAddJob, input, options));
+    return { id, isNew, version };
   }
 
   /**

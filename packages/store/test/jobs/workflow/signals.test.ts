@@ -383,6 +383,20 @@ describe("a signal with an id", () => {
       expect(await send()).toMatchObject({ isNew: true });
     }));
 
+  it("causes a warning if it is repeated with another value", () =>
+    withQueue({}, async (_, cluster) => {
+      const { log, lines } = recordingLogger();
+      const queue = await (await cluster.client({ log })).open(numbers());
+      for (const value of [7, 7, 8]) {
+        await queue.signalOrAdd("ann", Deposit, value, { value: 1 }, { id: "payment-1" });
+        await queue.signal("ann", Deposit, value, { id: "payment-1" });
+      }
+      const facts = { collection: "jobs", id: "ann", signal: "deposit", signalId: "payment-1" };
+      const warning = [expect.stringContaining("differs"), facts];
+      expect(lines).toEqual([warning, warning]);
+      expect(await unreceived(queue, "ann")).toEqual([7]);
+    }));
+
   it("is not remembered if it was refused", () =>
     withQueue({}, async (queue) => {
       const send = () => queue.signal("ann", Deposit, 7, { id: "payment-1" });

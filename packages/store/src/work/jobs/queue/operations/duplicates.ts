@@ -7,7 +7,7 @@
  * | key | value |
  * |---|---|
  * | `I` job id | a number, which lasts as long as any entry under it. Deleting it frees all of their ids at once |
- * | `D` number, name, id | the version of the write that has stored the signal |
+ * | `D` number, name, id | the version of the write that has stored the signal, and its fingerprint |
  *
  * @module
  */
@@ -15,11 +15,14 @@ import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../../engine/encoding/key-format.ts";
 import {
+  type CollectionRef,
   defineRead,
+  type Requirement,
   keyLayout,
   type ReadOperation,
   type WriteContext,
 } from "../../../../engine/operation.ts";
+import { need } from "../../../../engine/rights.ts";
 import {
   counterKey,
   type Key,
@@ -29,7 +32,7 @@ import {
   take,
 } from "../../../../engine/table.ts";
 import { batchOf, type SentSignal } from "./fields.ts";
-import { type Fingerprint, fingerprintLayout } from "./fingerprints.ts";
+import { differsFrom, type Fingerprint, fingerprintLayout, fingerprintOf, needsToCompare } from "./fingerprints.ts";
 import { findJob, hasEnded, type JobRecord, jobStateLayout } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
 
@@ -71,12 +74,19 @@ export function closeWindow(table: Table, id: Key): void {
   table.delete(queueKeys.signalWindow + id);
 }
 
+const sentSignalLayout = layout.struct({ version: layout.uint64, fingerprint: fingerprintLayout });
+
+/** What a write needs to send a signal, and to compare it with its original. */
+export function needsToSignal({ signalId }: SentSignal, queue: CollectionRef): Requirement[] {
+  return [need(queue, "manage"), ...needsToCompare([{ opensWindow: signalId !== null }], queue)];
+}
+
 /** Remembers the id of a signal that has been stored, if it has one. */
 export function openSignalWindow(
   table: Table,
   context: WriteContext,
   job: Key,
-  { signal, signalId }: SentSignal,
+  { signal, signalId, value }: SentSignal,
 ): void {
   const forMs = table.bound("duplicateWindowMs");
   if (signalId === null || forMs === 0) return;
@@ -84,21 +94,24 @@ export function openSignalWindow(
   const head = table.get(queueKeys.signalWindow + job);
   const number = head?.value ?? layout.encode(layout.uint64, context.nextToken());
   table.put(queueKeys.signalWindow + job, number, Math.max(endsAt, head?.expiresAt ?? 0));
-  const version = layout.encode(layout.uint64, context.version);
-  table.put(sentSignalKey(number, signal, signalId), version, endsAt);
+  const sent = { version: context.version, fingerprint: fingerprintOf(value, context) };
+  table.put(sentSignalKey(number, signal, signalId), layout.encode(sentSignalLayout, sent), endsAt);
 }
 
-/** If a signal is a duplicate, returns the version of the write that has stored the original. */
+/** If a signal is a duplicate, returns the version of the write that has stored the original, and whether they differ. */
 export function findSentSignal(
   table: ReadonlyTable,
+  context: WriteContext,
   job: Key,
-  { signal, signalId }: SentSignal,
-): number | undefined {
+  { signal, signalId, value }: SentSignal,
+): { readonly version: number; readonly hasOtherValue: boolean } | undefined {
   PLANTED: if (globalThis.plantedBug === "signal-id-forgotten") return undefined;
   if (signalId === null) return undefined;
   const head = table.get(queueKeys.signalWindow + job);
   const entry = head && table.get(sentSignalKey(head.value, signal, signalId));
-  return entry && layout.decode(layout.uint64, entry.value);
+  if (entry === undefined) return undefined;
+  const { version, fingerprint } = layout.decode(sentSignalLayout, entry.value);
+  return { version, hasOtherValue: differsFrom(fingerprint, value, context) };
 }
 
 function sentSignalKey(number: Uint8Array, signal: string, id: Key): Key {

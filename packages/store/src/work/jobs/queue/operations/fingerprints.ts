@@ -1,5 +1,5 @@
 /**
- * Tells a repetition from a mistake. A job or an event whose id is taken is left out either way, but if it has another
+ * Tells a repetition from a mistake. A job, an event or a signal whose id is taken is left out either way, but if it has another
  * value than the original, its producer has probably passed as `id` what was meant as `key`, and is warned.
  *
  * @module
@@ -15,6 +15,7 @@ import type {
 } from "../../../../engine/operation.ts";
 import { need } from "../../../../engine/rights.ts";
 import type { Key } from "../../../../engine/table.ts";
+import type { SentSignal } from "./fields.ts";
 
 /** What the record of an id keeps of the original, which the retention may remove before the id is free. */
 export interface Fingerprint {
@@ -76,6 +77,15 @@ export function needsToCompare(
 ): Requirement[] {
   if (!items.some(({ opensWindow }) => opensWindow)) return [];
   return [{ ...need(collection, "read"), isOnlyForOutput: true }];
+}
+
+/** The warning about a signal that was left out although it has another value. */
+export function otherSignalWarning(job: Key, { signal, signalId }: SentSignal): WriteWarning {
+  const message =
+    "a signal was left out as a duplicate, although its value differs from that of the original with its id; " +
+    "give each signal its own id";
+  const facts = { id: decodeKey(job), signal, signalId: signalId && decodeKey(signalId) };
+  return { message, facts };
 }
 
 /** The warning about those items of a write that were left out although they have other values. */

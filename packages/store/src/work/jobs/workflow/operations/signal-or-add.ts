@@ -3,8 +3,9 @@ import { invariant, layout } from "@mosaik/primitives/internal";
 import { defineWrite, type WriteOperation } from "../../../../engine/operation.ts";
 import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
 import { change } from "../../queue/operations/change.ts";
-import { findSentSignal } from "../../queue/operations/duplicates.ts";
+import { findSentSignal, needsToSignal } from "../../queue/operations/duplicates.ts";
 import { type SentSignal, signalFields } from "../../queue/operations/fields.ts";
+import { otherSignalWarning } from "../../queue/operations/fingerprints.ts";
 import { hasEnded, isCompensating, type JobRecord } from "../../queue/operations/job-record.ts";
 import { keepNextJob } from "./leftovers.ts";
 import { stepLogsOf } from "./workflow-extension.ts";
@@ -12,18 +13,19 @@ import { stepLogsOf } from "./workflow-extension.ts";
 /** Signals the unfinished job with the id of `job`, and adds `job` first if there is none. A duplicate does neither. */
 export const signalOrAddJob: WriteOperation<
   { readonly job: NewJob } & SentSignal,
-  { readonly isNew: boolean; readonly version: number }
+  { readonly isNew: boolean; readonly version: number; readonly hasOtherValue: boolean }
 > = defineWrite({
   name: "queue.signal-or-add",
   keysOf: ({ job }) => [job.id],
   countAdded: () => 1,
-  needs: "manage",
+  needs: (sent, { collection }) => needsToSignal(sent, collection),
   input: layout.struct({ job: newJobLayout, ...signalFields }),
-  output: layout.struct({ isNew: layout.flag, version: layout.uint64 }),
+  output: layout.struct({ isNew: layout.flag, version: layout.uint64, hasOtherValue: layout.flag }),
+  warning: (sent, { hasOtherValue }) => hasOtherValue ? otherSignalWarning(sent.job.id, sent) : undefined,
   run: (table, { job, ...sent }, context, collection) =>
     change(table, context, (queue) => {
-      const sentIn = findSentSignal(table, job.id, sent);
-      if (sentIn !== undefined) return { isNew: false, version: sentIn };
+      const original = findSentSignal(table, context, job.id, sent);
+      if (original !== undefined) return { isNew: false, ...original };
       const existing = queue.job(job.id);
       if (existing !== undefined) checkCanReceive(existing);
       const isNew = existing === undefined || hasEnded(existing.state);
@@ -33,7 +35,7 @@ export const signalOrAddJob: WriteOperation<
       const isSent = stepLogsOf(queue).signal(job.id, sent, true);
       invariant(isSent, "an unfinished job that is not compensating accepts signals");
       keepNextJob(queue, job);
-      return { isNew, version: context.version };
+      return { isNew, version: context.version, hasOtherValue: false };
     }),
 });
 

@@ -10,13 +10,14 @@ import {
 } from "../../../../engine/operation.ts";
 import { counterKey, type Key, keyAfter, type ReadonlyTable } from "../../../../engine/table.ts";
 import { change } from "../../queue/operations/change.ts";
-import { findSentSignal } from "../../queue/operations/duplicates.ts";
+import { findSentSignal, needsToSignal } from "../../queue/operations/duplicates.ts";
 import {
   counterLayout,
   runFields,
   type SentSignal,
   signalFields,
 } from "../../queue/operations/fields.ts";
+import { otherSignalWarning } from "../../queue/operations/fingerprints.ts";
 import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
 import { checkWorkerQuota, heldJob } from "../../queue/operations/workers.ts";
 import { type Ending, endingLayout, readEnding } from "./compensation.ts";
@@ -100,17 +101,21 @@ export const commitStep: WriteOperation<
   },
 });
 
-/** Sends a signal to a job, and returns false if the job can no longer receive one. A duplicate has been sent, whatever has become of its job. */
-export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, boolean> = defineWrite({
+/** Sends a signal to a job, unless the job can no longer receive one. A duplicate has been sent, whatever has become of its job. */
+export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, { readonly isSent: boolean; readonly hasOtherValue: boolean }> = defineWrite({
   name: "queue.signal",
   keysOf: ({ id }) => [id],
-  needs: "manage",
+  needs: (sent, { collection }) => needsToSignal(sent, collection),
   allowance: "reserve",
   input: layout.struct({ id: keyLayout, ...signalFields }),
-  output: layout.flag,
-  run: (table, { id, ...sent }, context) =>
-    findSentSignal(table, id, sent) !== undefined ||
-    change(table, context, (queue) => stepLogsOf(queue).signal(id, sent, false)),
+  output: layout.struct({ isSent: layout.flag, hasOtherValue: layout.flag }),
+  warning: (sent, { hasOtherValue }) => hasOtherValue ? otherSignalWarning(sent.id, sent) : undefined,
+  run: (table, { id, ...sent }, context) => {
+    const original = findSentSignal(table, context, id, sent);
+    if (original !== undefined) return { isSent: true, hasOtherValue: original.hasOtherValue };
+    const isSent = change(table, context, (queue) => stepLogsOf(queue).signal(id, sent, false));
+    return { isSent, hasOtherValue: false };
+  },
 });
 
 /** Reads the step log for a run that holds its job. With `after`, it may leave out all but the outcomes with a higher sequence. */
