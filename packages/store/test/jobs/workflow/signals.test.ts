@@ -8,7 +8,15 @@ import {
   type Queue,
 } from "../../../src/work/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
-import { collect, entriesOf, hang, nextDecline, numbers, recordingLogger, withQueue } from "../setup.ts";
+import {
+  collect,
+  entriesOf,
+  hang,
+  nextDecline,
+  numbers,
+  recordingLogger,
+  withQueue,
+} from "../setup.ts";
 import { Approval, refuse, timeline, untilState } from "./handlers.ts";
 
 const Deposit = defineSignal("deposit", { schema: z.number() });
@@ -285,7 +293,9 @@ describe("the signals that a job has not received", () => {
         state: "failed",
         error: expect.stringContaining("without receiving any"),
       });
-      expect(lines).toMatchObject([[expect.stringContaining("dead letter"), { count: 1, names: ["deposit"] }]]);
+      expect(lines).toMatchObject([
+        [expect.stringContaining("dead letter"), { count: 1, names: ["deposit"] }],
+      ]);
       await deaf.close();
       expect((await events).filter(({ kind }) => kind !== "started")).toMatchObject([
         { kind: "completed" },
@@ -320,14 +330,21 @@ describe("the signals that a job has not received", () => {
   };
 
   it.each<[string, string, typeof fail | typeof cancel, (queue: Queue<number>) => unknown]>([
-    ["cancelled", "signalOrAdd", cancel, (queue) => queue.signalOrAdd("ann", Stop, 8, { value: 1 })],
+    [
+      "cancelled",
+      "signalOrAdd",
+      cancel,
+      (queue) => queue.signalOrAdd("ann", Stop, 8, { value: 1 }),
+    ],
     ["failed", "a replacement", fail, (queue) => queue.add(1, { id: "ann", replace: true })],
     ["failed", "the retention", fail, () => {}],
   ])("are logged once when it ends as %s, and when %s deletes them", (state, _, end, replace) =>
     inCluster(async (cluster) => {
       const { log, lines } = recordingLogger();
       for (let started = 0; started < 3; started++) await cluster.dataNode({}, { log });
-      const queue = await (await cluster.client()).open(numbers({ retainFailed: { forMs: 5_000 } }));
+      const queue = await (await cluster.client()).open(
+        numbers({ retainFailed: { forMs: 5_000 } }),
+      );
       const logged = () => lines.filter(([message]) => message.includes("signals"));
       const facts = { collection: "jobs", id: "ann", state, count: 1 };
       await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });

@@ -30,6 +30,7 @@ import {
   workerLeaseMsMax,
   workerLeaseMsMin,
 } from "../config.ts";
+import { queueMetrics } from "../metrics.ts";
 import { oneWrite } from "../queue/batches.ts";
 import type { Report } from "../queue/operations/completing.ts";
 import type { Start } from "../queue/operations/feed-record.ts";
@@ -38,7 +39,6 @@ import type { JobAssignment, JobDelivery } from "../queue/operations/mailbox.ts"
 import type { QueueRules } from "../queue/operations/queue-head.ts";
 import type { StartedRun } from "../queue/operations/rate-limit.ts";
 import { registerWorker } from "../queue/operations/registering.ts";
-import { queueMetrics } from "../metrics.ts";
 import type { WorkerState } from "../queue/operations/workers.ts";
 import { orEndless } from "../queue/settings.ts";
 import type { ThreadPool } from "../thread/thread-pool.ts";

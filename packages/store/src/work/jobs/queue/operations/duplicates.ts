@@ -17,9 +17,9 @@ import { encodeKey } from "../../../../engine/encoding/key-format.ts";
 import {
   type CollectionRef,
   defineRead,
-  type Requirement,
   keyLayout,
   type ReadOperation,
+  type Requirement,
   type WriteContext,
 } from "../../../../engine/operation.ts";
 import { need } from "../../../../engine/rights.ts";
@@ -32,7 +32,13 @@ import {
   take,
 } from "../../../../engine/table.ts";
 import { batchOf, type SentSignal } from "./fields.ts";
-import { differsFrom, type Fingerprint, fingerprintLayout, fingerprintOf, needsToCompare } from "./fingerprints.ts";
+import {
+  differsFrom,
+  type Fingerprint,
+  fingerprintLayout,
+  fingerprintOf,
+  needsToCompare,
+} from "./fingerprints.ts";
 import { findJob, hasEnded, type JobRecord, jobStateLayout } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
 

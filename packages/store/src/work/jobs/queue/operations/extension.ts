@@ -16,7 +16,12 @@ export interface QueueExtension {
   /** Returns the record that a job really gets when it is about to change its state. That is usually `job` itself. */
   redirect(job: JobRecord, id: Key): JobRecord;
   /** A job has been added, or has changed its state. `intended` is where it was sent before any {@link redirect}. */
-  moved(before: JobRecord | undefined, after: JobRecord, intended: JobState | "shelved", id: Key): void;
+  moved(
+    before: JobRecord | undefined,
+    after: JobRecord,
+    intended: JobState | "shelved",
+    id: Key,
+  ): void;
   /** A job is gone. If it was replaced, {@link moved} has been called with it and its replacement. */
   removed(job: JobRecord, how: "removed" | "replaced", id: Key): void;
   /** A dead letter or a cancelled job is about to wait again. */

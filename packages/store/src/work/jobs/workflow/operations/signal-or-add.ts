@@ -21,7 +21,8 @@ export const signalOrAddJob: WriteOperation<
   needs: (sent, { collection }) => needsToSignal(sent, collection),
   input: layout.struct({ job: newJobLayout, ...signalFields }),
   output: layout.struct({ isNew: layout.flag, version: layout.uint64, hasOtherValue: layout.flag }),
-  warning: (sent, { hasOtherValue }) => hasOtherValue ? otherSignalWarning(sent.job.id, sent) : undefined,
+  warning: (sent, { hasOtherValue }) =>
+    hasOtherValue ? otherSignalWarning(sent.job.id, sent) : undefined,
   run: (table, { job, ...sent }, context, collection) =>
     change(table, context, (queue) => {
       const original = findSentSignal(table, context, job.id, sent);

@@ -102,14 +102,18 @@ export const commitStep: WriteOperation<
 });
 
 /** Sends a signal to a job, unless the job can no longer receive one. A duplicate has been sent, whatever has become of its job. */
-export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, { readonly isSent: boolean; readonly hasOtherValue: boolean }> = defineWrite({
+export const signalJob: WriteOperation<
+  { readonly id: Key } & SentSignal,
+  { readonly isSent: boolean; readonly hasOtherValue: boolean }
+> = defineWrite({
   name: "queue.signal",
   keysOf: ({ id }) => [id],
   needs: (sent, { collection }) => needsToSignal(sent, collection),
   allowance: "reserve",
   input: layout.struct({ id: keyLayout, ...signalFields }),
   output: layout.struct({ isSent: layout.flag, hasOtherValue: layout.flag }),
-  warning: (sent, { hasOtherValue }) => hasOtherValue ? otherSignalWarning(sent.id, sent) : undefined,
+  warning: (sent, { hasOtherValue }) =>
+    hasOtherValue ? otherSignalWarning(sent.id, sent) : undefined,
   run: (table, { id, ...sent }, context) => {
     const original = findSentSignal(table, context, id, sent);
     if (original !== undefined) return { isSent: true, hasOtherValue: original.hasOtherValue };

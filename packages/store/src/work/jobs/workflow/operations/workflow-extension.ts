@@ -32,7 +32,12 @@ export class WorkflowExtension implements QueueExtension {
     return ended;
   }
 
-  moved(_before: JobRecord | undefined, job: JobRecord, intended: JobState | "shelved", id: Key): void {
+  moved(
+    _before: JobRecord | undefined,
+    job: JobRecord,
+    intended: JobState | "shelved",
+    id: Key,
+  ): void {
     if (job.flow === null) return;
     if ((job.state === "failed" || job.state === "cancelled") && job.successorIn === 0)
       warnOfSignals(this.#queue, id, job, "kept");
