@@ -64,7 +64,7 @@ export async function updateValue<Value>(
       throw new MosaikError("NOT_FOUND", message, { data: place });
     }
     // The callback may change its argument, and may run again.
-    const current = stored ? values.decode(stored, key) : (copyValue(initial) as Value); // a copy has the same type
+    const current = copyValue(stored ? values.decode(stored, key) : initial) as Value; // a copy has the same type
     const changed = await change(current);
     // A schema with a default would turn a forgotten `return` into that default.
     checkType("the result of update()'s callback", "the new value", changed, changed !== undefined);

@@ -58,12 +58,11 @@ export class UnknownFields {
     return own;
   }
 
-  /** Notes that the schema has made `output` of a stored value, which was decoded from `bytes`. */
+  /** Notes that the schema has made a different `output` of a stored value, which was decoded from `bytes`. */
   noteRead(bytes: Uint8Array, stored: unknown, output: unknown): void {
     const experience = this.#experience;
     const outputs = this.#outputs;
     if (experience.wereRead && outputs === undefined) return;
-    if (isSameValue(stored, output)) return;
     const isReplaced = hasReplacedFields(stored, output) && !this.#encodesAs(output, bytes);
     if (isReplaced && outputs !== undefined) {
       const name = nameOf(bytes);

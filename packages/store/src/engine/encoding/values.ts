@@ -92,8 +92,12 @@ export class Values<Value> {
     if (!decoded.ok && this.#isOfTool) return new OpaqueValue(unwrapCodecBytes(bytes)) as Value; // which is `unknown`
     const read = decoded.ok && this.#schema ? validate(this.#schema, decoded.value) : decoded;
     if (!read.ok) throw unreadable(this.#place(key), read.error);
-    if (decoded.ok) this.unknownFields?.noteRead(bytes, decoded.value, read.value);
-    return read.value as Value; // the output of the schema
+    const { unknownFields } = this;
+    if (!decoded.ok || unknownFields === undefined || isSameValue(decoded.value, read.value))
+      return read.value as Value; // the output of the schema
+    unknownFields.noteRead(bytes, decoded.value, read.value);
+    // A schema may return the same default or fallback every time, and a caller who changed it would change other keys.
+    return copyValue(read.value) as Value; // a copy has the same type
   }
 
   /** Returns `next` with the unknown fields of the value that it was derived from. @throws `REJECTED`. */
