@@ -73,6 +73,60 @@ it.each<[string, Schema, unknown, unknown, string]>([
   expect(write(field, stored, next)).toEqual({ refused: [path] });
 });
 
+const orEuro = (code: string) => (code === "GBP" ? code : "EUR");
+
+it.each<[string, z.ZodType, unknown, unknown]>([
+  ["a check of the length", z.string().length(3).transform(orEuro), "USD", "GBP"],
+  ["a list of all values", z.enum(["EUR", "GBP", "USD"]).transform(orEuro), "USD", "GBP"],
+  ["a gap between known numbers", z.int().transform((n) => (n === 4 ? n : 0)), 3, 4],
+  [
+    "a check of an object",
+    z
+      .object({ id: z.int() })
+      .nullable()
+      .transform(() => null),
+    { id: 1 },
+    null,
+  ],
+])("a fallback that is written by hand is found behind %s", (_, item, stored, known) => {
+  expect(findFallbacks(item, stored)).toEqual([""]);
+  expect(write(z.array(item), [known, stored], [item.parse(stored)])).toEqual({
+    refused: ["field[1]"],
+  });
+});
+
+const Line = z.object({ version: z.literal(2), cents: z.int() });
+const FormerLine = z.object({ version: z.literal(1), euros: z.int() });
+const upgrade = ({ euros }: { euros: number }) => ({ version: 2, cents: 100 * euros });
+
+it.each<[string, z.ZodType, unknown]>([
+  ["trimming", z.string().trim(), "ann "],
+  ["a date from a text", z.coerce.date(), "2026-01-01T00:00:00.000Z"],
+  [
+    "a default for null",
+    z
+      .int()
+      .nullable()
+      .transform((n) => n ?? 0),
+    null,
+  ],
+  ["a list from a text", z.union([z.array(z.string()), z.string().transform((one) => [one])]), "a"],
+  ["a new version", z.union([Line, FormerLine.transform(upgrade)]), { version: 1, euros: 9 }],
+])("%s is a conversion, so an item with it can be removed", (_, item, stored) => {
+  expect(findFallbacks(item, stored)).toEqual([]);
+  const next = [item.parse(stored)];
+  expect(write(z.array(item), [stored, stored], next)).toEqual(next);
+});
+
+it("a migration that only adds an optional field is written once that field is set", () => {
+  const schema = z.union([
+    z.object({ version: z.literal(2), tag: z.string().optional() }),
+    z.object({ version: z.literal(1) }).transform(() => ({ version: 2 })),
+  ]);
+  const next = { version: 2, tag: "gift" };
+  expect(write(schema, { version: 1 }, next)).toEqual(next);
+});
+
 it("a migration is written as a whole, and keeps a field with a fallback", () => {
   const Current = z.object({ version: z.literal(2), cents: z.int(), status: Status });
   const Former = z.object({ version: z.literal(1), euros: z.int(), status: Status });

@@ -6,8 +6,8 @@ import { containedItems, copyValue, looksTheSame } from "./value-tree.ts";
 // A schema may read a field as something other than what is stored. Either it converts the field, as `trim()` or a
 // migration does, or it cannot read the field and puts a fallback in its place, as `catch()` does. A writer that has
 // not changed such a field gets the stored value put back, in both cases. The difference matters only where that is
-// impossible: a converted field may then be written, and a fallback may not. It is found by experiment: a field has a
-// fallback if the output stays the same when something else is stored in it.
+// impossible: a converted field may then be written, and a fallback may not. A field counts as having a fallback unless
+// experiments show a conversion. Refusing every replaced field would be simpler, but would stop all migrations.
 
 /** The names and indexes that lead from a value to one of its parts. */
 type Path = readonly (string | number)[];
@@ -103,7 +103,8 @@ export function restoreReplacedFields(
   const unchanged = fates.get("unchanged") ?? [];
   const all = putBack(unchanged);
   // The converted fields of a migration belong together: an old version number would not fit the new fields.
-  return all.ok ? all : putBack(unchanged.filter((path) => reading.isFallback(path)));
+  if (all.ok) return all;
+  return putBack(unchanged.filter((path) => reading.isFallback(path, () => putBack([path]).ok)));
 }
 
 /** A stored value with the output of its schema, on which experiments are made. */
@@ -112,6 +113,7 @@ class Reading {
   readonly #stored: unknown;
   readonly #output: unknown;
   #experiments = 0;
+  #isRepeatable: boolean | undefined;
 
   constructor(schema: Schema, stored: unknown, output: unknown) {
     this.#schema = schema;
@@ -127,7 +129,7 @@ class Reading {
       const depth = path.findIndex((_, length) => {
         const outer = path.slice(0, length);
         const name = JSON.stringify(outer);
-        if (!isWhole.has(name)) isWhole.set(name, this.#ignores(outer, nonsense) ?? false);
+        if (!isWhole.has(name)) isWhole.set(name, this.#try(outer, nonsense) === "ignored");
         return isWhole.get(name);
       });
       const field = depth < 0 ? path : path.slice(0, depth);
@@ -136,27 +138,78 @@ class Reading {
     return [...found.values()];
   }
 
-  isFallback(path: Path): boolean {
-    const part = partAt(this.#stored, path);
-    // The schema has filtered out the items that it cannot read.
-    const [items, kept] = [containedItems(part), containedItems(partAt(this.#output, path))];
-    if (items !== undefined && kept !== undefined && kept.length < items.length) return true;
-    // A fallback that is written by hand may come after a check of the type, which nonsense does not pass.
-    const others: unknown[] = [nonsense];
-    if (typeof part === "string") others.push(`${part}?`);
-    if (typeof part === "number") others.push(part + (part < 0 ? -1 : 1));
-    return others.some((other) => this.#ignores(path, other) ?? true);
+  /**
+   * @param standsAlone - whether the stored and the read form of the field can take each other's place. That is not so
+   * for the version number of a migration, which belongs with the other fields.
+   */
+  isFallback(path: Path, standsAlone?: () => boolean): boolean {
+    const [part, result] = [partAt(this.#stored, path), partAt(this.#output, path)];
+    // The schema has filtered the items, and those that are left cannot be compared.
+    if (containedItems(part) !== undefined && containedItems(result) !== undefined) return true;
+    if (this.#ignores(path, nonsense)) return true;
+    // A fallback that is written by hand may come after a check, which only a similar value passes.
+    const isCompound = sizeOf(part) > 0;
+    let isConverted = false;
+    for (const other of similarTo(part)) {
+      if (looksTheSame(other, result)) continue;
+      const effect = this.#try(path, other);
+      // A conversion of an object need not use all of it, so one part that matters is enough.
+      if (effect === "converted" && isCompound) return false;
+      if (effect === "untried" || (effect === "ignored" && !isCompound)) return true;
+      isConverted ||= effect === "converted";
+    }
+    if (isConverted) return false;
+    if (part === null || part === "") return false; // there is nothing to lose
+    return standsAlone?.() ?? this.#ignores(path, result);
   }
 
-  /** Whether the output is the same with something else in a field, or `undefined` if no experiment is left. */
-  #ignores(path: Path, other: unknown): boolean | undefined {
-    if (++this.#experiments > experimentsMax) return undefined;
-    const isSame = (output: unknown): boolean => looksTheSame(output, this.#output);
-    // A generated fallback makes every output different. It must then be enough that the schema accepts the change.
-    const isRepeatable = () => outputSatisfies(this.#schema, copyValue(this.#stored), isSame);
-    const probe = setPart(copyValue(this.#stored), path, other);
-    return outputSatisfies(this.#schema, probe, (output) => isSame(output) || !isRepeatable());
+  /** Whether the output is, or may be, the same with something else in a field. */
+  #ignores(path: Path, other: unknown): boolean {
+    const effect = this.#try(path, other);
+    return effect === "ignored" || effect === "untried";
   }
+
+  /** Finds out what the schema does with something else in a field. */
+  #try(path: Path, other: unknown): "ignored" | "converted" | "unclear" | "untried" {
+    if (++this.#experiments > experimentsMax) return "untried";
+    let output: unknown;
+    const probe = setPart(copyValue(this.#stored), path, copyValue(other));
+    const isAccepted = outputSatisfies(this.#schema, probe, (found) => {
+      output = found;
+      return true;
+    });
+    if (!isAccepted) return "unclear";
+    const isSame = (found: unknown): boolean => looksTheSame(found, this.#output);
+    // A generated fallback makes every output different. It must then be enough that the schema accepts the change.
+    this.#isRepeatable ??= outputSatisfies(this.#schema, copyValue(this.#stored), isSame);
+    if (isSame(output) || !this.#isRepeatable) return "ignored";
+    return looksTheSame(partAt(output, path), other) ? "unclear" : "converted";
+  }
+}
+
+/** Values of the same form that differ in one place. */
+function* similarTo(value: unknown): Generator<unknown> {
+  if (typeof value === "boolean") yield !value;
+  for (const step of [1, 7]) {
+    if (typeof value === "number") yield value + (value < 0 ? -step : step);
+    else if (typeof value === "string") yield shifted(value, step);
+    else if (value instanceof Date) yield new Date(value.getTime() + step * 86_400_000);
+  }
+  const parts = isPlainObject(value) ? Object.entries(value) : containedItems(value)?.entries();
+  for (const [name, part] of parts ?? []) {
+    for (const similar of similarTo(part)) yield setPart(copyValue(value), [name], similar);
+    if (isPlainObject(value))
+      yield Object.fromEntries(Object.entries(value).filter(([other]) => other !== name));
+  }
+}
+
+/** Replaces the first letter or digit of a text by a later one, so that its length and pattern stay. */
+function shifted(text: string, step: number): string {
+  const result = text.replace(/[0-9a-z]/i, (old) => {
+    const [first, count] = old <= "9" ? [48, 10] : [old <= "Z" ? 65 : 97, 26];
+    return String.fromCharCode(first + ((old.charCodeAt(0) - first + step) % count));
+  });
+  return result === text ? text + step : result;
 }
 
 /** The innermost parts of a stored value that have a counterpart in the output, and differ from it. */

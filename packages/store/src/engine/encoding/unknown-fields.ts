@@ -93,7 +93,9 @@ export class UnknownFields {
     if (!read.ok || isSameValue(before.value, read.value)) return next;
 
     const seen = this.#outputs?.size ? this.#outputs.get(nameOf(stored)) : undefined;
-    const replaced = restoreReplacedFields(this.#schema, before.value, after.value, seen);
+    const replaced = this.#encodesAs(read.value, stored)
+      ? after
+      : restoreReplacedFields(this.#schema, before.value, after.value, seen);
     if (!replaced.ok) throw refusal(replaced.error);
     let { value } = replaced;
     PLANTED: if (globalThis.plantedBug === "fallback-written-back") value = after.value;
