@@ -36,30 +36,36 @@ interface Members {
 const prismaScope: unique symbol = Symbol.for("prisma.client.transaction.scope_context");
 const formerPrismaId: unique symbol = Symbol.for("prisma.client.transaction.id");
 
+/** How to send statements through a {@link Queryable}. */
+export interface Sender {
+  send(sql: string): Promise<unknown>;
+  /** False if a later commit, rollback or savepoint might overtake a statement. */
+  readonly keepsOrder: boolean;
+}
+
 /**
- * Returns a function that sends a statement, so that no later commit, rollback or savepoint can overtake it.
- *
  * pg, Postgres.js, Kysely and PGlite have one queue for all statements of a transaction. knex, TypeORM and Prisma take a
- * shorter way for those that end it, which are therefore made to wait.
+ * shorter way for those that end it, which are therefore made to wait. Nothing is assumed of any other object.
  *
  * @throws `TypeError` if the value cannot run a query.
  */
-export function senderOf(owner: string, queryable: Queryable): (sql: string) => Promise<unknown> {
+export function senderOf(owner: string, queryable: Queryable): Sender {
   const db: Members = Object(queryable);
   const { $executeRawUnsafe, executeQuery, unsafe, query, execute, raw } = db;
   if (typeof $executeRawUnsafe === "function") {
     const id = db[prismaScope]?.txId ?? db[formerPrismaId];
     const send = eagerly(db, $executeRawUnsafe);
-    if (id === undefined) return send;
-    return (sql) => holdBack(Object(db._engine), ["transaction"], send(sql), id);
+    if (id === undefined) return { send, keepsOrder: false };
+    return holdingBack(Object(db._engine), ["transaction"], send, id);
   }
   if (typeof executeQuery === "function") {
-    return eagerly(db, (sql) => {
+    const send = eagerly(db, (sql) => {
       const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] };
       return executeQuery.call(db, { sql, parameters: [], query, queryId: { queryId: "outbox" } });
     });
+    return { send, keepsOrder: true };
   }
-  if (typeof unsafe === "function") return eagerly(db, unsafe);
+  if (typeof unsafe === "function") return { send: eagerly(db, unsafe), keepsOrder: true };
   // The `query` of Prisma 8 takes no text, and nothing can make its commit wait.
   if (typeof Object(raw).sql === "function") {
     throw new TypeError(
@@ -68,19 +74,25 @@ export function senderOf(owner: string, queryable: Queryable): (sql: string) => 
     );
   }
   if (typeof query === "function") {
+    const send = eagerly(db, query);
+    // A pool of pg passes too, because the server refuses its rows.
+    const isPg = "escapeLiteral" in db || "idleCount" in db;
+    const isPGlite = "exec" in db && "listen" in db;
+    if (isPg || isPGlite) return { send, keepsOrder: true };
     const methods = ["startTransaction", "commitTransaction", "rollbackTransaction"];
-    return (sql) => holdBack(db.queryRunner ?? db, methods, eagerly(db, query)(sql));
+    return holdingBack(db.queryRunner ?? db, methods, send);
   }
   if (typeof execute === "function") {
     // Drizzle hands a statement on a few steps later, when Postgres.js or PGlite may have committed already.
     const client = db.session?.client;
     const below = client?.unsafe ?? client?.query;
-    return typeof below === "function" ? eagerly(client, below) : eagerly(db, execute);
+    if (typeof below === "function") return { send: eagerly(client, below), keepsOrder: true };
+    return { send: eagerly(db, execute), keepsOrder: false };
   }
-  if (typeof raw === "function")
-    return (sql) => holdBack(db, ["commit", "rollback"], eagerly(db, raw)(sql));
-  // This comes last, because the objects of Postgres.js and knex are functions too.
-  if (typeof queryable === "function") return eagerly(undefined, queryable);
+  if (typeof raw === "function") return holdingBack(db, ["commit", "rollback"], eagerly(db, raw));
+  // This comes last, because the objects of Postgres.js and knex are functions too. The caller awaits such a call.
+  if (typeof queryable === "function")
+    return { send: eagerly(undefined, queryable), keepsOrder: true };
   throw new TypeError(
     `the first argument of ${owner} must be an object of pg, Postgres.js, Drizzle, Kysely, knex, TypeORM, Prisma or PGlite, ` +
       "or a function (sql) that runs a query",
@@ -95,31 +107,46 @@ function eagerly(db: unknown, run: RunQuery): (sql: string) => Promise<unknown> 
 /** The statements that have not been answered, by the object that ends their transaction, each with Prisma's id of it. */
 const unanswered = new WeakMap<object, Map<Promise<unknown>, string | undefined>>();
 
-/** Makes some methods of an object wait until a statement has been answered, if it has those methods. */
-function holdBack(
+/** Makes some methods of an object wait until the statements have been answered, if they can be replaced. */
+function holdingBack(
   owner: object,
   methods: readonly string[],
-  statement: Promise<unknown>,
+  send: Sender["send"],
   transactionId?: string,
-): Promise<unknown> {
-  if (!methods.every((name) => typeof Reflect.get(owner, name) === "function")) return statement;
+): Sender {
   const statements = unanswered.get(owner) ?? wrapMethods(owner, methods);
-  statements.set(statement, transactionId);
-  return statement.finally(() => statements.delete(statement));
+  if (statements === undefined) return { send, keepsOrder: false };
+  return {
+    keepsOrder: true,
+    send(sql) {
+      const statement = send(sql);
+      statements.set(statement, transactionId);
+      return statement.finally(() => statements.delete(statement));
+    },
+  };
 }
 
 function wrapMethods(owner: object, methods: readonly string[]) {
   const statements = new Map<Promise<unknown>, string | undefined>();
-  unanswered.set(owner, statements);
   for (const name of methods) {
-    const method: (...given: unknown[]) => unknown = Reflect.get(owner, name);
-    Reflect.set(owner, name, function (this: unknown, ...given: unknown[]): unknown {
-      // Prisma names the transaction in its third argument. Waiting for the statements of another one could deadlock.
-      const { id, newTxId } = Object(given[2]);
-      const own = [...statements].flatMap(([one, of]) => (of === (id ?? newTxId) ? [one] : []));
-      if (own.length === 0) return method.apply(this, given);
-      return Promise.allSettled(own).then(() => method.apply(this, given));
-    });
+    const method: unknown = Reflect.get(owner, name);
+    if (typeof method !== "function") return undefined;
+    const isReplaced = Reflect.set(
+      owner,
+      name,
+      function (this: unknown, ...given: unknown[]): unknown {
+        // Prisma names the transaction in its third argument. Waiting for the statements of another one could deadlock,
+        // so only an end that names none waits for all.
+        const { id, newTxId } = Object(given[2]);
+        const named: unknown = id ?? newTxId;
+        const isOwn = (of: unknown) => (named === undefined ? given[0] !== "start" : of === named);
+        const own = [...statements].flatMap(([one, of]) => (isOwn(of) ? [one] : []));
+        if (own.length === 0) return method.apply(this, given);
+        return Promise.allSettled(own).then(() => method.apply(this, given));
+      },
+    );
+    if (!isReplaced) return undefined;
   }
+  unanswered.set(owner, statements);
   return statements;
 }

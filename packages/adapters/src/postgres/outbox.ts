@@ -46,10 +46,10 @@ export interface Outbox {
    * @param transaction - the open transaction: a `pg` client after `BEGIN`, or the `tx` of another library.
    * @param options - as in `queue.add`. A `delayMs` counts from this call.
    * @returns The id of the job. The queue has the job a moment after the commit, unless it is a duplicate.
-   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `TypeError` or `RangeError` for a
-   * bad option. Errors of PostgreSQL are passed on: `25P01` if the transaction has ended or is a
-   * pool, and `23514` if the table belongs to another network. After any error, the transaction
-   * can only be rolled back.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, `TypeError` or `RangeError` for a bad
+   * option, and `TypeError` for an object that is no known transaction. Errors of PostgreSQL are
+   * passed on: `25P01` if no transaction is open, and `23514` if the table belongs to another
+   * network. After any error, the transaction can only be rolled back.
    * @example
    * ```ts
    * await db.transaction(async (tx) => {
@@ -175,7 +175,7 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
     target: { readonly name: string },
     prepare: () => Entry,
   ): Promise<Entry> {
-    const send = senderOf(owner, transaction);
+    const { send, keepsOrder } = senderOf(owner, transaction);
     // PGlite has one session, so the statement would wait for the end of the transaction, which waits for this call.
     if ("waitReady" in transaction) {
       throw new TypeError(
@@ -185,6 +185,13 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
     let entry: Entry;
     let inserting: Promise<unknown>;
     try {
+      if (!keepsOrder) {
+        throw new TypeError(
+          `the first argument of ${owner} is not a transaction whose commit can be made to wait, so nothing was added. ` +
+            "Pass the open transaction, not its pool. If it is one, of an unknown library or version, await the call, " +
+            "and pass a function (sql) that runs a statement in it",
+        );
+      }
       entry = prepare();
       const { key = "", bytes: payload, span } = entry;
       inserting = inSpan(span, () => {
@@ -211,7 +218,7 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
       await insert("append()", transaction, log, prepare);
     },
     async createTable(database) {
-      await senderOf("createTable()", database)(createStatement(table, network));
+      await senderOf("createTable()", database).send(createStatement(table, network));
     },
     relay: (database, relayOptions) =>
       new ElectedRelay({ node, network, table, notify, presence }, database, relayOptions),

@@ -147,11 +147,11 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
       expect(await stored()).toMatchObject({ rows: [], calls: ["refused"] });
     });
 
-    it("wrong handle: the server refuses it, and says why", async () => {
+    it("wrong handle: it is refused, and the error says why", async () => {
       await library.transaction(async () => {
         for (const handle of library.wrongHandles) {
           const adding = outbox.add(handle, Shipments, "alone");
-          await expect(adding).rejects.toThrow(/the outbox was called outside a transaction/);
+          await expect(adding).rejects.toThrow(/Pass the open transaction/);
         }
       });
       expect(await stored()).toMatchObject({ rows: [] });

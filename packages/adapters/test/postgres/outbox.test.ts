@@ -7,7 +7,13 @@ import { defineEventLog, defineMap, defineQueue, jsonCodec } from "mosaik";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
-import { createOutbox, outboxSql, type PGliteDatabase } from "../../src/postgres/index.ts";
+import {
+  createOutbox,
+  outboxSql,
+  type PGliteDatabase,
+  type Queryable,
+  type RunQuery,
+} from "../../src/postgres/index.ts";
 import { loseQuorum } from "../stores/cluster.ts";
 import { countReceipts } from "./receipts.ts";
 
@@ -168,6 +174,32 @@ describe("adding in a transaction", () => {
     });
     await adding;
     expect(await rowsLeft()).toHaveLength(1);
+  });
+
+  it("refuses a transaction whose commit it cannot make wait, and fails that transaction", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    const prismaId = Symbol.for("prisma.client.transaction.id");
+    const handles: ((run: RunQuery) => Queryable)[] = [
+      ($executeRawUnsafe) => ({ $executeRawUnsafe, _engine: { transaction() {} } }),
+      ($executeRawUnsafe) => ({ $executeRawUnsafe, [prismaId]: "7" }),
+      (query) => ({ query }),
+      (query) => ({ query, queryRunner: { commitTransaction() {} } }),
+      (execute) => ({ execute }),
+      (raw) => ({ raw }),
+      (raw) => Object.freeze({ raw, commit() {}, rollback() {} }),
+    ];
+    for (const handleOf of handles) {
+      const committing = db.transaction(async (tx) => {
+        const adding = outbox.add(
+          handleOf((sql) => tx.query(sql)),
+          Mails,
+          "ann",
+        );
+        await expect(adding).rejects.toThrow(/whose commit can be made to wait/);
+      });
+      await expect(committing).rejects.toThrow(/rolled back/);
+    }
   });
 
   it("says what is wrong with a call", async () => {

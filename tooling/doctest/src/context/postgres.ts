@@ -25,6 +25,8 @@ export const context = {
   async prisma() {
     const db = await createDatabase();
     const clientOf = (tx: Transaction) => ({
+      [Symbol.for("prisma.client.transaction.id")]: "example",
+      _engine: { transaction() {} },
       $executeRawUnsafe: (sql: string) => tx.query(sql),
       user: {
         create: ({ data }: { data: { email: string } }) =>
