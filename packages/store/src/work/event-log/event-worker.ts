@@ -132,7 +132,7 @@ async function handle<Value>(
     token,
     signal,
     acknowledge: (callback, options) => {
-      if (hasEnded)
+      if (hasEnded || writes?.hasEnded)
         return Promise.reject(signal.reason ?? lateWrite("run.acknowledge()", "handler"));
       writes ??= new RunWrites(client.context.clock);
       return writes.add(acknowledge(callback, options));

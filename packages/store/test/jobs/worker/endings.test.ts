@@ -1,7 +1,14 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../../src/index.ts";
-import type { JobOptions, JobRun, JobWorker, Queue, Step } from "../../../src/work/jobs/index.ts";
+import {
+  type JobOptions,
+  type JobRun,
+  type JobWorker,
+  type Queue,
+  type Step,
+} from "../../../src/work/jobs/index.ts";
+import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
 import { type Client, type Cluster, inCluster } from "../../cluster.ts";
 import { hang, numbers, recordingLogger, untilWorkers, withQueue } from "../setup.ts";
 
@@ -64,6 +71,27 @@ describe("a transaction that nobody awaits", () => {
     withSums(async (queue, _cluster, sum) => {
       queue.work((_, run) => run.step("count", (step) => void count(step, step.attempt === 1)));
       expect([await queue.waitFor(await queue.add(0)), await sum()]).toEqual([1, 1]);
+    }));
+
+  it("counts or is refused, however soon after the return of its handler it begins", () =>
+    withSums(async (queue) => {
+      const outcomes: Promise<string>[] = [];
+      const countAfter = async (ticks: number, run: JobRun) => {
+        for (let left = ticks; left > 0; left--) await Promise.resolve();
+        const failing = count(run, true).then(String, String);
+        outcomes.push(failing);
+      };
+      queue.work(async (ticks, run) => {
+        if (run.attempt > 1) return "failed";
+        await count(run);
+        void countAfter(ticks, run);
+        return "completed";
+      });
+      for (let ticks = 0; ticks < 10; ticks++) {
+        const result = await queue.waitFor(await queue.add(ticks));
+        const isRefused = (await outcomes[ticks])?.includes("had ended");
+        expect(result, `after ${ticks} ticks`).toBe(isRefused ? "completed" : "failed");
+      }
     }));
 
   it("is refused if it begins after its step or its handler has ended", () =>
@@ -142,6 +170,31 @@ describe("the key of an aborted handler", () => {
       expect(warnings.join()).not.toContain("has not returned");
     },
   );
+
+  it("is not freed by a report that was sent before the lease ended, and arrives after that", () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      const client = node.data.client;
+      const run = vi.spyOn(client, "run");
+      (await node.open(numbers())).work((_, { attempt, progress }) => {
+        progress("begun");
+        return attempt === 1 ? hang() : undefined;
+      });
+      await queue.add(0, { key: "ann" });
+      await cluster.sleep(1_000);
+      const [report] = run.mock.calls.find(([{ operation }]) => operation === reportRuns) ?? [];
+      cluster.pause(node);
+      let starts = 0;
+      queue.work(() => void starts++);
+      await cluster.sleep(17_000);
+      // The node of the worker stands still, so another delivers the report.
+      await (await cluster.client()).data.client.run(report ?? expect.unreachable());
+      await cluster.sleep(1_000);
+      const early = starts;
+      await cluster.until(() => starts === 1, 15_000);
+      cluster.resume(node);
+      expect(early).toBe(0);
+    }));
 
   it.each(["a cancellation", "a final timeout"])(
     "is free one lease period after %s, and the handler is reported",

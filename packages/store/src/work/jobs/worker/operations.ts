@@ -87,8 +87,10 @@ export const reportRuns: WriteOperation<
       if (hasLeft) leaveRuns(queue, worker, stopping);
       reviewHolds(queue, worker, (token, isExpiring) => {
         if (stopping.has(token)) return "stopping";
+        // Once its lease has ended, all its holds expire, although this request may be older than the abort.
+        const wasNamed = isExpiring && queue.workers.find(worker) !== undefined;
         const hasEnded = due.some((report) => report.token === token && report.kind !== "progress");
-        return isExpiring || hasLeft || hasEnded ? "gone" : "unaware";
+        return wasNamed || hasLeft || hasEnded ? "gone" : "unaware";
       });
       return {
         isRegistered: queue.workers.update(worker, state, context.payer),

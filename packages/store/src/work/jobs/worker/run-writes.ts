@@ -9,6 +9,7 @@ export class RunWrites {
   readonly #clock: Clock;
   readonly #failures = new CallFailures();
   readonly #pending = new Set<Promise<unknown>>();
+  #hasEnded = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -17,6 +18,11 @@ export class RunWrites {
   /** Whether a transaction is under way. */
   get isBusy(): boolean {
     return this.#pending.size > 0;
+  }
+
+  /** Whether {@link finish} has stopped waiting, so that a further transaction has to be refused. */
+  get hasEnded(): boolean {
+    return this.#hasEnded;
   }
 
   /** Follows a transaction, and returns the promise to give to the handler. */
@@ -34,7 +40,6 @@ export class RunWrites {
 
   /** Waits for the transactions, including those that their continuations begin at once. It never rejects. */
   async settled(): Promise<void> {
-    PLANTED: if (globalThis.plantedBug === "write-not-awaited") return;
     while (this.isBusy) {
       await Promise.allSettled(this.#pending);
       await new Promise<void>((resolve) => this.#clock.soon(resolve));
@@ -44,7 +49,9 @@ export class RunWrites {
   /** Call it when the handler has returned or thrown. @throws the first error that the handler has not handled. */
   async finish(): Promise<void> {
     this.handlerEnded();
-    await this.settled();
+    PLANTED: if (globalThis.plantedBug === "write-not-awaited") return;
+    while (this.isBusy) await this.settled();
+    this.#hasEnded = true;
     this.#failures.throwIfUnhandled();
   }
 }

@@ -433,7 +433,7 @@ export class Run<Value> {
         this.#openWorkflow().children.start(name, queue, value, options),
       waitForChild: (child) => this.#openWorkflow().children.waitFor(child),
       transaction: (callback, options) => {
-        if (this.#hasEnded)
+        if (this.#hasEnded || this.#writes?.hasEnded)
           return Promise.reject(signal.reason ?? lateWrite("run.transaction()", "handler"));
         this.#writes ??= new RunWrites(client.context.clock);
         return this.#writes.add(this.#transact(callback, options));

@@ -699,7 +699,7 @@ export class Steps {
     const identity = [queue.name, id, stepLogNumber, generation, attempt.step.name];
     PLANTED: if (globalThis.plantedBug === "key-per-attempt") identity.push(attempt.number);
     return new StepContext(attempt, identity, (callback, options) => {
-      if (attempt.writes === "ended")
+      if (attempt.writes === "ended" || attempt.writes?.hasEnded)
         return Promise.reject(lateWrite("step.transaction()", "step"));
       attempt.writes ??= new RunWrites(this.#init.client.context.clock);
       return attempt.writes.add(this.#transact(attempt, callback, options));
