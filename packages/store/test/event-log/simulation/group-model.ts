@@ -38,12 +38,7 @@ export function* checkGroup(stage: Stage, name: GroupName, ending: Ending): Gene
     const runs = group.runs.filter(({ startedAt }) => isInEra(startedAt));
     yield* checkRuns(runs);
     const gaps = distinct(group.gaps.filter(({ reportedAt }) => isInEra(reportedAt)));
-    // A gap in a replay says what cannot be repeated. The group may still be finishing those events from before.
-    const replayEnd = era === 0 ? 0 : (move?.result?.from ?? Number.POSITIVE_INFINITY);
-    yield* checkGaps(
-      gaps.filter(({ from }) => from >= replayEnd),
-      runs,
-    );
+    yield* checkGaps(gaps, runs, (offset) => era === 0 || !mayBeCarriedOver(offset, group));
   }
   yield* checkHandlers(group.runs);
   yield* checkOutcomes(stage, name, ending);
@@ -108,11 +103,22 @@ function distinct(gaps: readonly EventGap[]): EventGap[] {
 
 const isInGap = (offset: number, { from, to }: EventGap) => from <= offset && offset < to;
 
-function* checkGaps(gaps: readonly EventGap[], runs: readonly RunFacts[]): Generator<string> {
+/** Whether a move has gone back over an event that the log no longer had, so that the group has kept its copy, if any. */
+function mayBeCarriedOver(offset: number, { move }: GroupFacts): boolean {
+  if (move === undefined || offset < move.offset) return false;
+  return offset < Math.min(move.firstOffset, move.result?.from ?? Number.POSITIVE_INFINITY);
+}
+
+function* checkGaps(
+  gaps: readonly EventGap[],
+  runs: readonly RunFacts[],
+  isExact: (offset: number) => boolean,
+): Generator<string> {
   for (const gap of gaps) {
     const what = `the gap from ${gap.from} to ${gap.to}`;
-    if (runs.some(({ offset }) => isInGap(offset, gap))) yield `${what} has an event that has run`;
-    if (gaps.some((other) => other !== gap && isInGap(other.from, gap)))
+    const has = (offset: number): boolean => isInGap(offset, gap) && isExact(offset);
+    if (runs.some(({ offset }) => has(offset))) yield `${what} has an event that has run`;
+    if (gaps.some((other) => other !== gap && has(other.from)))
       yield `${what} overlaps with another`;
   }
 }
@@ -122,13 +128,15 @@ function* checkGaps(gaps: readonly EventGap[], runs: readonly RunFacts[]): Gener
  * move on, it was handled again. Each acknowledgement took effect once.
  */
 function* checkOutcomes({ journal }: Stage, name: GroupName, ending: Ending): Generator<string> {
-  const { runs, gaps: allGaps, move, end, discarded } = journal.groups[name];
+  const group = journal.groups[name];
+  const { runs, gaps: allGaps, move, end, discarded } = group;
   const { from: movedAt = 0, offset: position = 0, calls = 0, result } = move ?? {};
   const gaps = distinct(allGaps);
   const removedBefore = Math.max(0, ...journal.removals.map(({ before }) => before));
   // A run from before the move counts too if it may have had the only copy of its event, and was carried over.
   const counts = ({ offset, startedAt }: RunFacts): boolean =>
-    offset < position || startedAt >= movedAt - (offset < removedBefore ? settings.hangMs : 0);
+    offset < position ||
+    startedAt >= movedAt - (mayBeCarriedOver(offset, group) ? settings.hangMs : 0);
   const succeeded = new Set(
     runs.filter((run) => run.hasSucceeded && counts(run)).map((run) => run.offset),
   );

@@ -95,7 +95,13 @@ export class GroupFacts {
   readonly discarded = new Set<number>();
   /** It lasts until no run that was assigned before the move can start any more. */
   move:
-    | (Period & { readonly offset: number; calls: number; result?: ConsumerGroupMove })
+    | (Period & {
+        readonly offset: number;
+        calls: number;
+        result?: ConsumerGroupMove;
+        /** Where the log began just after the move. */
+        firstOffset: number;
+      })
     | undefined;
   /** Its status and the offsets of its dead letters in the end. */
   end: { status: ConsumerGroupStatus; deadLetters: ReadonlySet<number> } | undefined;

@@ -201,6 +201,7 @@ class Story implements WorkloadRun {
     const move: GroupFacts["move"] = {
       offset,
       calls: 0,
+      firstOffset: Number.POSITIVE_INFINITY,
       from: sim.now,
       to: Number.POSITIVE_INFINITY,
     };
@@ -217,6 +218,7 @@ class Story implements WorkloadRun {
     });
     // A worker that has not heard of the move starts no assignment that is older than its lease.
     move.to = sim.now + settings.leaseMs;
+    move.firstOffset = (await insist(sim, () => log.status())).firstOffset;
   }
 
   /** Watches what the retention removes, discards unfinished events, and retries some dead letters. */

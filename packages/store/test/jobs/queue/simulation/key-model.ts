@@ -2,7 +2,7 @@
 import { overlaps } from "@mosaik/simulator";
 import type { JobStatus } from "../../../../src/work/jobs/index.ts";
 import { isDeadlineFailure, type Journal, type Step } from "./journal.ts";
-import type { KeyPlan } from "./plan.ts";
+import { type KeyPlan, settings } from "./plan.ts";
 
 /** An unfinished job. */
 interface Entry {
@@ -22,6 +22,9 @@ type Jobs = ReadonlyMap<number, Entry>;
 /** A job that has lost this many runs goes first as soon as a worker suits it, and takes no part in the turns. */
 const suspectLosses = 2;
 
+/** How long it may take a calm cluster to hear from a worker, and to show that in a watch, in milliseconds. */
+const reportMs = 200;
+
 /** All promises about keys that were broken. */
 export function* checkKeys(
   journal: Journal,
@@ -33,8 +36,8 @@ export function* checkKeys(
   const addedIn = versionsOfSuccessors(journal);
   /** For each job that could start, the keys that have had their turn since. */
   const passedBy = new Map<number, Set<string | undefined>>();
-  /** The keys that the handler of an aborted run may still hold. A watch does not show when it lets go. */
-  const held = new Set<string | undefined>();
+  /** Until when the handlers of aborted runs may hold each key. A watch does not show when they let go. */
+  const heldUntil = new Map<string | undefined, number>();
   let before: Jobs = new Map();
   for (const steps of Map.groupBy(journal.steps, ({ version }) => version).values()) {
     const after = new Map(before);
@@ -42,7 +45,9 @@ export function* checkKeys(
     for (const step of steps) {
       const { serial, version, after: job } = step;
       addedIn.set(serial, addedIn.get(serial) ?? version);
-      if (step.before?.key !== undefined && isAbort(step, journal)) held.add(step.before.key);
+      const key = step.before?.key;
+      if (key !== undefined && isAbort(step, journal))
+        heldUntil.set(key, Math.max(heldUntil.get(key) ?? 0, endOfHold(step, journal)));
       const hasStarted = after.get(serial)?.hasStarted ?? false;
       after.delete(serial);
       if (job === undefined || ["completed", "failed", "cancelled"].includes(job.state)) continue;
@@ -55,10 +60,13 @@ export function* checkKeys(
       after.set(serial, { ...entry, hasStarted: hasStarted || isStart(step) });
     }
     yield* checkStarts(starts, before, after, plan);
+    for (const [key, untilMs] of heldUntil)
+      if (steps.some(({ seenMs }) => seenMs > untilMs)) heldUntil.delete(key);
+    const held = new Set(heldUntil.keys());
     // The model cannot tell to the millisecond whether a rate limit holds a key back.
     if (plan.rate === undefined) yield* checkTurns(starts, before, after, plan, passedBy, held);
     // If a key has room for only one, a start shows that no handler holds it any more.
-    if (plan.concurrency === 1) for (const { job } of starts) held.delete(job.key);
+    if (plan.concurrency === 1) for (const { job } of starts) heldUntil.delete(job.key);
     before = after;
   }
 }
@@ -95,6 +103,24 @@ function isAbort(step: Step, journal: Journal): boolean {
   if (after !== undefined && after.losses > before.losses) return true;
   const run = journal.runOf(serial, before.attempt, version);
   return run?.abortedMs !== undefined || overlaps(journal.moves, step.seenMs - 1_000, step.seenMs);
+}
+
+/** By when the key of an aborted run must be free: soon after its handler has returned, or after one lease period. */
+function endOfHold(step: Step, journal: Journal): number {
+  const { serial, version, seenMs, before, after } = step;
+  // Otherwise a report or the watch can be late by any time.
+  if (!journal.isCalm) return Number.POSITIVE_INFINITY;
+  const start = journal.stepsOf(serial).findLast((one) => one.version < version && isStart(one));
+  const run = journal.runOf(serial, before?.attempt ?? 0, version);
+  const ownRun = run !== undefined && run.token >= (start?.version ?? 0) ? run : undefined;
+  const { leaseMs = settings.longLeaseMs, killedMs, hasStoodStill } = ownRun?.worker ?? {};
+  if ((after?.losses ?? 0) > (before?.losses ?? 0)) return seenMs + leaseMs + reportMs;
+  // A worker that is dead or stands still learns of the abort only with the end of its lease.
+  if (ownRun === undefined || killedMs !== undefined || hasStoodStill)
+    return Number.POSITIVE_INFINITY;
+  const returnedMs = ownRun.worker.isClosing ? undefined : ownRun.returnedMs;
+  const goneMs = Math.min(returnedMs ?? Number.POSITIVE_INFINITY, seenMs + leaseMs);
+  return Math.max(seenMs, goneMs) + reportMs;
 }
 
 /** No more handlers of a key run than its concurrency allows. An aborted handler counts for one lease period. */
