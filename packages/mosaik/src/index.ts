@@ -139,6 +139,7 @@ export {
   type CollectionReplica,
   type CronOptions,
   type DataNode,
+  type DroppedContents,
   defineCell,
   defineList,
   defineMap,

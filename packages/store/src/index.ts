@@ -86,7 +86,7 @@ export type {
 export type { DataEngine } from "./engine/disk/disk-machine.ts";
 export type { CollectionKey } from "./engine/encoding/key-format.ts";
 export type { KeyPrefix, KeySelection, WatchedKeys } from "./engine/encoding/keys.ts";
-export type { CollectionInfo } from "./engine/operation.ts";
+export type { CollectionInfo, DroppedContents } from "./engine/operation.ts";
 export type { SpaceOptions } from "./engine/spaces/names.ts";
 export type { DataNode, DataNodeOptions, ServedSpace } from "./server/data-node/data-node-api.ts";
 export { dataNode } from "./server/data-node/service.ts";

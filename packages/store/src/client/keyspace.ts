@@ -9,7 +9,12 @@ import {
   lookUpCollection,
   readInventory,
 } from "../engine/common-operations.ts";
-import { type CollectionInfo, call, type InventoryQuery } from "../engine/operation.ts";
+import {
+  type CollectionInfo,
+  call,
+  type DroppedContents,
+  type InventoryQuery,
+} from "../engine/operation.ts";
 import { about, type SpaceOptions, spaceIn } from "../engine/spaces/names.ts";
 import { compareKeys } from "../engine/table.ts";
 import { version } from "../version.ts";
@@ -40,17 +45,18 @@ export interface Keyspace extends Service {
    * kind. **This cannot be undone.** Handles that are still open see an empty collection, and their
    * next write creates it again.
    *
-   * @returns True if a collection with this name existed.
+   * @returns What was discarded, or `undefined` if nothing had this name.
    * @throws `REJECTED` if the name begins with `mosaik/`. `NOT_ALLOWED` if the network uses tickets
    * and this node lacks the grant `manage:collection:NAME`, `manage:queue:NAME` or `manage:log:NAME`.
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
    * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
-   * await node.data.drop("old-sessions");
+   * const dropped = await node.data.drop("old-mails");
+   * if (dropped) console.log(`${dropped.entries} jobs had not finished`);
    * ```
    */
-  drop(name: string, options?: WaitOptions): Promise<boolean>;
+  drop(name: string, options?: WaitOptions): Promise<DroppedContents | undefined>;
   /**
    * Continues with the key space that the data nodes have now, after calls have failed with
    * `DATA_LOST`. Open handles work again, but watches and replicas have ended and must be started
@@ -103,12 +109,11 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
             );
           }
           const space = await searchSpaces(client, name, options);
-          if (space === undefined) return false;
+          if (space === undefined) return undefined;
           const inventory = about(inventoryCollection, { name, space });
           const collection = await client.run(call(inventory, lookUpCollection, name), options);
-          if (collection !== undefined)
-            await client.run(call({ ...collection, space }, dropCollection, null), options);
-          return collection !== undefined;
+          if (collection === undefined) return undefined;
+          return client.run(call({ ...collection, space }, dropCollection, null), options);
         },
         acceptDataLoss: () => client.acceptDataLoss(),
         close: () => client.close(),

@@ -7,6 +7,7 @@ import {
   type CollectionInfo,
   type CollectionRef,
   collectionLayout,
+  type DroppedContents,
   defineRead,
   defineWrite,
   entryLayout,
@@ -113,17 +114,21 @@ export const createCollection: WriteOperation<null, void> = defineWrite({
   run: (_table, _input, context, collection) => context.create(collection),
 });
 
-/** Removes a collection with all its entries. */
-export const dropCollection: WriteOperation<null, void> = defineWrite({
+/** Removes a collection with all its entries, and returns what it had, if it existed. */
+export const dropCollection: WriteOperation<null, DroppedContents | undefined> = defineWrite({
   name: "drop",
   needs: "manage",
   input: noInput,
-  output: layout.nothing,
+  output: layout.optional(layout.struct({ entries: layout.uint64, deadLetters: layout.uint64 })),
   run: (_table, _input, context, collection) => {
     if (collection.name.startsWith(reservedPrefix)) {
       throw new MosaikError("REJECTED", "it belongs to mosaik itself, and cannot be dropped");
     }
+    const [stored] = context.collections({ start: collection.name, limit: 1 });
+    if (stored?.name !== collection.name) return undefined;
+    const contents = context.kindNamed(stored.kind).contents?.(stored, context);
     context.drop(collection);
+    return contents ?? { entries: stored.entries, deadLetters: 0 };
   },
 });
 

@@ -47,6 +47,17 @@ export interface CollectionInfo extends Omit<CollectionRef, "bounds"> {
   readonly limit?: CollectionLimit | undefined;
 }
 
+/** What dropping a collection, a queue or an event log has discarded. */
+export interface DroppedContents {
+  /**
+   * The entries of a collection, the unfinished jobs of a queue, the events of a log, or the events that a consumer group
+   * had not handled. Entries that have only just expired may be among them.
+   */
+  readonly entries: number;
+  /** The dead letters of a queue, of a consumer group, or of all groups of a log. */
+  readonly deadLetters: number;
+}
+
 /** The limits in a client's tickets that the state machine enforces. */
 export type WriteLimits = Pick<TicketLimits, "quotaBytes" | "leaseMsMax">;
 
@@ -386,6 +397,8 @@ export interface Kind {
   stores?(subject: Subject, context: Pick<ReadContext, "table">): boolean;
   /** Called in the write in which `configure` has changed the bounds, which may now keep less. */
   configured?(table: Table, context: WriteContext, collection: CollectionRef): void;
+  /** What dropping a collection would discard, if that is not one entry for each that is `stored`. */
+  contents?(stored: CollectionInfo, context: Pick<ReadContext, "table">): DroppedContents;
   /** Called in the write that drops a collection of this kind, while its entries are still there. */
   dropping?(table: Table, context: WriteContext, collection: CollectionRef): void;
   /** Called in the write that ends a lease which was granted for a collection of this kind. */

@@ -3,7 +3,11 @@ import { need } from "../engine/rights.ts";
 import { isWithin, prefixRange } from "../engine/table.ts";
 import { GroupExtension } from "./event-log/operations/group-extension.ts";
 import { continueMove } from "./event-log/operations/group-move.ts";
-import { detachGroup, groupOperations } from "./event-log/operations/group-operations.ts";
+import {
+  detachGroup,
+  groupOperations,
+  lastStatus,
+} from "./event-log/operations/group-operations.ts";
 import { addJob, addJobs } from "./jobs/queue/operations/adding.ts";
 import { change } from "./jobs/queue/operations/change.ts";
 import { checkRun } from "./jobs/queue/operations/completing.ts";
@@ -19,6 +23,7 @@ import {
   setQueueMode,
 } from "./jobs/queue/operations/managing.ts";
 import { failOverdueJobs } from "./jobs/queue/operations/overdue.ts";
+import { readQueueHead } from "./jobs/queue/operations/queue-head.ts";
 import { queueKeys } from "./jobs/queue/operations/queue-keys.ts";
 import type { QueueKind, QueueWrite } from "./jobs/queue/operations/queue-write.ts";
 import {
@@ -97,6 +102,12 @@ export const queueKind: QueueKind = {
   expired: (table, key, entry, context) =>
     change(table, context, key === queueKeys.timer ? wake : (queue) => endHold(queue, entry)),
   configured: (table, context) => change(table, context, expireEndedJobs),
+  contents: (queue, context) => {
+    const table = context.table(queue);
+    const { waiting, delayed, running, sleeping, declined, failed } = readQueueHead(table).counts;
+    const unfinished = waiting + delayed + running + sleeping + declined;
+    return { entries: lastStatus(queue, context)?.lag ?? unfinished, deadLetters: failed };
+  },
   dropping: (table, context, queue) => {
     detachGroup(table, context, queue);
     tellRelatives(table, context, queue);

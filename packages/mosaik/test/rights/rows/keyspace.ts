@@ -115,7 +115,7 @@ export const rows: readonly Row[] = [
   }),
   row("drops a collection", ["manage:collection:prices"], (visitor, db) => async () => {
     await pricesOf(db).set("nail", 0);
-    return visitor.data.drop("prices");
+    return (await visitor.data.drop("prices")) !== undefined;
   }),
   row("keeps a lock, and writes under it", ["hold:lock:invoice"], async (visitor) => {
     // The lease is so long that no renewal falls into the test: the fence itself has to be refused.

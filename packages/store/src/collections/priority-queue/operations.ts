@@ -279,6 +279,8 @@ export const deleteRankedRange: WriteOperation<PriorityRange, number> = defineWr
 /** The kind of priority queues. */
 export const priorityQueueKind: Kind = {
   name: "priority-queue",
+  // A malformed item may have only one of its two entries.
+  contents: ({ entries }) => ({ entries: Math.ceil(countItems(entries)), deadLetters: 0 }),
   operations: [
     ...plainWrites,
     ...boundWrites,

@@ -1,10 +1,12 @@
 import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../../src/index.ts";
+import { defineEventLog } from "../../../src/work/event-log/index.ts";
 import {
   type JobOptions,
   type JobRun,
   type JobWorker,
+  PermanentError,
   type Queue,
   type Step,
 } from "../../../src/work/jobs/index.ts";
@@ -223,5 +225,33 @@ it("a removal says what has gone with each job", () =>
     expect(await queue.removeMany(["order", "later", "unknown"])).toEqual([
       { id: "order", state: "sleeping", hadSuccessor: true, signals: 1, hadStepsToUndo: true },
       { id: "later", state: "delayed", hadSuccessor: false, signals: 0, hadStepsToUndo: false },
+    ]);
+  }));
+
+it("a drop says what it has discarded", () =>
+  inCluster(async (cluster) => {
+    await cluster.dataNodes(1);
+    const node = await cluster.client();
+    const refuse = (value: number) => {
+      if (value === 0) throw new PermanentError("not this one");
+    };
+    const queue = await node.open(numbers());
+    const log = await node.open(defineEventLog("events", { schema: z.number() }));
+    const workers = [queue.work(refuse), log.work("a", refuse), log.work("b", refuse)];
+    await cluster.sleep(500);
+    for (const value of [0, 1]) await Promise.all([queue.add(value), log.append(value)]);
+    await cluster.sleep(500);
+    for (const worker of workers) await worker.close();
+    for (const value of [2, 3]) await Promise.all([queue.add(value), log.append(value)]);
+    await (await node.open(Sums)).set("all", 1);
+    const dropped = [];
+    for (const name of ["jobs", "events#a", "events", "sums", "sums"])
+      dropped.push(await node.data.drop(name));
+    expect(dropped).toEqual([
+      { entries: 2, deadLetters: 1 },
+      { entries: 2, deadLetters: 1 },
+      { entries: 4, deadLetters: 1 },
+      { entries: 1, deadLetters: 0 },
+      undefined,
     ]);
   }));

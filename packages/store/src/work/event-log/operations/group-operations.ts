@@ -7,6 +7,7 @@ import {
   defineRead,
   defineWrite,
   noInput,
+  type ReadContext,
   type ReadOperation,
   type WriteContext,
   type WriteOperation,
@@ -121,16 +122,25 @@ export const deleteGroup: WriteOperation<null, ConsumerGroupStatus | undefined> 
   needs: "manage",
   input: noInput,
   output: layout.optional(statusLayout),
-  run: (table, _input, context, group) => {
-    const { feed } = readQueueHead(table);
-    const progress = readProgress(table);
-    const names = parseGroupName(group.name);
-    if (feed === null || progress === undefined || names === undefined) return undefined;
-    const log = readLogHead(context.table(feed.log));
-    context.drop(group);
-    return consumerGroupStatus(names.group, progress, log);
+  run: (_table, _input, context, group) => {
+    const status = lastStatus(group, context);
+    if (status !== undefined) context.drop(group);
+    return status;
   },
 });
+
+/** The status of a queue that is about to be dropped, or `undefined` if it is not a consumer group. */
+export function lastStatus(
+  group: CollectionRef,
+  context: Pick<ReadContext, "table">,
+): ConsumerGroupStatus | undefined {
+  const table = context.table(group);
+  const { feed } = readQueueHead(table);
+  const progress = readProgress(table);
+  const names = parseGroupName(group.name);
+  if (feed === null || progress === undefined || names === undefined) return undefined;
+  return consumerGroupStatus(names.group, progress, readLogHead(context.table(feed.log)));
+}
 
 /**
  * Notes that a run has done its work, so that its event never runs again. As a part of a write, it fences that write.

@@ -26,6 +26,7 @@ import {
   otherValueWarning,
 } from "../../jobs/queue/operations/fingerprints.ts";
 import { queueLimits } from "../../jobs/queue/operations/limits.ts";
+import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
 import { amendGroup } from "./feed.ts";
@@ -301,6 +302,14 @@ export const eventLogKind: Kind = {
   expired: (table, _key, _entry, context, log) =>
     applyRetention(table, { ...readLogHead(table), wakeAt: 0 }, context, log),
   configured: (table, context, log) => applyRetention(table, readLogHead(table), context, log),
+  contents: (log, context) => {
+    const table = context.table(log);
+    const { first, next } = readLogHead(table);
+    let deadLetters = 0;
+    for (const name of readGroupNames(table))
+      deadLetters += readQueueHead(context.table(groupRef(log, name))).counts.failed;
+    return { entries: next - first, deadLetters };
+  },
   dropping: (table, context, log) => {
     for (const name of readGroupNames(table)) context.drop(groupRef(log, name));
   },
