@@ -338,6 +338,29 @@ describe("managing a group", () => {
       expect((await log.group("g").status())?.deadLetters).toBe(0);
     }));
 
+  it("keeps the pending events and dead letters of a move back, if the retention comes before the group", () =>
+    withLog({ retain: { forMs: 60_000 } }, async (log, cluster) => {
+      const worker = log.work("g", (value) => {
+        if (value === 1) throw new PermanentError("no");
+        if (value > 2) throw new Error("the bank is down");
+      });
+      // More events wait for the key of the failing event than one write can copy.
+      await append(log, range(0, 300), () => "k");
+      await cluster.sleep(30_000);
+      await worker.close();
+      expect(await log.group("g").move("first")).toEqual({ from: 300, to: 0, discarded: 0 });
+      await cluster.sleep(60_000);
+      expect((await log.status()).firstOffset).toBe(300);
+      const [seen, gaps]: [number[], EventGap[]] = [[], []];
+      log.work("g", (value) => seen.push(value), { onGap: (gap) => gaps.push(gap) });
+      await untilDone(log, cluster);
+      expect(seen).toEqual([1, ...range(3, 300)]);
+      expect(gaps).toEqual([
+        { from: 0, to: 1 },
+        { from: 2, to: 3 },
+      ]);
+    }));
+
   it("says what skipping forward and deleting discard", () =>
     withLog({}, async (log, cluster) => {
       const worker = log.work("g", (value) => {

@@ -131,7 +131,8 @@ export class ConsumerGroup<Value> {
    * the position on are handled again. A handler whose event starts over or is skipped is aborted
    * with `JOB_CANCELLED`, and keeps its key until it returns, for up to `leaseMs`.
    *
-   * - **Moving back** loses nothing: pending and running events before the position go on.
+   * - **Moving back** loses nothing: pending and running events before the position go on. Later
+   *   ones, and later dead letters, are handled again even if the retention removes them meanwhile.
    * - **Skipping forward**, which is a move to `"latest"` or beyond the group's `nextOffset`, discards
    *   all unfinished events before the position. The result says how many.
    *

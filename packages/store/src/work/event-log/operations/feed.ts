@@ -17,7 +17,15 @@ import { hashText, invariant, layout } from "@mosaik/primitives/internal";
 import { reserveRetryMs } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
-import type { Key, ReadonlyTable, Table } from "../../../engine/table.ts";
+import {
+  counterKey,
+  type Key,
+  type Range,
+  type ReadonlyTable,
+  readCounter,
+  type Table,
+  take,
+} from "../../../engine/table.ts";
 import type {
   EventFacts,
   FeedRecord,
@@ -30,7 +38,7 @@ import { defaultQueueRules, queueLimits } from "../../jobs/queue/operations/limi
 import type { JobAssignment } from "../../jobs/queue/operations/mailbox.ts";
 import { newRecord } from "../../jobs/queue/operations/new-record.ts";
 import type { QueueHead } from "../../jobs/queue/operations/queue-head.ts";
-import { noValue, valueKey } from "../../jobs/queue/operations/queue-keys.ts";
+import { noValue, queueKeys, valueKey } from "../../jobs/queue/operations/queue-keys.ts";
 import { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import { parseGroupName } from "../group-names.ts";
 import { logLimits } from "./limits.ts";
@@ -59,6 +67,11 @@ export function feedOf(queue: QueueWrite): GroupFeed | undefined {
 /** Without room, a group still takes one event at a time, unless that could pile up pending events or dead letters. */
 export function needsRoom({ feed, counts }: QueueHead): boolean {
   return (feed?.heldBytes ?? 0) + counts.failed > 0;
+}
+
+/** The range of a group's notes of the events before an offset that a move has given back to the log. */
+export function givenBackBefore(end: number): Range {
+  return { start: queueKeys.givenBack, end: queueKeys.givenBack + counterKey(end) };
 }
 
 /** Changes a group without dealing out events. */
@@ -151,18 +164,27 @@ export class GroupFeed {
   /** Moves the cursor past the removed events, and leaves a job that tells a worker about them. */
   skipGap(): void {
     if (!this.#passKeptJobs()) return;
-    const { cursor } = this.#record;
-    const { first, trimmedAtMs } = this.#head;
-    this.#record.missed += first - cursor;
-    this.#record.cursor = first;
-    PLANTED: if (globalThis.plantedBug === "silent-gap") return;
-    const gap = { atMs: trimmedAtMs, bytes: logLimits.overheadBytes, gapEnd: first };
-    this.#addJob(cursor, { value: noValue }, gap, undefined);
-    if (!this.hasNext) return;
+    this.#addGap(this.#head.first, this.#head.trimmedAtMs);
     // By the time the gap is handled there may be another, so a slow group would otherwise handle nothing but gaps.
-    const { event, facts } = this.#eventAt(first);
-    if (event.key !== undefined) this.recallKey(event.key);
-    this.#addJob(this.#record.cursor++, event, facts, undefined);
+    if (this.hasNext) this.#copyNext();
+  }
+
+  /**
+   * Copies the events before an offset that a move has given back, because the retention is about to remove them. The
+   * events between them become gaps. Returns false if this write could not finish that.
+   */
+  takeBack(end: number): boolean {
+    const { table, context } = this.#queue;
+    const notes = take(table, givenBackBefore(end), queueLimits.batchJobs);
+    for (const [at, [key]] of notes.entries()) {
+      if (at > 0 && context.isBudgetLow()) return false;
+      if (!this.#passKeptJobs() && this.isOvertaken) return false;
+      const offset = readCounter(key, queueKeys.givenBack.length);
+      if (offset > this.#record.cursor) this.#addGap(offset, this.#eventAt(offset).facts.atMs);
+      if (offset === this.#record.cursor) this.#copyNext();
+      table.delete(key);
+    }
+    return notes.length < queueLimits.batchJobs;
   }
 
   /** Gives the next event to a worker. If its key is taken, it waits as a job instead, and the result is `undefined`. */
@@ -259,6 +281,22 @@ export class GroupFeed {
     }
     queue.wakeBy(queue.context.now);
     return false;
+  }
+
+  #addGap(gapEnd: number, atMs: number): void {
+    const { cursor } = this.#record;
+    this.#record.missed += gapEnd - cursor;
+    this.#record.cursor = gapEnd;
+    PLANTED: if (globalThis.plantedBug === "silent-gap") return;
+    const gap = { atMs, bytes: logLimits.overheadBytes, gapEnd };
+    this.#addJob(cursor, { value: noValue }, gap, undefined);
+  }
+
+  /** Takes the event at the cursor as a waiting job. */
+  #copyNext(): void {
+    const { event, facts } = this.#eventAt(this.#record.cursor);
+    if (event.key !== undefined) this.recallKey(event.key);
+    this.#addJob(this.#record.cursor++, event, facts, undefined);
   }
 
   #count({ bytes }: Loan, sign: 1 | -1): void {

@@ -5,6 +5,8 @@
  *    again. If they stayed, they would run before the earlier events of their keys.
  * 2. The jobs before the position stay. Only a move forward discards those that are unfinished, and says how many.
  * 3. A group may have more jobs than one write can remove. The timer continues, and no job starts until it is done.
+ * 4. The offsets of the removed jobs are noted. If the retention comes to such an event before the group does, the group
+ *    copies it again.
  *
  * @module
  */
@@ -12,12 +14,12 @@
 import { MosaikError } from "@mosaik/primitives";
 import { decodeKey } from "../../../engine/encoding/key-format.ts";
 import type { WriteContext } from "../../../engine/operation.ts";
-import { prefixRange, type Table, take } from "../../../engine/table.ts";
+import { counterKey, prefixRange, type Table, take } from "../../../engine/table.ts";
 import { change } from "../../jobs/queue/operations/change.ts";
 import type { Start } from "../../jobs/queue/operations/feed-record.ts";
 import { hasEnded } from "../../jobs/queue/operations/job-record.ts";
 import { queueLimits } from "../../jobs/queue/operations/limits.ts";
-import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
+import { noValue, queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import type { ConsumerGroupMove } from "../event-api.ts";
 import { amendGroup, feedOf } from "./feed.ts";
@@ -59,6 +61,10 @@ export function continueMove(queue: QueueWrite): void {
   const { feed } = queue.head;
   if (!feed?.sweep) return;
   const { fromOffset, skips, next } = feed.sweep;
+  const log = queue.context.table(feed.log);
+  const hasRetention = Number.isFinite(
+    Math.min(log.bound("retain.forMs"), log.bound("retain.bytes")),
+  );
   const range = { ...prefixRange(queueKeys.job), start: queueKeys.job + next };
   const found = take(queue.table, range, queueLimits.batchJobs + 1);
   for (const [at, [key]] of found.entries()) {
@@ -70,8 +76,10 @@ export function continueMove(queue: QueueWrite): void {
     // A large result has an entry among the records.
     const job = queue.job(id);
     if (job === undefined) continue;
-    if (Number(decodeKey(id)) >= fromOffset || (skips && !hasEnded(job.state)))
-      queue.remove(id, job);
+    const offset = Number(decodeKey(id));
+    if (offset >= fromOffset || (skips && !hasEnded(job.state))) queue.remove(id, job);
+    if (offset >= fromOffset && hasRetention)
+      queue.table.put(queueKeys.givenBack + counterKey(offset), noValue);
   }
   feed.sweep = null;
 }

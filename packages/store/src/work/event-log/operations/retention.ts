@@ -1,10 +1,10 @@
 import { budgets, costs } from "../../../config.ts";
 import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
-import { type Entry, type Key, type Table, valueLength } from "../../../engine/table.ts";
+import { type Entry, type Key, type Table, take, valueLength } from "../../../engine/table.ts";
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { noValue } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
-import { amendGroup, feedOf } from "./feed.ts";
+import { amendGroup, feedOf, givenBackBefore } from "./feed.ts";
 import { logLimits } from "./limits.ts";
 import {
   blocksFrom,
@@ -34,7 +34,7 @@ export function applyRetention(
 ): void {
   const { due, nextAt } = findDueBlocks(table, head, context.now);
   const last = due.at(-1);
-  const mayRemove = last === undefined || recallLoans(table, context, log, endOfBlock(last[0]));
+  const mayRemove = last === undefined || letGroupsCopy(table, context, log, endOfBlock(last[0]));
   if (mayRemove) for (const block of due) removeBlock(table, head, block);
   const wakeAt = mayRemove ? nextAt : context.now + 1;
   if (wakeAt !== undefined && (head.wakeAt === 0 || wakeAt < head.wakeAt)) {
@@ -65,8 +65,8 @@ function findDueBlocks(
   return { due, nextAt: undefined };
 }
 
-/** Lets all groups copy the events before an offset that they have lent. Returns false if this write could not finish that. */
-function recallLoans(
+/** Lets all groups copy the events before an offset that they have lent or given back. Returns false if this write could not finish that. */
+function letGroupsCopy(
   table: Table,
   context: WriteContext,
   log: CollectionRef,
@@ -75,11 +75,19 @@ function recallLoans(
   let hasRecalled = false;
   for (const name of readGroupNames(table)) {
     const group = context.table(groupRef(log, name));
-    const [oldest] = readQueueHead(group).feed?.loans ?? [];
-    if (oldest === undefined || oldest.offset >= end) continue;
+    const { feed } = readQueueHead(group);
+    // A move that is under way still gives events back.
+    if (feed?.sweep) return false;
+    const hasLent = (feed?.loans[0]?.offset ?? end) < end;
+    if (!hasLent && take(group, givenBackBefore(end), 1).length === 0) continue;
     if (hasRecalled && context.isBudgetLow()) return false;
     // Dealing would lend more of the events that are about to go.
-    amendGroup(group, context, (queue) => feedOf(queue)?.recall(({ offset }) => offset < end));
+    let isDone = true;
+    amendGroup(group, context, (queue) => {
+      feedOf(queue)?.recall(({ offset }) => offset < end);
+      isDone = feedOf(queue)?.takeBack(end) ?? true;
+    });
+    if (!isDone) return false;
     hasRecalled = true;
   }
   return true;

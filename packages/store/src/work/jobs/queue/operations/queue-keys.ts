@@ -41,6 +41,7 @@
  * | `o` worker | nothing: the index of workers with a free slot |
  * | `l` lease id | the number of the worker that holds the lease |
  * | `r` time, token | nothing: a run that has started by then, while it counts against the rate limit |
+ * | `B` offset | nothing: an event that a move has given back to its log; see event-log/operations/group-move.ts |
  * | `t` | nothing: it expires when the queue next has something to do |
  *
  * @module
@@ -82,6 +83,7 @@ export const queueKeys = {
   turn: "T",
   keyStarts: "R",
   review: "L",
+  givenBack: "B",
   timer: "t",
   stepLog: "J",
   discarded: "G",
