@@ -187,6 +187,36 @@ test("a view whose codec would change its values saves no checkpoint, and is equ
     expect([first.get(), second.get()]).toEqual([new Date(6), new Date(6)]);
   }));
 
+type Counters = { a: { count: number }; b: { count: number } };
+const counter = { count: 0 };
+
+test.for<[string, () => Counters]>([
+  ["two references to one object", () => ({ a: counter, b: counter })],
+  ["no prototype", () => Object.assign(Object.create(null), { a: { count: 0 }, b: { count: 0 } })],
+])("a value with %s is not saved, because the codec would change it", ([, initial]) =>
+  withLog({}, async (log, cluster) => {
+    const Counts = defineView("counts", {
+      from: numbers(),
+      version: 1,
+      initial,
+      reduce: (counters) => {
+        counters.a.count += "toString" in counters ? 1 : 100;
+        return counters;
+      },
+    });
+    await log.append(1);
+    const { warnings, log: logger } = collectWarnings();
+    const first = (await viewer(cluster, { log: logger })).views.fold(Counts);
+    await cluster.sleep(25_000);
+    const second = (await viewer(cluster)).views.fold(Counts);
+    await second.when.ready();
+    await log.append(2);
+    await Promise.all([first.catchUp(), second.catchUp()]);
+    expect(second.get()).toEqual(first.get());
+    expect(warnings).toEqual([expect.stringContaining("cannot save its checkpoint")]);
+  }),
+);
+
 test("a view without a version stores nothing, so a changed reduce begins at the first event", () =>
   withLog({}, async (log, cluster, writer) => {
     const total = (reduce: (sum: number, value: number) => number) =>

@@ -12,13 +12,7 @@
  */
 
 import { digest, isMosaikError, MosaikError } from "@mosaik/primitives";
-import {
-  concatBytes,
-  inBatches,
-  type Layout,
-  layout,
-  looksTheSame,
-} from "@mosaik/primitives/internal";
+import { concatBytes, inBatches, type Layout, layout } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import {
   addEntries,
@@ -34,6 +28,7 @@ import { defaultSpace } from "../../engine/spaces/names.ts";
 import { counterKey, type Key, type Range } from "../../engine/table.ts";
 import { type EventPage, readEvents } from "../event-log/operations/log-operations.ts";
 import { checkpointBytesPerMs, checkpointIntervalMs, chunkBytes } from "./config.ts";
+import { isRestored } from "./copies.ts";
 import type { LogViewDefinition } from "./define-view.ts";
 import { Entries } from "./entries.ts";
 
@@ -203,8 +198,8 @@ export class ViewCheckpoints<Value> {
     for (const [key, value] of entries) {
       const bytes = this.#values.encode(value, key);
       // A node that continued from a changed value would come to another result than this one.
-      if (!looksTheSame(this.#values.decode(bytes), value)) {
-        const message = `the codec does not restore the value of "${key}" as it is; use plain data instead of a class, or give the view a codec that knows the class`;
+      if (!isRestored(this.#values.decode(bytes), value)) {
+        const message = `the codec does not restore the value of "${key}" as it is; use plain data without instances of classes, objects without a prototype or two references to one object, or give the view a codec that restores them`;
         throw new MosaikError("INVALID_VALUE", message);
       }
       yield [encodeKey(key), bytes];

@@ -53,6 +53,35 @@ export function copyOf<Value>(
   throw new MosaikError("INVALID_VALUE", message, { cause, data: { view: view.name, key } });
 }
 
+/** Whether `reduce` would do the same with a decoded value as with its original, even if it works in place. */
+export function isRestored(decoded: unknown, original: unknown): boolean {
+  if (!looksTheSame(decoded, original)) return false;
+  const [counterparts, used] = [new Map<object, object>(), new Set<object>()];
+  const matches = (one: unknown, other: unknown): boolean => {
+    if (!isObject(one) || !isObject(other)) return true;
+    if (counterparts.has(one) || used.has(other)) return counterparts.get(one) === other;
+    counterparts.set(one, other);
+    used.add(other);
+    if ((Object.getPrototypeOf(one) === null) !== (Object.getPrototypeOf(other) === null))
+      return false;
+    const others = new Map(partsOf(other));
+    return partsOf(one).every(([name, part]) => matches(part, others.get(name)));
+  };
+  return matches(original, decoded);
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null;
+}
+
+/** What an object refers to, by the name of the field or by the position. */
+function partsOf(value: object): [string, unknown][] {
+  if (isBinary(value)) return [];
+  const type = builtInTypeOf(value);
+  if (type === "Map") return Object.entries([...(value as Map<unknown, unknown>)].flat());
+  return Object.entries(type === "Set" ? [...(value as Set<unknown>)] : value);
+}
+
 function roundTrip<Value>(codec: Codec<Value>, value: Value): Value {
   const decoded = decodeValue(codec, encodeValue(codec, value));
   if (!decoded.ok) throw decoded.error;

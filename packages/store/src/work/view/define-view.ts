@@ -49,7 +49,8 @@ export interface ViewOptions<From, Event, Value, Info> {
   /**
    * The codec for the values in checkpoints, and for copying values that contain instances of
    * classes. If it does not restore a value as it is, the view logs a warning and saves no
-   * checkpoint, and a value that needs it to be copied cannot be read. Default: superjson.
+   * checkpoint, and a value that needs it to be copied cannot be read. Default: superjson, which
+   * restores neither two references to one object nor an object without a prototype.
    */
   readonly codec?: Codec<Value>;
 }
