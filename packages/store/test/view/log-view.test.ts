@@ -217,6 +217,25 @@ test.for<[string, () => Counters]>([
   }),
 );
 
+test("a release that reads an event with a fallback saves no checkpoint for the next release", () =>
+  withLog({}, async (log, cluster) => {
+    const last = (max: number) =>
+      defineView("last", {
+        from: numbers({ schema: z.number().max(max).catch(0) }),
+        version: 1,
+        initial: () => 0,
+        reduce: (_, value) => value,
+      });
+    await log.append(50);
+    const { warnings, log: logger } = collectWarnings();
+    const old = (await viewer(cluster, { log: logger })).views.fold(last(9));
+    await cluster.sleep(25_000);
+    const view = (await viewer(cluster)).views.fold(last(99));
+    await view.catchUp();
+    expect([old.get(), view.get()]).toEqual([0, 50]);
+    expect(warnings).toEqual([expect.stringContaining("cannot save its checkpoint")]);
+  }));
+
 test("a view without a version stores nothing, so a changed reduce begins at the first event", () =>
   withLog({}, async (log, cluster, writer) => {
     const total = (reduce: (sum: number, value: number) => number) =>

@@ -23,7 +23,7 @@ import type {
   WorkEventsOptions,
 } from "./event-api.ts";
 import { type EventFormat, eventOptions, oneAppend } from "./event-format.ts";
-import { EventReader } from "./event-reader.ts";
+import { EventReader, type FallbackListener } from "./event-reader.ts";
 import { startEventWorker } from "./event-worker.ts";
 import { groupRef } from "./group-names.ts";
 import { consumerGroupStatus, getProgress } from "./operations/group-operations.ts";
@@ -214,6 +214,14 @@ export class EventLog<Value, Input = Value> {
   /** Use `node.streams.record` instead. */
   "~record"(recording: Recording<Input>): Recorder {
     return new StreamRecorder(this.#client, this.#log, this.#format, recording);
+  }
+
+  /** Use `node.views.fold` instead. */
+  "~read"(
+    options: ReadEventsOptions,
+    onFallback: FallbackListener | undefined,
+  ): AsyncIterableIterator<LoggedEvent<Value>> {
+    return new EventReader(this.#client, this.#log, this.#format, options, onFallback);
   }
 
   #appendOne(event: NewEvent, signal: AbortSignal | undefined): Promise<Appended> {

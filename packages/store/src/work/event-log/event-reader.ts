@@ -19,6 +19,9 @@ interface News {
   readonly failure?: MosaikError;
 }
 
+/** Is told, before an event is yielded, that the schema has put fallbacks into some of its fields. */
+export type FallbackListener = (offset: number, fields: readonly string[]) => void;
+
 /**
  * Reads a log a page at a time, when its loop asks for more. At the end of the log it waits until the head changes. So
  * nothing is buffered for a slow reader, and the past and the present take the same path.
@@ -27,6 +30,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   readonly #client: KeyspaceClient;
   readonly #log: CollectionRef;
   readonly #format: EventFormat<Value>;
+  readonly #onFallback: FallbackListener | undefined;
   readonly #ended = new AbortController();
   readonly #news = new WatchSource<News>({ changes: 0 });
   readonly #events: AsyncGenerator<LoggedEvent<Value>>;
@@ -36,6 +40,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     log: CollectionRef,
     format: EventFormat<Value>,
     options: ReadEventsOptions = {},
+    onFallback?: FallbackListener,
   ) {
     checkOptions("read()", options, {
       start: true,
@@ -49,6 +54,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     this.#client = client;
     this.#log = log;
     this.#format = format;
+    this.#onFallback = onFallback;
     // The subscription reaches the data node before any later write of this node, which a read would not.
     const subscription = follow ? this.#subscribe() : undefined;
     const aborting = onAbort(signal, () => this.#ended.abort());
@@ -144,6 +150,10 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
         const offset = firstOffset + at;
         if (offset < from || offset >= end) continue;
         const value = this.#format.values.decode(encoded, offset);
+        if (this.#onFallback !== undefined) {
+          const fields = this.#format.values.fallbacksIn(encoded, value);
+          if (fields.length > 0) this.#onFallback(offset, fields);
+        }
         yield { offset, version, atMs, id: decodeName(id), key: decodeName(key), value };
       }
     }

@@ -41,6 +41,8 @@ export class LogView<Value> extends View<Value> {
   /** How often the view has begun again, because its log was dropped or rolled back. */
   #resets = 0;
   #hasWarned = false;
+  /** Set while the entries rest on a fallback of the schema. A release that can read the event must not inherit them. */
+  #fallback: MosaikError | undefined;
 
   /** Use `node.views.fold` instead. */
   constructor(
@@ -137,6 +139,7 @@ export class LogView<Value> extends View<Value> {
           });
           this.#resets++;
           this.#progress = beginning;
+          this.#fallback = undefined;
           this.replace(new Entries(this.#definition));
           this.setReady(false);
         } else if (isMosaikError(error) && (error.retryable || error.code === "DATA_LOST")) {
@@ -177,7 +180,10 @@ export class LogView<Value> extends View<Value> {
       };
       return this.stop(new MosaikError("EVENTS_MISSED", message, { data }));
     }
-    if (checkpoint !== undefined) this.replace(checkpoint.entries);
+    if (checkpoint !== undefined) {
+      this.replace(checkpoint.entries);
+      this.#fallback = undefined;
+    }
     this.#progress = progress;
     if (gap > 0) {
       const message = `the view "${name}" lacks ${gap} events, which the retention of "${from.name}" has removed`;
@@ -187,10 +193,19 @@ export class LogView<Value> extends View<Value> {
     const { nextOffset, version } = this.#progress;
     const start = nextOffset === 0 ? { offset: 0 } : { after: { offset: nextOffset - 1, version } };
     this.setReady(this.isReady || nextOffset >= next);
-    for await (const event of from.createHandle(this.#client).read({ start, signal })) {
+    const onFallback = this.#checkpoints && this.#noteFallback.bind(this);
+    const events = from.createHandle(this.#client)["~read"]({ start, signal }, onFallback);
+    for await (const event of events) {
       this.#foldEvent(event);
       this.setReady(this.isReady || this.nextOffset >= next);
     }
+  }
+
+  #noteFallback(offset: number, fields: readonly string[]): void {
+    const message =
+      `the schema reads the event with the offset ${offset} only with a fallback, which must not be stored in place ` +
+      "of its data; deploy a schema that can read the event";
+    this.#fallback ??= new MosaikError("UNREADABLE_VALUE", message, { data: { offset, fields } });
   }
 
   #foldEvent({ value, version, ...info }: LoggedEvent<unknown>): void {
@@ -223,7 +238,8 @@ export class LogView<Value> extends View<Value> {
       this.ended.throwIfAborted();
       const progress = this.#progress;
       try {
-        if (await checkpoints.save(progress, this.snapshot())) saved = progress;
+        if (this.#fallback !== undefined) this.#warn("save", checkpoints, this.#fallback);
+        else if (await checkpoints.save(progress, this.snapshot())) saved = progress;
       } catch (error) {
         if (!this.ended.aborted && !isTransient(error)) this.#warn("save", checkpoints, error);
       }
