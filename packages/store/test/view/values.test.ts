@@ -1,5 +1,7 @@
 import { type Codec, ok, superjsonCodec } from "@mosaik/primitives";
 import { expect, test } from "vitest";
+import { z } from "zod";
+import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { defineView } from "../../src/work/view/index.ts";
 import { append, numbers, withLog } from "../event-log/setup.ts";
 import { viewer } from "./setup.ts";
@@ -80,6 +82,30 @@ test("keys share nothing if reduce resets them to the constant that initial retu
     await append(log, [-1, -2, 1, 2]);
     await view.catchUp();
     expect([view.get("odd"), view.get("even"), empty]).toEqual([[1], [2], []]);
+  }));
+
+test("keys share nothing if reduce returns a part of the initial value, or keeps a default of the schema", () =>
+  withLog({}, async (log, cluster) => {
+    const [empty, byDefault] = [{ values: [] as number[] }, { values: [] as number[] }];
+    const schema = z.number().transform((value) => ({ value, byDefault }));
+    const { views } = await viewer(cluster);
+    await append(log, [-1, -2, 1, 2]);
+    for (const source of ["initial", "schema"]) {
+      const Lists = defineView(source, {
+        from: defineEventLog("events", { schema }),
+        key: ({ value }) => key(value),
+        initial: () => ({ ...empty }),
+        reduce: (entry, event) => {
+          if (event.value < 0) return { ...(source === "initial" ? empty : event.byDefault) };
+          entry.values.push(event.value);
+          return entry;
+        },
+      });
+      const view = views.fold(Lists);
+      await view.catchUp();
+      expect([view.get("odd"), view.get("even")]).toEqual([{ values: [1] }, { values: [2] }]);
+    }
+    expect([empty.values, byDefault.values]).toEqual([[], []]);
   }));
 
 test("an iteration neither sees later events nor changes what they do", () =>

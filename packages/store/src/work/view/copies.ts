@@ -53,6 +53,43 @@ export function copyOf<Value>(
   throw new MosaikError("INVALID_VALUE", message, { cause, data: { view: view.name, key } });
 }
 
+/** Copies the data in an event, in which a schema may have put one default for all events. Instances stay shared. */
+export function copyEvent(event: unknown): unknown {
+  return isObject(event) ? new DataCopier().copy(event) : event;
+}
+
+/** The objects that all results of `initial` share, which are constants of the application. */
+export class Constants {
+  readonly #objects: Set<object>;
+  /** The objects that were found to contain no constant, so that an event costs only what it adds to a value. */
+  readonly #searched = new WeakSet<object>();
+
+  /** Takes two results of `initial`. */
+  constructor(one: unknown, other: unknown) {
+    const others = objectsIn(other);
+    this.#objects = new Set([...objectsIn(one)].filter((object) => others.has(object)));
+  }
+
+  /** Whether a value has got one of them. If so, the caller must replace the value with a copy. */
+  areIn(value: unknown): boolean {
+    if (this.#objects.size === 0) return false;
+    const found = objectsIn(value, this.#searched);
+    for (const object of found) if (this.#objects.has(object)) return true;
+    for (const object of found) this.#searched.add(object);
+    return false;
+  }
+}
+
+function objectsIn(value: unknown, skipped?: WeakSet<object>): Set<object> {
+  const found = new Set<object>(isObject(value) ? [value] : []);
+  // The loop also visits what it adds.
+  for (const object of found) {
+    const parts = Array.isArray(object) ? object : partsOf(object).map(([, part]) => part);
+    for (const part of parts) if (isObject(part) && !skipped?.has(part)) found.add(part);
+  }
+  return found;
+}
+
 /** Whether `reduce` would do the same with a decoded value as with its original, even if it works in place. */
 export function isRestored(decoded: unknown, original: unknown): boolean {
   if (!looksTheSame(decoded, original)) return false;

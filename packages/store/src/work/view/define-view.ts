@@ -32,6 +32,7 @@ export interface ViewOptions<From, Event, Value, Info> {
    * Returns the value of an entry after an event, or `undefined` to remove the entry. The result
    * must depend on nothing but the arguments. It may change `value` in place, but nothing else.
    * If it does, it must not put an object of yours into the value, because keys would then share it.
+   * It may keep parts of the event, and return a new value with parts of the result of `initial`.
    */
   readonly reduce: (value: Value, event: Event, info: Info) => Value | undefined;
   /**

@@ -2,7 +2,7 @@ import type { Codec } from "@mosaik/primitives";
 import { checkType, detached } from "@mosaik/primitives/internal";
 import { type KeyRange, SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { compareKeys } from "../../engine/table.ts";
-import { copyOf } from "./copies.ts";
+import { Constants, copyEvent, copyOf } from "./copies.ts";
 
 /** The definition of a view of any source. It has methods, so that a `View<number>` is also a `View<unknown>`. */
 export interface AnyViewDefinition<Value> {
@@ -24,15 +24,14 @@ interface Slot<Value> {
 
 /**
  * The entries of a view, sorted by key. Only `reduce` ever gets hold of a stored value, and may change it in place.
- * Readers get copies, and `reduce` gets a copy of anything that others may have: an initial value, or a value that a
- * snapshot contains.
+ * Readers get copies, and `reduce` gets a copy of anything that others may have: an event, an initial value, or a value
+ * that a snapshot contains.
  */
 export class Entries<Value> {
   readonly #definition: AnyViewDefinition<Value>;
   readonly #slots = new SortedTree<string, Slot<Value>>(compareKeys);
   #snapshots = 0;
-  /** A result of `initial`, by which a constant of the application is recognized if `reduce` returns it too. */
-  #initial: Value | undefined;
+  #constants: Constants | undefined;
 
   constructor(definition: AnyViewDefinition<Value>) {
     this.#definition = definition;
@@ -82,12 +81,12 @@ export class Entries<Value> {
       let before: Value;
       if (slot?.snapshots === this.#snapshots) before = slot.value;
       else before = this.#copy(key, slot === undefined ? initial(key) : slot.value);
-      const after = reduce(before, event, info);
+      const after = reduce(before, copyEvent(event), info);
       if (after === undefined) this.#slots.delete(key);
       else if (after === before || isPrimitive(after)) this.set(key, after);
       else {
-        this.#initial ??= initial(key);
-        this.set(key, after === this.#initial ? this.#copy(key, after) : after);
+        this.#constants ??= new Constants(initial(key), initial(key));
+        this.set(key, this.#constants.areIn(after) ? this.#copy(key, after) : after);
       }
       return key;
     });
