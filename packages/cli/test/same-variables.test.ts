@@ -60,7 +60,9 @@ test.each([
   }
 });
 
-test("optionsFromEnv() refuses the plural of each of its variables, and no variable of any command", () => {
+test("optionsFromEnv() refuses the plural of each of its variables, and no variable of any command", {
+  tags: "slow",
+}, () => {
   const refusalOf = (name: string): unknown => {
     try {
       optionsFromEnv({ network: "shop" }, { [name]: "1" });

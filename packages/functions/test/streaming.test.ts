@@ -52,7 +52,7 @@ describe("streamed values", () => {
       expect(await collect(await caller.functions.call(Double, numbers(4)))).toEqual([0, 2, 4, 6]);
     }));
 
-  it("are produced no faster than they are read", () =>
+  it("are produced no faster than they are read", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { caller, server } = await start(cluster);
       let produced = 0;
@@ -63,7 +63,8 @@ describe("streamed values", () => {
       await cluster.sleep(5_000);
       expect(produced).toBeLessThan(20); // a window of 1 MiB
       expect(await collect(texts)).toHaveLength(200);
-    }));
+    }),
+  );
 
   it("end with the error of their handler, after the items before it", () =>
     inCluster(async (cluster) => {
@@ -218,7 +219,7 @@ describe("a streaming call that its caller abandons", () => {
       await cluster.until(() => served.abandoned === 0);
     }));
 
-  it("counts against a limit for as long as its generator waits", () =>
+  it("counts against a limit for as long as its generator waits", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { served, logged, readFirst, wake } = await serveWaiting(cluster, abandonedMax / 2);
       await Promise.all(Array.from({ length: abandonedMax / 2 }, readFirst));
@@ -227,7 +228,8 @@ describe("a streaming call that its caller abandons", () => {
       wake();
       await cluster.until(() => served.abandoned === 0);
       await readFirst();
-    }));
+    }),
+  );
 
   it("closes the items that its handler returns too late", () =>
     inCluster(async (cluster) => {

@@ -187,15 +187,19 @@ describe("a new member that applies more slowly than the group writes", () => {
     }),
   );
 
-  it("leaves the writers a quarter of their rate, and all of it once the member has stopped", () =>
-    inCluster(async (cluster) => {
-      const { first, slow, writesPerSecond, stop } = await start(cluster, 200);
-      await cluster.until(() => first.lines.includes(throttled), 60_000);
-      expect(await writesPerSecond()).toBeOneOf([10, 11]); // the four writers are admitted together
-      slow.kill();
-      await cluster.until(() => first.lines.includes(released), 2_000);
-      await cluster.sleep(200);
-      expect(await writesPerSecond()).toBe(40);
-      await stop();
-    }));
+  it(
+    "leaves the writers a quarter of their rate, and all of it once the member has stopped",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { first, slow, writesPerSecond, stop } = await start(cluster, 200);
+        await cluster.until(() => first.lines.includes(throttled), 60_000);
+        expect(await writesPerSecond()).toBeOneOf([10, 11]); // the four writers are admitted together
+        slow.kill();
+        await cluster.until(() => first.lines.includes(released), 2_000);
+        await cluster.sleep(200);
+        expect(await writesPerSecond()).toBe(40);
+        await stop();
+      }),
+  );
 });

@@ -205,35 +205,39 @@ describe("a group is bootstrapped once", () => {
     }));
 });
 
-it("a newcomer that joins one of two instances names the other, of which it only reaches a follower", () =>
-  inCluster(async (cluster) => {
-    const nodes = await cluster.nodes(4);
-    const [alone, leader, follower, newcomer] = nodes as [Node, Node, Node, Node];
-    const cut = (one: Node, ...others: Node[]): Disposable[] => {
-      const [from, to] = [[one.peer], others.map(({ peer }) => peer)];
-      return [cluster.memory.partitionOneWay(from, to), cluster.memory.partitionOneWay(to, from)];
-    };
-    const apart = cut(alone, leader, follower, newcomer);
-    await cluster.sleep(30_000);
-    const join = async (node: Node): Promise<CounterGroup> => {
-      const member = await cluster.join(node, { storage: durable() });
-      await cluster.within(20_000, member.when.online());
-      return member;
-    };
-    const [first, second] = [await join(alone), await join(leader)];
-    await join(follower);
-    cut(leader, newcomer);
-    const late = await cluster.join(newcomer, { storage: durable() });
-    await cluster.until(() => late.status.value.bonds.includes(follower.peer));
-    cut(alone, leader, follower);
-    for (const half of apart) half[Symbol.dispose]();
-    await cluster.within(30_000, late.when.online());
-    await cluster.sleep(30_000); // a conflict that is not confirmed is forgotten
-    expect(late.status.value).toMatchObject({
-      instance: first.status.value.instance,
-      conflicts: [second.status.value.instance],
-    });
-  }));
+it(
+  "a newcomer that joins one of two instances names the other, of which it only reaches a follower",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const nodes = await cluster.nodes(4);
+      const [alone, leader, follower, newcomer] = nodes as [Node, Node, Node, Node];
+      const cut = (one: Node, ...others: Node[]): Disposable[] => {
+        const [from, to] = [[one.peer], others.map(({ peer }) => peer)];
+        return [cluster.memory.partitionOneWay(from, to), cluster.memory.partitionOneWay(to, from)];
+      };
+      const apart = cut(alone, leader, follower, newcomer);
+      await cluster.sleep(30_000);
+      const join = async (node: Node): Promise<CounterGroup> => {
+        const member = await cluster.join(node, { storage: durable() });
+        await cluster.within(20_000, member.when.online());
+        return member;
+      };
+      const [first, second] = [await join(alone), await join(leader)];
+      await join(follower);
+      cut(leader, newcomer);
+      const late = await cluster.join(newcomer, { storage: durable() });
+      await cluster.until(() => late.status.value.bonds.includes(follower.peer));
+      cut(alone, leader, follower);
+      for (const half of apart) half[Symbol.dispose]();
+      await cluster.within(30_000, late.when.online());
+      await cluster.sleep(30_000); // a conflict that is not confirmed is forgotten
+      expect(late.status.value).toMatchObject({
+        instance: first.status.value.instance,
+        conflicts: [second.status.value.instance],
+      });
+    }),
+);
 
 describe("voters", () => {
   it("members without a disk never vote in a group with disks, and nothing is lost when they leave", () =>
@@ -281,23 +285,27 @@ describe("voters", () => {
       expect(await at(members, 1).execute({ add: 2 })).toBe(2);
     }));
 
-  it("members that left are forgotten, so that over time many more can join than the limit", () =>
-    inCluster(async (cluster) => {
-      const { members } = await cluster.group(3);
-      const tuning = { membersMax: 8 }; // by default 256
-      const [first] = members;
-      if (!first) throw new Error("no member");
-      for (let round = 0; round < 4; round++) {
-        const guests: [Node, CounterGroup][] = [];
-        for (const preference of ["normal", "normal", "normal"] satisfies Preference[]) {
-          const node = await cluster.node();
-          guests.push([node, await cluster.join(node, { preference, tuning })]);
+  it(
+    "members that left are forgotten, so that over time many more can join than the limit",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { members } = await cluster.group(3);
+        const tuning = { membersMax: 8 }; // by default 256
+        const [first] = members;
+        if (!first) throw new Error("no member");
+        for (let round = 0; round < 4; round++) {
+          const guests: [Node, CounterGroup][] = [];
+          for (const preference of ["normal", "normal", "normal"] satisfies Preference[]) {
+            const node = await cluster.node();
+            guests.push([node, await cluster.join(node, { preference, tuning })]);
+          }
+          for (const [, guest] of guests) await cluster.within(20_000, guest.when.online());
+          for (const [node] of guests) cluster.kill(node);
         }
-        for (const [, guest] of guests) await cluster.within(20_000, guest.when.online());
-        for (const [node] of guests) cluster.kill(node);
-      }
-      await cluster.until(() => first.status.value.members.length === 3, 30_000);
-    }));
+        await cluster.until(() => first.status.value.members.length === 3, 30_000);
+      }),
+  );
 });
 
 describe("scaling in", () => {
@@ -389,21 +397,25 @@ describe("a rolling restart of members in memory", () => {
     }));
 });
 
-it("a member in memory continues the group with its state after most voters restarted at once", () =>
-  inCluster(async (cluster) => {
-    const tuning = { snapshotEntries: 20, snapshotTrailing: 2 };
-    const { nodes, members } = await cluster.group(3, { tuning });
-    for (let count = 0; count < 50; count++) await at(members, 0).execute({ add: 1 });
-    const keys = nodes.map((node) => cluster.keyOf(node));
-    for (const node of nodes.slice(1)) cluster.kill(node);
-    const again = [];
-    for (const secretKey of keys.slice(1)) {
-      const node = await cluster.node({ secretKey });
-      again.push(await cluster.join(node, { founders: 3, tuning }));
-    }
-    const all = [at(members, 0), ...again];
-    await cluster.until(() => all.every(({ status }) => status.value.settled), 60_000);
-    expect(instancesOf(all)).toHaveLength(1);
-    const answers = all.map((member) => member.query("total", { consistency: "strong" }));
-    expect((await Promise.all(answers)).map(({ value }) => value)).toEqual([50, 50, 50]);
-  }));
+it(
+  "a member in memory continues the group with its state after most voters restarted at once",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const tuning = { snapshotEntries: 20, snapshotTrailing: 2 };
+      const { nodes, members } = await cluster.group(3, { tuning });
+      for (let count = 0; count < 50; count++) await at(members, 0).execute({ add: 1 });
+      const keys = nodes.map((node) => cluster.keyOf(node));
+      for (const node of nodes.slice(1)) cluster.kill(node);
+      const again = [];
+      for (const secretKey of keys.slice(1)) {
+        const node = await cluster.node({ secretKey });
+        again.push(await cluster.join(node, { founders: 3, tuning }));
+      }
+      const all = [at(members, 0), ...again];
+      await cluster.until(() => all.every(({ status }) => status.value.settled), 60_000);
+      expect(instancesOf(all)).toHaveLength(1);
+      const answers = all.map((member) => member.query("total", { consistency: "strong" }));
+      expect((await Promise.all(answers)).map(({ value }) => value)).toEqual([50, 50, 50]);
+    }),
+);

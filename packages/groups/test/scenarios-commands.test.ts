@@ -208,41 +208,45 @@ describe("querying", () => {
 });
 
 describe("without a quorum", () => {
-  it("a minority fails within a time limit, the majority continues, and nothing acknowledged is lost", () =>
-    inCluster(async (cluster) => {
-      const { members } = await cluster.group(5);
-      const leader = leaderOf(members);
-      const others = followersOf(members);
-      const [near, ...rest] = others;
-      if (!near) throw new Error("too few nodes");
-      expect(await leader.execute({ add: 1 })).toBe(1);
-      cluster.memory.partition(peersOf([leader, near]), peersOf(rest));
-      const onItsWay = leader.execute({ add: 100 }).catch((error: MosaikError) => error.code);
-      await cluster.until(() => leader.status.value.role !== "leader");
-      for (const member of [leader, near]) {
-        const began = cluster.world.elapsedMs;
-        await expect(member.execute({ add: 1_000 })).rejects.toMatchObject({
-          code: "NO_QUORUM",
-          retryable: true,
-        });
-        await expect(member.query("total", { consistency: "strong" })).rejects.toMatchObject({
-          code: "NO_QUORUM",
-        });
-        expect(cluster.world.elapsedMs - began).toBeLessThan(11_000);
-        expect((await member.query("total")).value).toBe(1);
-      }
-      expect(await onItsWay).toBe("UNKNOWN_OUTCOME");
-      const [far] = rest;
-      if (!far) throw new Error("too few nodes");
-      await cluster.within(5_000, far.when.online());
-      expect(await far.execute({ add: 2 })).toBe(3);
-      cluster.memory.heal();
-      await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
-      expect(await leader.execute({ add: 4 })).toBe(7);
-      for (const member of members) {
-        expect((await member.query("total", { consistency: "strong" })).value).toBe(7);
-      }
-    }));
+  it(
+    "a minority fails within a time limit, the majority continues, and nothing acknowledged is lost",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { members } = await cluster.group(5);
+        const leader = leaderOf(members);
+        const others = followersOf(members);
+        const [near, ...rest] = others;
+        if (!near) throw new Error("too few nodes");
+        expect(await leader.execute({ add: 1 })).toBe(1);
+        cluster.memory.partition(peersOf([leader, near]), peersOf(rest));
+        const onItsWay = leader.execute({ add: 100 }).catch((error: MosaikError) => error.code);
+        await cluster.until(() => leader.status.value.role !== "leader");
+        for (const member of [leader, near]) {
+          const began = cluster.world.elapsedMs;
+          await expect(member.execute({ add: 1_000 })).rejects.toMatchObject({
+            code: "NO_QUORUM",
+            retryable: true,
+          });
+          await expect(member.query("total", { consistency: "strong" })).rejects.toMatchObject({
+            code: "NO_QUORUM",
+          });
+          expect(cluster.world.elapsedMs - began).toBeLessThan(11_000);
+          expect((await member.query("total")).value).toBe(1);
+        }
+        expect(await onItsWay).toBe("UNKNOWN_OUTCOME");
+        const [far] = rest;
+        if (!far) throw new Error("too few nodes");
+        await cluster.within(5_000, far.when.online());
+        expect(await far.execute({ add: 2 })).toBe(3);
+        cluster.memory.heal();
+        await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
+        expect(await leader.execute({ add: 4 })).toBe(7);
+        for (const member of members) {
+          expect((await member.query("total", { consistency: "strong" })).value).toBe(7);
+        }
+      }),
+  );
 
   it("an abort ends the wait with its reason", () =>
     inCluster(async (cluster) => {

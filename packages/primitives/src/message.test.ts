@@ -80,7 +80,7 @@ describe("signed messages", () => {
     expect(signed).toMatchObject({ value: { at: 1 }, signer: identity.peer });
   });
 
-  it("are refused with any bit changed", () => {
+  it("are refused with any bit changed", { tags: "slow" }, () => {
     for (let bit = 0; bit < signed.bytes.byteLength * 8; bit++) {
       const bytes = Uint8Array.from(signed.bytes);
       bytes[bit >> 3] = (bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7));

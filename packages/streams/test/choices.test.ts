@@ -127,19 +127,24 @@ describe("latestBy", () => {
   const State = defineStream<{ device: unknown; round: number; text?: string }>("state");
   const latestBy = { lag: { latestBy: "device" } } as const;
 
-  it("keeps the newest item of 3,000 keys of 4 kB by default, and calls no replaced item a loss", () =>
-    inCluster(async (cluster) => {
-      const { producer, consumer, logged } = await pair(cluster, State, latestBy);
-      const text = "x".repeat(4_000);
-      for (const round of [1, 2]) {
-        for (let device = 0; device < 3_000; device++) await producer.send({ device, round, text });
-      }
-      const { items, gaps } = read(consumer);
-      await cluster.sleep(3_000);
-      expect(items.filter(({ round }) => round === 2)).toHaveLength(3_000);
-      expect(gaps.filter(({ reason }) => reason !== undefined)).toEqual([]);
-      expect(logged()).toEqual([[], []]);
-    }));
+  it(
+    "keeps the newest item of 3,000 keys of 4 kB by default, and calls no replaced item a loss",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { producer, consumer, logged } = await pair(cluster, State, latestBy);
+        const text = "x".repeat(4_000);
+        for (const round of [1, 2]) {
+          for (let device = 0; device < 3_000; device++)
+            await producer.send({ device, round, text });
+        }
+        const { items, gaps } = read(consumer);
+        await cluster.sleep(3_000);
+        expect(items.filter(({ round }) => round === 2)).toHaveLength(3_000);
+        expect(gaps.filter(({ reason }) => reason !== undefined)).toEqual([]);
+        expect(logged()).toEqual([[], []]);
+      }),
+  );
 
   it("says at both ends that keys were lost when they exceed the limits", () =>
     inCluster(async (cluster) => {

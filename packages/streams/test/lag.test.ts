@@ -64,17 +64,21 @@ describe("a consumer that does not read", () => {
       expect(n2.peer).not.toBe(n1.peer);
     }));
 
-  it("does not fill its memory by coming back: it waits until it has been read", () =>
-    inCluster(async (cluster) => {
-      const { producer, stuck, n1 } = await pair(cluster, { itemsMax: 100 });
-      for (let minute = 0; minute < 5; minute++) {
-        await flood(cluster, producer, 1_000);
-        await cluster.sleep(60_000);
-      }
-      expect(stuck.stats.items).toBe(Math.floor(10_000 / (itemBytes + 32)));
-      expect([...stuck.refusals.values()]).toEqual(["too-slow"]);
-      expect(producer.consumers.map(({ peer }) => peer)).toEqual([n1.peer]);
-    }));
+  it(
+    "does not fill its memory by coming back: it waits until it has been read",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { producer, stuck, n1 } = await pair(cluster, { itemsMax: 100 });
+        for (let minute = 0; minute < 5; minute++) {
+          await flood(cluster, producer, 1_000);
+          await cluster.sleep(60_000);
+        }
+        expect(stuck.stats.items).toBe(Math.floor(10_000 / (itemBytes + 32)));
+        expect([...stuck.refusals.values()]).toEqual(["too-slow"]);
+        expect(producer.consumers.map(({ peer }) => peer)).toEqual([n1.peer]);
+      }),
+  );
 
   it("makes the producer wait if it is the only one, which says so once, and loses nothing", () =>
     inCluster(async (cluster) => {

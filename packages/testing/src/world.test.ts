@@ -144,7 +144,7 @@ describe("a world", () => {
     expect(world.random("network")).toBe(world.random("network"));
   });
 
-  it("notices a loop that lets no time pass", async () => {
+  it("notices a loop that lets no time pass", { tags: "slow" }, async () => {
     const world = new World({ seed: 1 });
     const loop = (): void => world.clock().soon(loop);
     loop();

@@ -176,7 +176,7 @@ test("the response says whether a job was added, and an id is a duplicate for an
   expect(await add({ id: "a" })).toEqual({ id: "a", isNew: true });
 });
 
-test("a repeated write does not undo a later write", async () => {
+test("a repeated write does not undo a later write", { tags: "slow" }, async () => {
   await using node = await createTestNode();
   const { send } = connect(node, { maps: [Stock] });
   const put = () => send("PUT /maps/stock/entries/nail", { json: { count: 1 }, headers });

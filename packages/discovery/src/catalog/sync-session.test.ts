@@ -94,7 +94,7 @@ test("after a session both sides hold the newest of what either held", () => {
   );
 });
 
-test("only what the other side lacks is sent", () => {
+test("only what the other side lacks is sent", { tags: "slow" }, () => {
   fc.assert(
     fc.property(contents, contents, (mine, yours) => {
       const [left, right] = [new Shelf(me, mine), new Shelf(you, yours)];

@@ -96,7 +96,9 @@ test("a node that is alone for a while keeps the addresses of its former peers",
   await cluster.close();
 });
 
-test("of many seeds that were added at run time, the oldest that fails is forgotten first", async () => {
+test("of many seeds that were added at run time, the oldest that fails is forgotten first", {
+  tags: "slow",
+}, async () => {
   const cluster = new Cluster({ seed: 7 });
   const node = await cluster.start("node", { seeds: [] });
   const add = async (name: string): Promise<ClusterNode> => {

@@ -133,7 +133,9 @@ describe("the quote of a simulated machine", () => {
     });
   });
 
-  it("is refused when the machine lacks updates, unless that is accepted", async () => {
+  it("is refused when the machine lacks updates, unless that is accepted", {
+    tags: "slow",
+  }, async () => {
     const tcbInfo = (text: string) => text.replaceAll("UpToDate", "OutOfDate");
     await expect(verify({ tcbInfo })).rejects.toMatchObject({
       code: "VERIFICATION_FAILED",

@@ -117,7 +117,9 @@ describe("a replica", () => {
     expect(two.query("all")).toEqual([5]);
   });
 
-  it("has the same state hashes as another replica with the same entries, with or without a snapshot", () => {
+  it("has the same state hashes as another replica with the same entries, with or without a snapshot", {
+    tags: "slow",
+  }, () => {
     const kinds = fc.constantFrom<unknown>(1, "x", "refuse", "throw", null);
     fc.assert(
       fc.property(fc.array(kinds, { minLength: 256, maxLength: 300 }), fc.nat(255), (all, at) => {
@@ -155,7 +157,9 @@ describe("a replica", () => {
     expect(restore(replica(), [jsonCodec.encode("nonsense")])).toBe(false);
   });
 
-  it("captures the state at the time of the call, also if it is read after later commands", () => {
+  it("captures the state at the time of the call, also if it is read after later commands", {
+    tags: "slow",
+  }, () => {
     const frames = fc.array(fc.constantFrom<unknown>(1, "x", "refuse"), { maxLength: 20 });
     fc.assert(
       fc.property(frames, frames, (before, after) => {

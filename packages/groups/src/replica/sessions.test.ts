@@ -73,7 +73,9 @@ describe("sessions", () => {
     expect(() => answer(1)).toThrow("at most once");
   });
 
-  it("no numbers in a frame break an invariant, or keep a capture from being restored", () => {
+  it("no numbers in a frame break an invariant, or keep a capture from being restored", {
+    tags: "slow",
+  }, () => {
     const number = fc.oneof(
       fc.nat(6),
       fc.nat(6).map((below) => 2 ** 52 - below),

@@ -111,7 +111,9 @@ describe("the chunks of a snapshot", () => {
     expect(fetching.requests(0)).toEqual([{ to: leader, chunk: 0 }]);
   });
 
-  it("all arrive in order and within the window while one member is honest and others lie, stall, leave or join", () => {
+  it("all arrive in order and within the window while one member is honest and others lie, stall, leave or join", {
+    tags: "slow",
+  }, () => {
     const act = fc.constantFrom("gives", "lies", "stalls", "has none", "goes", "comes");
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 80 }), fc.array(act), (chunks, acts) => {

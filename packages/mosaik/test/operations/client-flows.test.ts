@@ -46,7 +46,9 @@ test("each node reports what it adds, what it takes, and which data node it uses
   expect((await reportOf(worker)).flows[0]).toMatchObject({ name: "orders", workers: 0 });
 });
 
-test("a node reports at most 256 queues, and never forgets a queue that it works on", async () => {
+test("a node reports at most 256 queues, and never forgets a queue that it works on", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   (await node.open(Orders)).work(() => {});
   await node.advance(1_000);

@@ -76,22 +76,26 @@ describe("the quota", () => {
       await write();
     }));
 
-  test("lets jobs drain their queue after it was lowered far below the data", () =>
-    inCluster(async (cluster) => {
-      const node = await cluster.dataNode({ founders: 1 });
-      const client = await cluster.client();
-      const queue = await client.open(defineQueue("mails", { schema: z.string() }));
-      for (const _ of numbers(10)) await queue.add("x".repeat(100_000));
-      cluster.kill(node);
-      const again = await cluster.restart(node, {}, { quotaBytes: 64 * KiB });
-      await cluster.until(
-        () => again.status.value.problems.some(({ name }) => name === "data.full"),
-        10_000,
-      );
-      let done = 0;
-      queue.work(() => void done++);
-      await cluster.until(() => done === 10, 10_000);
-    }));
+  test(
+    "lets jobs drain their queue after it was lowered far below the data",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const node = await cluster.dataNode({ founders: 1 });
+        const client = await cluster.client();
+        const queue = await client.open(defineQueue("mails", { schema: z.string() }));
+        for (const _ of numbers(10)) await queue.add("x".repeat(100_000));
+        cluster.kill(node);
+        const again = await cluster.restart(node, {}, { quotaBytes: 64 * KiB });
+        await cluster.until(
+          () => again.status.value.problems.some(({ name }) => name === "data.full"),
+          10_000,
+        );
+        let done = 0;
+        queue.work(() => void done++);
+        await cluster.until(() => done === 10, 10_000);
+      }),
+  );
 
   test("has defaults that follow the heap, the machine and the disk", () => {
     const inMemory = (heapBytes: number, machineBytes = 64 * GiB) =>
@@ -131,26 +135,30 @@ describe("the limit of a collection", () => {
       expect((await node.data.list())[0]).not.toHaveProperty("limit");
     }));
 
-  test("makes a large set a cache of its newest members, while it is being changed", () =>
-    inCluster(async (cluster) => {
-      const node = await cluster.dataNode({ founders: "this-node" });
-      const schema = z.number();
-      const set = await node.open(defineSet("seen", { schema }));
-      await set.addMany(numbers(6_000).reverse());
-      await Promise.all([
-        set.configure({ limit: { entries: 1_000, whenFull: "evict" } }),
-        set.deleteMany([0, 5_999]),
-        set.add(-1),
-      ]);
-      await cluster.sleep(1_000);
-      const members: number[] = [];
-      for await (const member of set.values()) members.push(member);
-      expect(members).toEqual([-1, ...numbers(1_000).slice(1)]);
-    }));
+  test(
+    "makes a large set a cache of its newest members, while it is being changed",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const node = await cluster.dataNode({ founders: "this-node" });
+        const schema = z.number();
+        const set = await node.open(defineSet("seen", { schema }));
+        await set.addMany(numbers(6_000).reverse());
+        await Promise.all([
+          set.configure({ limit: { entries: 1_000, whenFull: "evict" } }),
+          set.deleteMany([0, 5_999]),
+          set.add(-1),
+        ]);
+        await cluster.sleep(1_000);
+        const members: number[] = [];
+        for await (const member of set.values()) members.push(member);
+        expect(members).toEqual([-1, ...numbers(1_000).slice(1)]);
+      }),
+  );
 });
 
 describe("much data", () => {
-  test("that expires at once is removed promptly although nobody writes", () =>
+  test("that expires at once is removed promptly although nobody writes", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const node = await cluster.dataNode({ founders: "this-node" });
       const texts = await node.open(Texts);
@@ -160,7 +168,8 @@ describe("much data", () => {
       );
       await cluster.sleep(1_100);
       expect(await node.data.list()).toMatchObject([{ entries: 0, bytes: 0 }]);
-    }));
+    }),
+  );
 
   test("in a queue does not reach a node that adds one job", () =>
     inCluster(async (cluster) => {

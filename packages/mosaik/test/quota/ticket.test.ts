@@ -46,13 +46,14 @@ test("events count against the ticket of their appender until the retention remo
     await repeat(3, append);
   }));
 
-test("empty collections count against the ticket until they are dropped", () =>
+test("empty collections count against the ticket until they are dropped", { tags: "slow" }, () =>
   withTenant(async (tenant, db) => {
     const open = (at: number) => tenant.open(defineMap(`cart.${at}`, { schema: z.number() }));
     await expect(repeat(300, open)).rejects.toMatchObject(refusal);
     for (const name of ["cart.0", "cart.1"]) await db.data.drop(name);
     await open(300);
-  }));
+  }),
+);
 
 test(
   "a client cannot grow a value without end by trading the room of a TTL for it",

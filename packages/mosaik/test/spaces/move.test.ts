@@ -231,7 +231,9 @@ describe("a move", () => {
     expect(await orders.get("a")).toBeUndefined();
   });
 
-  test("lets running jobs finish, and takes delayed jobs, schedules and workers along", async () => {
+  test("lets running jobs finish, and takes delayed jobs, schedules and workers along", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node } = spaces;
     const mails = await node.open(Mails);

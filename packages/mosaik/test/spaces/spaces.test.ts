@@ -104,7 +104,7 @@ describe("the option space", () => {
 describe("a changed space", () => {
   const Changed = defineMap("orders", { schema, space });
 
-  test("finds the data where it is, and says so", async () => {
+  test("finds the data where it is, and says so", { tags: "slow" }, async () => {
     const { cluster, node, warnings } = await twoSpaces();
     await (await node.open(Orders)).set("a", "1");
     expect(await (await (await cluster.addNode()).open(Changed)).get("a")).toBe("1");
@@ -114,7 +114,9 @@ describe("a changed space", () => {
     expect(await placesIn(node)).toEqual(["orders in default"]);
   });
 
-  test("is not misled by a data node that is behind, and answers first", async () => {
+  test("is not misled by a data node that is behind, and answers first", {
+    tags: "slow",
+  }, async () => {
     const { cluster, node, home } = await twoSpaces();
     const second = await cluster.addNode({ space: "default" });
     await cluster.addNode({ space: "default" });
@@ -152,7 +154,7 @@ describe("a changed space", () => {
     expect(await placesIn(node)).toEqual(names.sort().map((name) => `${name} in default`));
   });
 
-  test("creates nothing while the former space has no majority", async () => {
+  test("creates nothing while the former space has no majority", { tags: "slow" }, async () => {
     const { cluster, node, home } = await twoSpaces();
     const others = [
       await cluster.addNode({ space: "default" }),

@@ -29,7 +29,7 @@ test("a commit takes no time, but only the reads of its own node wait for it", a
   expect(cluster.now()).toBe(startMs);
 });
 
-test("nodes call each other and receive items without any help", async () => {
+test("nodes call each other and receive items without any help", { tags: "slow" }, async () => {
   const Double = defineFunction("double", { input: z.number(), output: z.number() });
   const Numbers = defineStream("numbers", { schema: z.number() });
   await using cluster = await createTestCluster({ latencyMs: [1, 20] });
@@ -69,7 +69,7 @@ test("a week passes without a warning, an election or a missed run", { tags: "sl
   expect(warnings).toEqual([]);
 });
 
-test("the data survives a crash of all data nodes", async () => {
+test("the data survives a crash of all data nodes", { tags: "slow" }, async () => {
   await using cluster = await createTestCluster();
   const counts = await (await cluster.addNode()).open(Counts);
   await counts.set("a", 1);
@@ -79,7 +79,7 @@ test("the data survives a crash of all data nodes", async () => {
   expect(await counts.get("a")).toBe(1);
 });
 
-test("the job of a crashed worker runs again after its restart", async () => {
+test("the job of a crashed worker runs again after its restart", { tags: "slow" }, async () => {
   await using cluster = await createTestCluster({ dataNodes: 1 });
   const attempts: number[] = [];
   const worker = await cluster.addNode({

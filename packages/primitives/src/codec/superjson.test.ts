@@ -46,7 +46,9 @@ describe("superjson", () => {
     );
   });
 
-  it("writes any value byte for byte as superjson does, marks for objects met twice left aside", () => {
+  it("writes any value byte for byte as superjson does, marks for objects met twice left aside", {
+    tags: "slow",
+  }, () => {
     fc.assert(
       fc.property(superValue, (value) => {
         const { json, meta } = SuperJSON.serialize(value);

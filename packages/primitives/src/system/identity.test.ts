@@ -93,7 +93,7 @@ describe.each([
 describe("the two implementations", () => {
   const secrets = fc.uint8Array({ minLength: 32, maxLength: 32 });
 
-  it("make the same keys and signatures, and take each other's", () => {
+  it("make the same keys and signatures, and take each other's", { tags: "slow" }, () => {
     fc.assert(
       fc.property(secrets, fc.uint8Array(), (secret, bytes) => {
         const [ours, theirs] = [node.identity(secret), browser.identity(secret)];
@@ -107,7 +107,7 @@ describe("the two implementations", () => {
     );
   });
 
-  it("agree about every signature with a bit changed", () => {
+  it("agree about every signature with a bit changed", { tags: "slow" }, () => {
     const identity = node.identity(new Uint8Array(32).fill(3));
     const bytes = Uint8Array.of(1, 2, 3);
     const signature = identity.sign(bytes);

@@ -31,7 +31,7 @@ describe("a depth bomb is refused in no time", () => {
     defuse(jsonCodec.decode, text("[".repeat(levels)));
   });
 
-  it("in superjson, in its value and in its annotations", () => {
+  it("in superjson, in its value and in its annotations", { tags: "slow" }, () => {
     const arrays = "[".repeat(levels) + "]".repeat(levels);
     const objects = `${'{"a":'.repeat(levels)}1${"}".repeat(levels)}`;
     defuse(superjsonCodec.decode, text(`{"json":${arrays}}`));

@@ -120,24 +120,33 @@ describe("a client of the key space", () => {
       expect(await node.data.client.run(call(prices, countEntries, null))).toBe(0);
     }));
 
-  test("keeps a lease through a change of leader, and loses it when it is cut off", () =>
-    inCluster(async (cluster) => {
-      const nodes = await cluster.dataNodes();
-      const holder = await cluster.client();
-      const terms = { leaseMs: 4_000, collection: locksCollection, key: "nail", isExclusive: true };
-      const { lease } = await holder.data.client
-        .inSpace()
-        .leases.grant(terms, () => put("nail", 1));
-      const leader = leaderOf(nodes);
-      cluster.kill(leader);
-      await cluster.sleep(10_000);
-      expect(lease.isHeld).toBe(true);
-      for (const node of nodes) if (node !== leader) cluster.kill(node);
-      await cluster.sleep(3_800);
-      expect(lease.signal.reason).toMatchObject({ code: "LEASE_LOST" });
-    }));
+  test(
+    "keeps a lease through a change of leader, and loses it when it is cut off",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const nodes = await cluster.dataNodes();
+        const holder = await cluster.client();
+        const terms = {
+          leaseMs: 4_000,
+          collection: locksCollection,
+          key: "nail",
+          isExclusive: true,
+        };
+        const { lease } = await holder.data.client
+          .inSpace()
+          .leases.grant(terms, () => put("nail", 1));
+        const leader = leaderOf(nodes);
+        cluster.kill(leader);
+        await cluster.sleep(10_000);
+        expect(lease.isHeld).toBe(true);
+        for (const node of nodes) if (node !== leader) cluster.kill(node);
+        await cluster.sleep(3_800);
+        expect(lease.signal.reason).toMatchObject({ code: "LEASE_LOST" });
+      }),
+  );
 
-  test("keeps a lease while it writes large values over a slow uplink", () =>
+  test("keeps a lease while it writes large values over a slow uplink", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await cluster.dataNodes(1);
       const { client } = (await cluster.client()).data;
@@ -147,7 +156,8 @@ describe("a client of the key space", () => {
       const write = call(prices, putEntry, { key: "large", value: new Uint8Array(400_000) });
       await Promise.all(Array.from({ length: 20 }, () => client.run(write)));
       expect(lease.isHeld).toBe(true);
-    }));
+    }),
+  );
 
   test("does not advise starting a new data node when those that it has used are gone", () =>
     inCluster(async (cluster) => {

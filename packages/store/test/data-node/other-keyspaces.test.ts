@@ -132,26 +132,30 @@ describe("a newcomer", () => {
       expect(problemsOf(disk)).toEqual([]);
     }));
 
-  test("whose folder holds another instance serves nobody, and keeps its data", () =>
-    inCluster(async (cluster) => {
-      const stray = await foundAlone(cluster, "disk", 1);
-      await stray.close();
-      const running = await foundAlone(cluster, "disk", 2);
-      const newcomer = await cluster.restart(stray, { seeds: running.addresses });
-      expect(await read(newcomer)).toBe(2);
-      await cluster.sleep(30_000);
-      expect(problemsOf(newcomer)).toEqual(["data.refused"]);
-      expect([running.dataNode.settled, newcomer.dataNode.settled]).toEqual([true, false]);
-      expect(await read(await cluster.client({ seeds: newcomer.addresses }))).toBe(2);
+  test(
+    "whose folder holds another instance serves nobody, and keeps its data",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const stray = await foundAlone(cluster, "disk", 1);
+        await stray.close();
+        const running = await foundAlone(cluster, "disk", 2);
+        const newcomer = await cluster.restart(stray, { seeds: running.addresses });
+        expect(await read(newcomer)).toBe(2);
+        await cluster.sleep(30_000);
+        expect(problemsOf(newcomer)).toEqual(["data.refused"]);
+        expect([running.dataNode.settled, newcomer.dataNode.settled]).toEqual([true, false]);
+        expect(await read(await cluster.client({ seeds: newcomer.addresses }))).toBe(2);
 
-      // It does not take over when the others stop, either.
-      await running.close();
-      await cluster.sleep(120_000);
-      const late = await cluster.client({ seeds: newcomer.addresses });
-      await expect(read(late)).rejects.toThrow("holds another key space");
-      await newcomer.close();
-      expect(await read(await cluster.restart(stray, { seededWith: "none" }))).toBe(1);
-    }));
+        // It does not take over when the others stop, either.
+        await running.close();
+        await cluster.sleep(120_000);
+        const late = await cluster.client({ seeds: newcomer.addresses });
+        await expect(read(late)).rejects.toThrow("holds another key space");
+        await newcomer.close();
+        expect(await read(await cluster.restart(stray, { seededWith: "none" }))).toBe(1);
+      }),
+  );
 });
 
 test("a key space in memory without any write gives way, even to a younger one", () =>

@@ -177,7 +177,9 @@ describe("the disk engine on SQLite", () => {
     return { folder, path: join(folder, "state") };
   }
 
-  it("gives the space of deleted entries back to the file system while it runs", async () => {
+  it("gives the space of deleted entries back to the file system while it runs", {
+    tags: "slow",
+  }, async () => {
     const { folder, path } = newFile();
     const folderBytes = () =>
       readdirSync(folder).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0);
@@ -195,7 +197,9 @@ describe("the disk engine on SQLite", () => {
     await engine.close();
   });
 
-  it("empties SQLite's log when no further checkpoint follows a large one", async () => {
+  it("empties SQLite's log when no further checkpoint follows a large one", {
+    tags: "slow",
+  }, async () => {
     const { path } = newFile();
     const engine = await open(new SqliteRows(path), diskLimits);
     engine.set("large", { value: new Uint8Array(200_000), version: 1, expiresAt: 0 });

@@ -29,31 +29,35 @@ describe("a consumer group", () => {
       expect(group?.bytes).toBeLessThan(1_000);
     }));
 
-  it("handles the events of a key in order, whoever has appended them and however they fail", () =>
-    withLog({}, async (log, cluster) => {
-      const other = await (await cluster.client()).open(numbers());
-      for (const value of range(0, 120))
-        await (value % 2 ? log : other).append(value, { key: `${value % 7}` });
-      const running = new Set<string | undefined>();
-      const done: number[] = [];
-      for (const member of [log, other]) {
-        member.work(
-          "g",
-          async (value, { key, attempt }) => {
-            expect(running.has(key)).toBe(false);
-            running.add(key);
-            await cluster.sleep(value % 5);
-            running.delete(key);
-            if (value % 11 === 0 && attempt < 3) throw new Error("not yet");
-            done.push(value);
-          },
-          { concurrency: 8, retry: { attempts: 3 } },
-        );
-      }
-      await untilDone(log, cluster);
-      const byKey = (values: number[]) => Object.groupBy(values, (value) => value % 7);
-      expect(byKey(done)).toEqual(byKey(range(0, 120)));
-    }));
+  it(
+    "handles the events of a key in order, whoever has appended them and however they fail",
+    { tags: "slow" },
+    () =>
+      withLog({}, async (log, cluster) => {
+        const other = await (await cluster.client()).open(numbers());
+        for (const value of range(0, 120))
+          await (value % 2 ? log : other).append(value, { key: `${value % 7}` });
+        const running = new Set<string | undefined>();
+        const done: number[] = [];
+        for (const member of [log, other]) {
+          member.work(
+            "g",
+            async (value, { key, attempt }) => {
+              expect(running.has(key)).toBe(false);
+              running.add(key);
+              await cluster.sleep(value % 5);
+              running.delete(key);
+              if (value % 11 === 0 && attempt < 3) throw new Error("not yet");
+              done.push(value);
+            },
+            { concurrency: 8, retry: { attempts: 3 } },
+          );
+        }
+        await untilDone(log, cluster);
+        const byKey = (values: number[]) => Object.groupBy(values, (value) => value % 7);
+        expect(byKey(done)).toEqual(byKey(range(0, 120)));
+      }),
+  );
 
   it("repeats nothing after a restart, although an early event keeps failing", () =>
     withLog({}, async (log, cluster, _node, server) => {
@@ -299,23 +303,27 @@ describe("managing a group", () => {
       ]);
     }));
 
-  it("carries the pending events before the position over a move back, and repeats the others in order", () =>
-    withLog({}, async (log, cluster) => {
-      const seen: number[] = [];
-      let isDown = true;
-      log.work("g", (value) => {
-        if (value === 3 && isDown) throw new Error("the bank is down");
-        if (value % 2 === 1) seen.push(value);
-      });
-      // More events wait for the key of the failing event than one write can remove.
-      await append(log, range(0, 700), (value) => `${value % 2}`);
-      const group = log.group("g");
-      while ((await group.status())?.lag !== 349) await cluster.sleep(100);
-      expect(await group.move({ offset: 15 })).toEqual({ from: 700, to: 15, discarded: 0 });
-      isDown = false;
-      await untilDone(log, cluster);
-      expect(seen).toEqual(range(0, 350).map((half) => 2 * half + 1));
-    }));
+  it(
+    "carries the pending events before the position over a move back, and repeats the others in order",
+    { tags: "slow" },
+    () =>
+      withLog({}, async (log, cluster) => {
+        const seen: number[] = [];
+        let isDown = true;
+        log.work("g", (value) => {
+          if (value === 3 && isDown) throw new Error("the bank is down");
+          if (value % 2 === 1) seen.push(value);
+        });
+        // More events wait for the key of the failing event than one write can remove.
+        await append(log, range(0, 700), (value) => `${value % 2}`);
+        const group = log.group("g");
+        while ((await group.status())?.lag !== 349) await cluster.sleep(100);
+        expect(await group.move({ offset: 15 })).toEqual({ from: 700, to: 15, discarded: 0 });
+        isDown = false;
+        await untilDone(log, cluster);
+        expect(seen).toEqual(range(0, 350).map((half) => 2 * half + 1));
+      }),
+  );
 
   it("keeps the events that only the group still has, and handles its later dead letters again", () =>
     withLog({ retain: { forMs: 5_000 } }, async (log, cluster) => {

@@ -67,7 +67,7 @@ describe("appending", () => {
       expect(await valuesOf(log)).toEqual([7]);
     }));
 
-  it("is refused by a full key space, which has dropped nothing", () =>
+  it("is refused by a full key space, which has dropped nothing", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await cluster.dataNode({ founders: 1, quotaBytes: 100_000 });
       const Texts = defineEventLog("texts", { schema: z.string() });
@@ -77,7 +77,8 @@ describe("appending", () => {
         code: "QUOTA_EXCEEDED",
       });
       expect(await log.status()).toMatchObject({ firstOffset: 0, nextOffset: 3 });
-    }));
+    }),
+  );
 
   it("refuses bad input with a clear error", () =>
     withLog({}, async (log) => {
@@ -117,7 +118,7 @@ describe("reading", () => {
       expect((await waiting).done).toBe(true);
     }));
 
-  it("goes from the past into the present, across the loss of the leader", () =>
+  it("goes from the past into the present, across the loss of the leader", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const servers = await cluster.dataNodes(3);
       const log = await (await cluster.client()).open(numbers());
@@ -129,7 +130,8 @@ describe("reading", () => {
         if (value >= 599) await log.append(value + 1);
       }
       expect(seen).toEqual(range(0, 700));
-    }));
+    }),
+  );
 
   it("does not take a log that was dropped and filled again for the log of its position", () =>
     withLog({}, async (log, _cluster, node) => {

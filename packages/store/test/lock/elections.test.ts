@@ -113,7 +113,7 @@ describe("node.elect", () => {
       await cluster.until(() => problems().length === 0);
     }));
 
-  test("stops without a quorum, and starts again with one", () =>
+  test("stops without a quorum, and starts again with one", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const servers = await cluster.dataNodes();
       const election = new Election(cluster);
@@ -126,7 +126,8 @@ describe("node.elect", () => {
       for (const server of servers.slice(1)) await cluster.restart(server);
       await election.leader(15_000);
       election.expectOrderly();
-    }));
+    }),
+  );
 
   test("goes on in a new key space in memory", () =>
     inCluster(async (cluster) => {

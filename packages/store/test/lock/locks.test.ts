@@ -101,7 +101,7 @@ describe("node.lock", () => {
       expect(held.signal.aborted).toBe(true);
     }));
 
-  test("keeps its holder and its queue through a change of leader", () =>
+  test("keeps its holder and its queue through a change of leader", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const servers = await cluster.dataNodes();
       const [holder, waiter] = [await cluster.client(), await cluster.client()];
@@ -115,7 +115,8 @@ describe("node.lock", () => {
       expect(held.signal.aborted).toBe(false);
       await held.release();
       expect((await cluster.within(20, next)).token).toBeGreaterThan(held.token);
-    }));
+    }),
+  );
 
   test("queues again after a waiter has lost its lease", () =>
     inCluster(async (cluster) => {

@@ -146,16 +146,20 @@ describe("a transaction that keeps losing", () => {
       expect([order, await views.get("home")]).toEqual([["home", "other"], 4]);
     }));
 
-  test("holds up no write for good, and applies it once, if the leader crashes meanwhile", () =>
-    inCluster(async (cluster) => {
-      const servers = await cluster.dataNodes();
-      const views = await (await cluster.client()).open(Views);
-      await holdHome(await cluster.client());
-      const counting = views.increment("home");
-      await cluster.sleep(50);
-      cluster.kill(leaderOf(servers));
-      expect(await counting).toBe(4);
-    }));
+  test(
+    "holds up no write for good, and applies it once, if the leader crashes meanwhile",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const servers = await cluster.dataNodes();
+        const views = await (await cluster.client()).open(Views);
+        await holdHome(await cluster.client());
+        const counting = views.increment("home");
+        await cluster.sleep(50);
+        cluster.kill(leaderOf(servers));
+        expect(await counting).toBe(4);
+      }),
+  );
 
   test("frees its keys at once if its callback throws", () =>
     inCluster(async (cluster) => {

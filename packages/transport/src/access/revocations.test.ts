@@ -78,7 +78,9 @@ it("the order in which revocations arrive does not matter", () => {
   );
 });
 
-it("forgets none to make room, and keeps places for bans however many tickets are revoked", () => {
+it("forgets none to make room, and keeps places for bans however many tickets are revoked", {
+  tags: "slow",
+}, () => {
   const revocations = create();
   const revokeTicket = (at: number, change: Partial<Revocation> = {}, nowMs = 20) =>
     revocations.add(signed({ kind: "ticket", id: ticketId(`${at}`), ...change }), nowMs);

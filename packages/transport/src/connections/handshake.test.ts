@@ -112,7 +112,7 @@ describe("the handshake", () => {
     expect(dialler.receive({ ...proof, kind: "welcome" }).refuse).toBe("wrong-secret");
   });
 
-  it("refuses every change of a single bit on the way", () => {
+  it("refuses every change of a single bit on the way", { tags: "slow" }, () => {
     fc.assert(
       fc.property(fc.nat(3), fc.nat(2), fc.nat(255), (at, field, bit) => {
         let changed = false;

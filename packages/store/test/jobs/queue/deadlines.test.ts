@@ -64,7 +64,7 @@ it("at its deadline a workflow cancels its children, and undoes its steps howeve
     expect([isRefunded, (await labels.get("label"))?.state]).toEqual([true, "cancelled"]);
   }));
 
-it("a child and a scheduled job get the deadline of their definition", () =>
+it("a child and a scheduled job get the deadline of their definition", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const Labels = defineQueue("labels", { schema: z.string(), deadlineMs: 1_000 });
     queue.work(async (_, run) => run.waitForChild(await run.startChild("label", Labels, "lamp")));
@@ -76,7 +76,8 @@ it("a child and a scheduled job get the deadline of their definition", () =>
       { value: "lamp" },
       { value: "desk" },
     ]);
-  }));
+  }),
+);
 
 it("a retry, a replacement and an early start each give a job its whole time from then on", () =>
   withQueue({ deadlineMs: 5_000 }, async (queue, cluster) => {
@@ -105,27 +106,34 @@ it("a job that has ended or was removed leaves no deadline behind", () =>
     expect(await queue.counts()).toMatchObject({ completed: 1, cancelled: 1, delayed: 1 });
   }));
 
-it("no job starts after its deadline, even if more jobs reach it together than one write can fail", () =>
-  withQueue({ deadlineMs: 5_000 }, async (queue, cluster) => {
-    const started: number[] = [];
-    queue.work((value) => started.push(value) && hang(), { concurrency: 2 });
-    await untilWorkers(queue, cluster, 1);
-    // The first job holds the only share of the key until it fails, in the first of those writes.
-    const at = new Date(cluster.world.clock().now() + 1_000);
-    const jobs = 3 * queueLimits.batchJobs;
-    await queue.addMany(
-      Array.from({ length: jobs }, (_, value) => ({
-        value,
-        at,
-        key: "ann",
-        id: `${1_000 + value}`,
-      })),
-    );
-    await cluster.sleep(7_000);
-    const failed = await collect(queue.jobs("failed"));
-    expect([failed.length, failed.filter(({ attempt }) => attempt > 0).length]).toEqual([jobs, 1]);
-    expect(started).toEqual([0]);
-  }));
+it(
+  "no job starts after its deadline, even if more jobs reach it together than one write can fail",
+  { tags: "slow" },
+  () =>
+    withQueue({ deadlineMs: 5_000 }, async (queue, cluster) => {
+      const started: number[] = [];
+      queue.work((value) => started.push(value) && hang(), { concurrency: 2 });
+      await untilWorkers(queue, cluster, 1);
+      // The first job holds the only share of the key until it fails, in the first of those writes.
+      const at = new Date(cluster.world.clock().now() + 1_000);
+      const jobs = 3 * queueLimits.batchJobs;
+      await queue.addMany(
+        Array.from({ length: jobs }, (_, value) => ({
+          value,
+          at,
+          key: "ann",
+          id: `${1_000 + value}`,
+        })),
+      );
+      await cluster.sleep(7_000);
+      const failed = await collect(queue.jobs("failed"));
+      expect([failed.length, failed.filter(({ attempt }) => attempt > 0).length]).toEqual([
+        jobs,
+        1,
+      ]);
+      expect(started).toEqual([0]);
+    }),
+);
 
 it("the deadline of a replacement counts from when its predecessor lets it start", () =>
   withQueue({}, async (queue, cluster) => {

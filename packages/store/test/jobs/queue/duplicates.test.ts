@@ -168,18 +168,22 @@ describe("a transaction", () => {
     }));
 });
 
-it("an id can be added again in the very write in which the retention removes its job", () =>
-  withQueue({ duplicateWindowMs: 0, retain: { jobs: 3_000 } }, async (queue, cluster) => {
-    await queue.pause();
-    const ids = Array.from({ length: 3_000 }, (_, at) => `job ${at}`);
-    await queue.addMany(ids.map((id) => ({ value: 1, id })));
-    await queue.cancelMany(ids);
-    // The lower limit takes several writes to apply, and the calls are among them.
-    const adding: Promise<unknown>[] = [queue.configure(forgetful)];
-    for (let ms = 0; ms < 30; ms++) {
-      for (let calls = 0; calls < 5; calls++) adding.push(queue.add(2, { id: "job 1700" }));
-      await cluster.sleep(1);
-    }
-    await Promise.all(adding);
-    expect(await queue.counts()).toMatchObject({ cancelled: 0, waiting: 1 });
-  }));
+it(
+  "an id can be added again in the very write in which the retention removes its job",
+  { tags: "slow" },
+  () =>
+    withQueue({ duplicateWindowMs: 0, retain: { jobs: 3_000 } }, async (queue, cluster) => {
+      await queue.pause();
+      const ids = Array.from({ length: 3_000 }, (_, at) => `job ${at}`);
+      await queue.addMany(ids.map((id) => ({ value: 1, id })));
+      await queue.cancelMany(ids);
+      // The lower limit takes several writes to apply, and the calls are among them.
+      const adding: Promise<unknown>[] = [queue.configure(forgetful)];
+      for (let ms = 0; ms < 30; ms++) {
+        for (let calls = 0; calls < 5; calls++) adding.push(queue.add(2, { id: "job 1700" }));
+        await cluster.sleep(1);
+      }
+      await Promise.all(adding);
+      expect(await queue.counts()).toMatchObject({ cancelled: 0, waiting: 1 });
+    }),
+);

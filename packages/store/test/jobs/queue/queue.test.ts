@@ -573,13 +573,17 @@ it("a watch sees every change from its call on, with progress", () =>
     ]);
   }));
 
-it("a watch that is not read keeps a bounded number of bytes, and then says that it has missed changes", () =>
-  withQueue({}, async (queue) => {
-    const watch = queue.watch();
-    queue.work(() => "x".repeat(250_000));
-    for (let value = 0; value < 20; value++) await queue.waitFor(await queue.add(value));
-    expect((await watch.next()).value).toMatchObject({ kind: "resync" });
-  }));
+it(
+  "a watch that is not read keeps a bounded number of bytes, and then says that it has missed changes",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue) => {
+      const watch = queue.watch();
+      queue.work(() => "x".repeat(250_000));
+      for (let value = 0; value < 20; value++) await queue.waitFor(await queue.add(value));
+      expect((await watch.next()).value).toMatchObject({ kind: "resync" });
+    }),
+);
 
 it("later calls do not overtake calls that take several writes, and an error ends only its own call", () =>
   withQueue({ capacity: 1_000 }, async (queue) => {

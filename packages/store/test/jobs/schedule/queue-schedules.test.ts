@@ -146,30 +146,36 @@ describe("a schedule of a queue", () => {
       expect(await queue.get(id)).toMatchObject({ state: "waiting", value: 1 });
     }));
 
-  test("is one of many, which are listed, run and dropped in batches and hold up no other queue", () =>
-    inCluster(async (cluster) => {
-      const node = await cluster.dataNode({ founders: "this-node" });
-      const [many, other] = [await node.open(numbers("many")), await node.open(numbers("other"))];
-      const names = Array.from({ length: 300 }, (_, at) => String(100 + at));
-      const times = { everyMs: 5_000 };
-      await Promise.all(names.map((name) => many.schedule(name, times, 1)));
-      await other.schedule("lone", times, 1);
-      expect((await collect(many.schedules())).map(({ name }) => name)).toEqual(names);
-      await cluster.sleep(6_000);
-      const jobs = await collect(many.jobs("waiting"));
-      const [lone = expect.unreachable()] = await collect(other.jobs("waiting"));
-      expect(jobs).toHaveLength(300);
-      expect(jobs.filter(({ version }) => version < lone.version).length).toBeLessThanOrEqual(64);
+  test(
+    "is one of many, which are listed, run and dropped in batches and hold up no other queue",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const node = await cluster.dataNode({ founders: "this-node" });
+        const [many, other] = [await node.open(numbers("many")), await node.open(numbers("other"))];
+        const names = Array.from({ length: 300 }, (_, at) => String(100 + at));
+        const times = { everyMs: 5_000 };
+        await Promise.all(names.map((name) => many.schedule(name, times, 1)));
+        await other.schedule("lone", times, 1);
+        expect((await collect(many.schedules())).map(({ name }) => name)).toEqual(names);
+        await cluster.sleep(6_000);
+        const jobs = await collect(many.jobs("waiting"));
+        const [lone = expect.unreachable()] = await collect(other.jobs("waiting"));
+        expect(jobs).toHaveLength(300);
+        expect(jobs.filter(({ version }) => version < lone.version).length).toBeLessThanOrEqual(64);
 
-      await node.data.drop("other");
-      await node.data.drop("many");
-      await many.schedule("399", times, 2);
-      expect(await collect(node.schedule.list())).toMatchObject([{ name: "399", last: undefined }]);
-      await cluster.sleep(5_000);
-      expect(await collect(many.jobs("waiting"))).toMatchObject([{ value: 2 }]);
-      await many.unschedule("399");
-      expect(await node.data.client.run(call(schedulesCollection, countEntries, null))).toBe(0);
-    }));
+        await node.data.drop("other");
+        await node.data.drop("many");
+        await many.schedule("399", times, 2);
+        expect(await collect(node.schedule.list())).toMatchObject([
+          { name: "399", last: undefined },
+        ]);
+        await cluster.sleep(5_000);
+        expect(await collect(many.jobs("waiting"))).toMatchObject([{ value: 2 }]);
+        await many.unschedule("399");
+        expect(await node.data.client.run(call(schedulesCollection, countEntries, null))).toBe(0);
+      }),
+  );
 
   test("that the leader cannot evaluate is reported once, and holds up no other", () =>
     inCluster(async (cluster) => {

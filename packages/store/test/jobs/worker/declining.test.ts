@@ -174,7 +174,7 @@ it("declined jobs count against the capacity, and can be promoted and cancelled"
     expect(await queue.counts()).toMatchObject({ declined: 0, cancelled: 1 });
   }));
 
-it("a worker logs the jobs that it declines at most once a minute", () =>
+it("a worker logs the jobs that it declines at most once a minute", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const { log, lines } = recordingLogger();
     (await (await cluster.client({ log })).open(numbers({ schema }))).work(() => {});
@@ -186,7 +186,8 @@ it("a worker logs the jobs that it declines at most once a minute", () =>
       { id: "job 0", declinedSoFar: 1, error: { code: "UNREADABLE_VALUE" } },
       { id: "late", declinedSoFar: 51 },
     ]);
-  }));
+  }),
+);
 
 /** Lets an order reserve its goods and wait for its payment, and then deploys a release that cannot read it. */
 async function badDeploy(queue: Queue<number>, cluster: Cluster) {
