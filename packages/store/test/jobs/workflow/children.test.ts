@@ -221,6 +221,29 @@ it("a parent does not replace a child that its completed predecessor has left ru
     expect(await children.get("child")).toMatchObject({ value: 1, state: "waiting" });
   }));
 
+it("a child cannot add its next round until its parent has completed", () =>
+  withFamily({}, async ({ cluster, parents, children, Children }) => {
+    children.work(async (round, run) => {
+      if (round === 1) return "last round";
+      await run.sleep("pause", 1_000);
+      const next = run.step(
+        "next",
+        (step) => step.transaction((tx) => tx.open(Children).add(1, { id: run.id, replace: true })),
+        { retry: { attempts: 1 } },
+      );
+      return next.catch((error: Error) => error.message);
+    });
+    parents.work(async (waits, run) => {
+      const child = await run.startChild("rounds", Children, 0, { id: `child ${waits}` });
+      return waits ? run.waitForChild(child) : "left";
+    });
+    expect(await parents.waitFor(await parents.add(1))).toMatch(/a child for each round/);
+    await parents.waitFor(await parents.add(0));
+    await cluster.sleep(2_000);
+    expect(await children.get("child 0")).toMatchObject({ result: "last round" });
+    expect(await children.get("child 1")).toMatchObject({ value: 0, state: "completed" });
+  }));
+
 it("a child with its parent's key is refused in the same queue, and only there", () =>
   withFamily({}, async ({ parents, Children }) => {
     parents.work(async (n, run) => [

@@ -137,7 +137,8 @@ export class BaseQueue<Value, Result, Input> {
    * @returns The new job. If its `id` or its `unique` name is taken, nothing is added, and the job
    * that was there first is returned with `isNew: false`.
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` while the queue is
-   * draining or full, or if `replace` meets a dead letter whose compensations have failed.
+   * draining or full, or if `replace` meets a dead letter whose compensations have failed, or
+   * a running child whose parent has not completed.
    * `NO_QUORUM`: the job was not added; try again. `UNKNOWN_OUTCOME`: it may have
    * been added; retry only with the same `id`.
    * @example

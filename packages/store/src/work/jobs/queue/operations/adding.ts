@@ -25,9 +25,17 @@ import {
   signedUpTo,
 } from "./fields.ts";
 import { differsFrom, fingerprintOf, needsToCompare, otherValueWarning } from "./fingerprints.ts";
-import { hasEnded, type JobRecord, jobSettingsLayout, jobStateLayout } from "./job-record.ts";
+import {
+  hasEnded,
+  isCompensating,
+  type JobRecord,
+  jobSettingsLayout,
+  jobStateLayout,
+  readJobRecord,
+} from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { type JobContent, type JobPlace, newRecord } from "./new-record.ts";
+import { readLink } from "./parent-link.ts";
 import { valueKey } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { readJob, type StoredJob, storedJobLayout } from "./reading.ts";
@@ -222,7 +230,8 @@ export function checkIdOwner(job: NewJob, queue: CollectionRef, context: WriteCo
 /**
  * Adds a job. If the job is a duplicate, it adds nothing and returns the id of the original.
  *
- * @throws `REJECTED` while the queue is draining or full, or if the job to replace could not undo its steps.
+ * @throws `REJECTED` while the queue is draining or full, or if the job to replace could not undo its steps, or is a
+ * child that is under way.
  */
 export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
   const { table, context } = queue;
@@ -273,6 +282,7 @@ function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): J
       "retry or remove it first";
     throw new MosaikError("REJECTED", message, { data: { reason: "compensating" } });
   }
+  refuseIfChild(queue, predecessor);
   const earlier = predecessor.successorIn > 0 ? readSuccessor(table, id) : undefined;
   if (earlier === undefined) queue.change(id, { ...predecessor, successorIn: context.version });
   else deleteSuccessor(table, id);
@@ -281,6 +291,18 @@ function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): J
   const successor = newRecord(job, { ...place, addedIn: earlier?.addedIn ?? place.addedIn });
   storeSuccessor(table, id, successor);
   return successor;
+}
+
+/** A parent would take the end of a round for the end of its child, and could not cancel the later rounds. */
+function refuseIfChild({ table, context }: QueueWrite, job: JobRecord): void {
+  const { parent } = readLink(table, job) ?? {};
+  if (parent === undefined || isCompensating(job) || !context.has(parent.queue)) return;
+  const record = readJobRecord(context.table(parent.queue), parent.id);
+  if (record?.order !== parent.order || record.state === "completed") return;
+  const message =
+    "the job with this id is a running child, whose parent could neither wait for its next round nor cancel it, so " +
+    "it was not replaced; let the child return where it has stopped, and let the parent start a child for each round";
+  throw new MosaikError("REJECTED", message, { data: { reason: "unfinished" } });
 }
 
 /**
