@@ -186,7 +186,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * `compensating`. True if the signal is stored, also by an earlier call with the same `options.id`.
    * @throws `NOT_FOUND` if the queue has no such job, for example because the job is still in an
    * outbox. `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` if the job already has
-   * 1,000 unread signals. After `UNKNOWN_OUTCOME` the signal may have been sent, so repeat the
+   * 1,000 unread signals or 8 MiB of signals, or if it has discarded an earlier signal with this `id`.
+   * After `UNKNOWN_OUTCOME` the signal may have been sent, so repeat the
    * call only if it has an `id`.
    * @example
    * ```ts

@@ -414,6 +414,29 @@ describe("a signal with an id", () => {
       expect(await unreceived(queue, "ann")).toEqual([7]);
     }));
 
+  it.each<[string, (queue: Queue<number>) => Promise<unknown>]>([
+    ["restarted", (queue) => queue.restart("ann")],
+    ["replaced", (queue) => queue.add(1, { id: "ann", replace: true })],
+  ])("is refused if it is repeated after its job was undone and %s", (_, startOver) =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        await run.step("reserve", () => {}, { compensate: () => {} });
+        return (await run.waitForSignal(Deposit)).value || refuse();
+      });
+      await queue.add(1, { id: "ann" });
+      await queue.signal("ann", Deposit, 0, { id: "payment-1" });
+      await untilState(queue, cluster, "ann", "failed");
+      await startOver(queue);
+      await expect(queue.signal("ann", Deposit, 0, { id: "payment-1" })).rejects.toMatchObject({
+        code: "REJECTED",
+        message: expect.stringContaining("a new id"),
+      });
+      for (const _ of ["first", "repeated"])
+        expect(await queue.signal("ann", Deposit, 7, { id: "payment-2" })).toBe(true);
+      expect(await queue.waitFor("ann")).toBe(7);
+    }),
+  );
+
   it("is not remembered if it was refused", () =>
     withQueue({}, async (queue) => {
       const send = () => queue.signal("ann", Deposit, 7, { id: "payment-1" });

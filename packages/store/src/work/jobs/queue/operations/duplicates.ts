@@ -6,7 +6,7 @@
  *
  * | key | value |
  * |---|---|
- * | `I` job id | a number, which lasts as long as any entry under it. Deleting it frees all of their ids at once |
+ * | `I` job id | a number, which lasts as long as any entry under it. Deleting it frees all of their ids at once. With it, the version of the latest write that has discarded signals of the job |
  * | `D` number, name, id | the version of the write that has stored the signal, and its fingerprint |
  *
  * @module
@@ -80,6 +80,7 @@ export function closeWindow(table: Table, id: Key): void {
   table.delete(queueKeys.signalWindow + id);
 }
 
+const signalWindowLayout = layout.struct({ number: layout.uint64, discardedIn: layout.uint64 });
 const sentSignalLayout = layout.struct({ version: layout.uint64, fingerprint: fingerprintLayout });
 
 /** What a write needs to send a signal, and to compare it with its original. */
@@ -98,13 +99,32 @@ export function openSignalWindow(
   if (signalId === null || forMs === 0) return;
   const endsAt = context.now + forMs;
   const head = table.get(queueKeys.signalWindow + job);
-  const number = head?.value ?? layout.encode(layout.uint64, context.nextToken());
-  table.put(queueKeys.signalWindow + job, number, Math.max(endsAt, head?.expiresAt ?? 0));
+  const stored =
+    head?.value ??
+    layout.encode(signalWindowLayout, { number: context.nextToken(), discardedIn: 0 });
+  const { number } = layout.decode(signalWindowLayout, stored);
+  table.put(queueKeys.signalWindow + job, stored, Math.max(endsAt, head?.expiresAt ?? 0));
   const sent = { version: context.version, fingerprint: fingerprintOf(value, context) };
   table.put(sentSignalKey(number, signal, signalId), layout.encode(sentSignalLayout, sent), endsAt);
 }
 
-/** If a signal is a duplicate, returns the version of the write that has stored the original, and whether they differ. */
+/**
+ * Notes that a job has lost signals without having done its work. Their ids are not freed, because a payment that was
+ * refunded must not pay again when its webhook is repeated.
+ */
+export function noteDiscardedSignals(table: Table, context: WriteContext, job: Key): void {
+  const key = queueKeys.signalWindow + job;
+  const head = table.get(key);
+  if (head === undefined) return;
+  const noted = { ...layout.decode(signalWindowLayout, head.value), discardedIn: context.version };
+  table.put(key, layout.encode(signalWindowLayout, noted), head.expiresAt);
+}
+
+/**
+ * If a signal is a duplicate, returns the version of the write that has stored the original, and whether they differ.
+ *
+ * @throws `REJECTED` if the original may have been discarded.
+ */
 export function findSentSignal(
   table: ReadonlyTable,
   context: WriteContext,
@@ -114,14 +134,23 @@ export function findSentSignal(
   PLANTED: if (globalThis.plantedBug === "signal-id-forgotten") return undefined;
   if (signalId === null) return undefined;
   const head = table.get(queueKeys.signalWindow + job);
-  const entry = head && table.get(sentSignalKey(head.value, signal, signalId));
+  if (head === undefined) return undefined;
+  const { number, discardedIn } = layout.decode(signalWindowLayout, head.value);
+  const entry = table.get(sentSignalKey(number, signal, signalId));
   if (entry === undefined) return undefined;
   const { version, fingerprint } = layout.decode(sentSignalLayout, entry.value);
+  if (version < discardedIn) {
+    const message =
+      "a signal with this id was accepted before, but its job has since been undone and restarted, or has failed or " +
+      "been cancelled and then deleted, so that signal may be gone; nothing was sent, so check steps(), and send it " +
+      "with a new id if the job needs it again";
+    throw new MosaikError("REJECTED", message, { data: { reason: "discarded" } });
+  }
   return { version, hasOtherValue: differsFrom(fingerprint, value, context) };
 }
 
-function sentSignalKey(number: Uint8Array, signal: string, id: Key): Key {
-  const prefix = queueKeys.sentSignal + counterKey(layout.decode(layout.uint64, number));
+function sentSignalKey(number: number, signal: string, id: Key): Key {
+  const prefix = queueKeys.sentSignal + counterKey(number);
   return prefix + encodeKey(signal) + id;
 }
 

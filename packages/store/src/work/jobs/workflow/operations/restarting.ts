@@ -4,6 +4,7 @@ import { defineWrite, keyLayout, type WriteOperation } from "../../../../engine/
 import { type Key, keyAfter, prefixRange, take } from "../../../../engine/table.ts";
 import { checkRoom } from "../../queue/operations/adding.ts";
 import { change } from "../../queue/operations/change.ts";
+import { noteDiscardedSignals } from "../../queue/operations/duplicates.ts";
 import { counterLayout, stepNameLayout } from "../../queue/operations/fields.ts";
 import type { Flow, JobRecord } from "../../queue/operations/job-record.ts";
 import { hasStepsInEffect } from "../../queue/operations/job-record.ts";
@@ -75,6 +76,8 @@ function restartSome(queue: QueueWrite, restart: Restart): RestartPage | null {
     ([, { number, state, arrival }]) =>
       number >= restartFrom && (arrival === 0 || state === "completed"),
   );
+  if (flowOf(job).hasUndone && discarded.some(([, { arrival }]) => arrival > 0))
+    noteDiscardedSignals(queue.table, queue.context, id);
   for (const [name, record] of discarded) stepLogsOf(queue).retire(id, name, record);
   if (next === undefined) {
     const { generation, movedOnAfter } = flowOf(job);

@@ -1,4 +1,5 @@
 import type { Key } from "../../../../engine/table.ts";
+import { noteDiscardedSignals } from "../../queue/operations/duplicates.ts";
 import type { QueueExtension, Suspension } from "../../queue/operations/extension.ts";
 import { hasEnded, type JobRecord, type JobState } from "../../queue/operations/job-record.ts";
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
@@ -54,6 +55,8 @@ export class WorkflowExtension implements QueueExtension {
     if (isContinued) this.stepLogs.carryOver(id, job);
     else {
       warnOfSignals(this.#queue, id, job, "deleted");
+      if (job.state !== "completed" && job.flow.inbox !== 0)
+        noteDiscardedSignals(this.#queue.table, this.#queue.context, id);
       this.stepLogs.discard(job);
     }
     this.family.gone(job, how);
