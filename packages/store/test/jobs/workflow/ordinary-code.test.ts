@@ -620,3 +620,23 @@ it("a parent is not replayed for each child that ends", { tags: "slow" }, () =>
     expect([await queue.waitFor(await queue.add(200)), runs]).toEqual([200, 1]);
   }),
 );
+
+it("a job that completes without the step of a function that it has not awaited says how that step has failed", () =>
+  withQueue({}, async (_, cluster) => {
+    const { log, lines } = recordingLogger();
+    const queue = await (await cluster.client({ log })).open(numbers());
+    queue.work((_, run) => {
+      const send = async (ms: number) => {
+        await run.step(`after ${ms}`, () => cluster.sleep(ms).then(refuse));
+      };
+      // The test runner would report the rejections that nobody handles.
+      for (const ms of [0, 1_000]) send(ms).catch(() => {});
+    });
+    await queue.waitFor(await queue.add(1, { id: "ann" }));
+    expect(lines.filter(([message]) => message.includes("has completed"))).toEqual([
+      [
+        expect.stringContaining("have failed for good"),
+        { queue: "jobs", id: "ann", names: ["after 0", "after 1000"] },
+      ],
+    ]);
+  }));

@@ -510,12 +510,17 @@ export class Run<Value> {
 
   #warnOfLeftovers({ steps }: Workflow): void {
     const { client, queue } = this.#init;
-    const names = steps.leftBehind();
-    if (names.length === 0) return;
-    client.context.log.warn(
-      "a job has completed without its steps that were waiting for another attempt, because they lost a race or their function was not awaited",
-      { queue: queue.name, id: this.#id, names },
-    );
+    for (const [how, what] of [
+      ["retried", "were waiting for another attempt"],
+      ["final", "have failed for good"],
+    ] as const) {
+      const names = steps.leftBehind(how);
+      if (names.length === 0) continue;
+      client.context.log.warn(
+        `a job has completed without its steps that ${what}, because they lost a race or their function was not awaited, as in forEach(async …)`,
+        { queue: queue.name, id: this.#id, names },
+      );
+    }
   }
 
   #timedOut(timeoutMs: number): void {

@@ -102,8 +102,8 @@ interface OpenStep<Value = unknown> {
   isAttempting: boolean;
   /** Whether an attempt may have had an effect that has to be undone. */
   isInDoubt: boolean;
-  /** Whether its latest attempt in this run has failed. */
-  hasFailed: boolean;
+  /** Set if its latest attempt in this run has failed: `final` if no attempt is left. */
+  failure: "retried" | "final" | undefined;
 }
 
 /** An attempt of a step that is under way. */
@@ -132,6 +132,8 @@ export class Steps {
   readonly #begun = new Set<Beginning>();
   /** The steps whose outcomes the handler has not got. */
   readonly #open = new Set<OpenStep>();
+  /** The steps that were open when the handler ended. */
+  #leftOpen: readonly OpenStep[] = [];
   /** The attempts whose functions have neither returned nor timed out. */
   readonly #running = new Set<Attempt>();
   /** The errors that this run has made for its failed steps and children, with their names. */
@@ -207,7 +209,7 @@ export class Steps {
       isListenedTo: false,
       isAttempting: false,
       isInDoubt: false,
-      hasFailed: false,
+      failure: undefined,
     };
     const onListen = (): void => {
       step.isListenedTo = true;
@@ -318,6 +320,7 @@ export class Steps {
     // The steps that the handler has begun while the run was suspended start first.
     const waking = stepLog.awake()?.catch(() => {});
     if (waking !== undefined) await waking;
+    if (this.#handlerEnd === undefined) this.#leftOpen = [...this.#open];
     this.#handlerEnd ??= handlerEnd;
     ignoreRejectionsWith(handlerEnded);
     // A run that has ended has lost its job already, and only keeps its slot for its steps.
@@ -392,9 +395,12 @@ export class Steps {
     });
   }
 
-  /** The names of the steps that are left in the middle of their attempts, because the handler has returned. */
-  leftBehind(): string[] {
-    return [...this.#open].flatMap(({ name, hasFailed }) => (hasFailed ? [name] : []));
+  /**
+   * The names of the steps that the handler has returned from, and whose last attempt has failed in a certain way. They
+   * cannot fail the job, because a function that was not awaited listens to its step just as a race does to its loser.
+   */
+  leftBehind(how: "retried" | "final"): string[] {
+    return this.#leftOpen.flatMap(({ name, failure }) => (failure === how ? [name] : []));
   }
 
   #start<Value>(
@@ -500,7 +506,7 @@ export class Steps {
   /** Calls the function of a step, and stores the outcome. */
   async #attempt(step: OpenStep, key: Key, before: SeenRecord | undefined): Promise<void> {
     step.isAttempting = true;
-    step.hasFailed = false;
+    step.failure = undefined;
     this.#unclaimInside(step.name);
     try {
       if (step.hasCompensation && (before === undefined || !hasOnlyBegun(before))) {
@@ -619,7 +625,6 @@ export class Steps {
       const message = `the step "${step.name}" has thrown after its transaction had completed it; move what follows the transaction into a step of its own`;
       this.#stepLog.fail(message, thrown);
     }
-    step.hasFailed = true;
     // An ordinary error says nothing about an earlier attempt that was interrupted. A permanent error is the other
     // system's final word on the request, so that attempt has had no effect either.
     if (isPermanent(thrown)) step.isInDoubt = false;
@@ -628,6 +633,7 @@ export class Steps {
     const isFree = later !== undefined && postponements < postponementsMax;
     const backoffMs = isPermanent(thrown) ? undefined : retryDelayMs(step.settings, number, random);
     const dueInMs = isFree || backoffMs !== undefined ? (later?.delayMs ?? backoffMs) : undefined;
+    step.failure = dueInMs === undefined ? "final" : "retried";
     const facts = {
       queue: queue.name,
       id,
