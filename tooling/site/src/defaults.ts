@@ -37,7 +37,8 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Value of a job", size(queueLimits.valueBytes)],
     ["Result of a job or a step", size(queueLimits.outputBytes)],
     ["Steps, waits and children of a job", count(queueLimits.steps)],
-    ["All results, errors and signals of a job", size(queueLimits.stepLogBytes)],
+    ["All results and errors of a job", size(queueLimits.stepLogBytes)],
+    ["All signals of a job", size(queueLimits.signalBytes)],
     ["Signals that no wait has received", count(queueLimits.keptSignals)],
   ],
   "Shared state": [

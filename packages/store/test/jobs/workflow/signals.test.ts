@@ -356,6 +356,22 @@ describe("the signals that a job has not received", () => {
     }),
   );
 
+  it("have their own share of bytes, so a backlog cannot fail the job", { tags: "slow" }, () =>
+    withQueue({}, async (queue) => {
+      const text = "x".repeat(250_000);
+      const send = () => queue.signal("ann", Approval, text);
+      await queue.add(1, { id: "ann" });
+      for (let sent = 0; sent < 33; sent++) await send();
+      await expect(send()).rejects.toMatchObject({ code: "REJECTED", data: { reason: "full" } });
+      queue.work(async (_, run) => {
+        await run.waitForSignal(Approval);
+        for (let at = 0; at < 67; at++) await run.step(`step ${at}`, () => text);
+        return "done";
+      });
+      expect(await queue.waitFor("ann")).toBe("done");
+    }),
+  );
+
   it("are carried over however many there are", { tags: "slow" }, () =>
     withQueue({}, async (queue) => {
       const values = Array.from({ length: queueLimits.keptSignals }, (_, value) => value);

@@ -166,9 +166,11 @@ export interface Flow {
   readonly sequence: number;
   /** The number under which its unreceived signals are stored; 0 until it has had one. A replacement takes it over. */
   readonly inbox: number;
-  /** The number of signals that no wait has received, and their share of `bytes`. */
-  readonly signals: number;
+  /** The size of the records that hold a signal, received or not. They do not count among `bytes`. */
   readonly signalBytes: number;
+  /** The number of signals that no wait has received, and their share of `signalBytes`. */
+  readonly signals: number;
+  readonly inboxBytes: number;
   /** How many of them have come from `signalOrAdd`, whose callers were told that a job would get them. */
   readonly owedSignals: number;
   /** Whether it was started for such signals that its predecessor had left, and has not received any signal yet. */
@@ -246,6 +248,7 @@ const flowLayout: Layout<Flow> = layout.struct({
   inbox: counterLayout,
   signals: counterLayout,
   signalBytes: counterLayout,
+  inboxBytes: counterLayout,
   owedSignals: counterLayout,
   mustReceive: layout.flag,
   wakeAt: counterLayout,

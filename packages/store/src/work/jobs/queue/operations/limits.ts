@@ -83,8 +83,10 @@ export const queueLimits = {
   stepNameLength: 200,
   /** The most steps and waits of one job. Every resume reads and replays all of them. */
   steps: 25_000,
-  /** The most bytes that the names, results and errors of a job's steps, and its signals, have together. */
+  /** The most bytes that the names, results and errors of a job's steps have together. */
   stepLogBytes: (16 * 1_024 * KiB) as number,
+  /** The most bytes of a job's signals, received or not. They have their own share, so that senders cannot fail the job. */
+  signalBytes: (8 * 1_024 * KiB) as number,
   /** The most signals that a job keeps until it waits for them. */
   keptSignals: 1_000,
   /** How many of the signals that a job has left are named in the log. The names for a whole batch of jobs share one answer. */

@@ -165,9 +165,9 @@ export class StepLogs {
     const job = this.#host.job(id);
     if (job === undefined) throw new MosaikError("NOT_FOUND", "the queue has no such job");
     if (hasEnded(job.state) || isCompensating(job)) return false;
-    const { signals, bytes } = this.#flow(id);
-    if (bytes + value.byteLength > queueLimits.stepLogBytes) {
-      const message = `the steps and signals of the job would exceed ${queueLimits.stepLogBytes} bytes; send a reference in place of the value`;
+    const { signals, signalBytes } = this.#flow(id);
+    if (signalBytes + value.byteLength > queueLimits.signalBytes) {
+      const message = `the signals of the job would exceed ${queueLimits.signalBytes} bytes, so this one was not sent; send a reference in place of the value, or try again in the job's next round`;
       throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
     }
     if (signals >= queueLimits.keptSignals) {
@@ -252,14 +252,22 @@ export class StepLogs {
 
   /** Deletes the step log of a job that was replaced, and gives its inbox to the job that has its id now. */
   carryOver(id: Key, replaced: JobRecord): void {
-    const { stepLog, inbox, signals, signalBytes, owedSignals, ...flow } = flowOf(replaced);
+    const { stepLog, inbox, signals, inboxBytes, owedSignals, ...flow } = flowOf(replaced);
     if (signals === 0) return this.discard(replaced);
     PLANTED: if (globalThis.plantedBug === "round-loses-signals") return this.discard(replaced);
     this.#discard(stepLog);
     // The counters go on, so that all that happens to the new job comes after these signals.
     const { sequence, nextNumber } = flow;
-    const bytes = signalBytes;
-    this.#changeFlow(id, { inbox, signals, signalBytes, owedSignals, bytes, sequence, nextNumber });
+    const signalBytes = inboxBytes;
+    this.#changeFlow(id, {
+      inbox,
+      signals,
+      signalBytes,
+      inboxBytes,
+      owedSignals,
+      sequence,
+      nextNumber,
+    });
   }
 
   /** What this write has no time for is left to {@link sweep}. */
@@ -552,10 +560,13 @@ export class StepLogs {
     const flow = this.#flow(id);
     this.#store(flow, name, before, after);
     const [left, kept] = [before, after].map((one) => (isInInbox(one) ? one : undefined));
+    const [held, holds] = [before, after].map((one) => (one?.arrival ? one : undefined));
+    const ofSignals = sizeOf(name, holds) - sizeOf(name, held);
     this.#changeFlow(id, {
-      bytes: flow.bytes + sizeOf(name, after) - sizeOf(name, before),
+      bytes: flow.bytes + sizeOf(name, after) - sizeOf(name, before) - ofSignals,
+      signalBytes: flow.signalBytes + ofSignals,
       signals: flow.signals + Number(kept !== undefined) - Number(left !== undefined),
-      signalBytes: flow.signalBytes + sizeOf(name, kept) - sizeOf(name, left),
+      inboxBytes: flow.inboxBytes + sizeOf(name, kept) - sizeOf(name, left),
       owedSignals: flow.owedSignals + Number(kept?.isOwed === true) - Number(left?.isOwed === true),
     });
   }
@@ -616,6 +627,7 @@ const emptyFlow: Flow = {
   inbox: 0,
   signals: 0,
   signalBytes: 0,
+  inboxBytes: 0,
   owedSignals: 0,
   mustReceive: false,
   wakeAt: 0,
