@@ -640,3 +640,26 @@ it("a job that completes without the step of a function that it has not awaited 
       ],
     ]);
   }));
+
+it("the next round keeps the key of its job, and waits for the jobs before it", () =>
+  withQueue({}, async (queue, cluster) => {
+    const seen: string[] = [];
+    await queue.add(1, { id: "rounds", key: "ann" });
+    await queue.add(2, { key: "ann" });
+    queue.work(
+      async (n, run) => {
+        await run.step("work", async () => {
+          seen.push(`+${n}`);
+          await cluster.sleep(1_000);
+          seen.push(`-${n}`);
+        });
+        if (n !== 1) return;
+        await run.step("next", (step) =>
+          step.transaction((tx) => tx.open(numbers()).add(3, { id: run.id, replace: true })),
+        );
+      },
+      { concurrency: 4 },
+    );
+    await cluster.sleep(5_000);
+    expect(seen.join(" ")).toBe("+1 -1 +2 -2 +3 -3");
+  }));

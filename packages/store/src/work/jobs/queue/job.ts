@@ -182,8 +182,9 @@ export interface JobOptions {
    * A job that is running finishes first, and a workflow with recorded steps runs to its end,
    * including its compensations. The latest replacement waits until then. A job that has not
    * started or waits for a retry is replaced at once, and those who wait for it get the result of
-   * the new job. In all of these cases, the new job gets the signals that were not received. A job
-   * that has ended is deleted, even a dead letter. Default: false.
+   * the new job. In all of these cases, the new job gets the signals that were not received, and
+   * keeps the `key` unless it names another. A job that has ended is deleted, even a dead letter.
+   * Default: false.
    */
   readonly replace?: boolean | undefined;
   /**

@@ -241,7 +241,9 @@ class Story implements WorkloadRun {
     if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
     // Jobs without an id share a write with those that are added in the same turn.
     const id = given.id ?? (dice.chance(0.4) ? undefined : `job ${serial}`);
-    const [key] = keys === undefined ? [] : dice.sample(keys, 1);
+    const [drawn] = keys === undefined ? [] : dice.sample(keys, 1);
+    // A replacement without a key keeps that of the job which it meets, and the journal could not name it in advance.
+    const key = drawn ?? (given.replace ? keys?.[0] : undefined);
     const { replace = false, unique, maxDelayMs, delayMs = dice.chance(0.2) ? 1_500 : 0 } = given;
     const ownAttempts = dice.chance(0.3) ? dice.between(1, 2) : undefined;
     const deadlineMs = plan.hasDeadlines && dice.chance(0.6) ? dice.between(20, 2_500) : undefined;

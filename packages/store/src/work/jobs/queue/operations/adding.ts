@@ -233,14 +233,15 @@ export function checkIdOwner(job: NewJob, queue: CollectionRef, context: WriteCo
  * @throws `REJECTED` while the queue is draining or full, or if the job to replace could not undo its steps, or is a
  * child that is under way.
  */
-export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
+export function enqueue(queue: QueueWrite, given: NewJob): Key | undefined {
   const { table, context } = queue;
-  const { id, opensWindow } = job;
+  const { id, opensWindow } = given;
   if (queue.isSupplied) {
     const message = "it is a consumer group, which gets its events from its log; append to the log";
     throw new MosaikError("REJECTED", message, { data: { reason: "consumer-group" } });
   }
   const existing = queue.job(id);
+  const job = existing === undefined ? given : withKeyOf(existing, given);
   if (job.replace !== true) {
     if (existing !== undefined) return id;
     if (opensWindow && readWindow(table, id) !== undefined) return id;
@@ -270,6 +271,11 @@ export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
     openWindow(table, id, { addedIn: context.version, atMs: context.now, fingerprint });
   }
   return undefined;
+}
+
+/** A job that continues an unfinished job, such as its next round, must go on excluding the other jobs of its key. */
+function withKeyOf({ state, key }: JobRecord, job: NewJob): NewJob {
+  return job.key !== undefined || key === null || hasEnded(state) ? job : { ...job, key };
 }
 
 /** Makes a job the successor of a job that is under way, in place of any earlier successor. Returns its record. */
