@@ -29,7 +29,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "view-ignores-gap",
     bug: "a view that accepts no partial answers goes on after it has missed events",
     needs: hasRetention,
-    seed: 2,
+    seed: 3,
   },
   {
     name: "view-shares-values",

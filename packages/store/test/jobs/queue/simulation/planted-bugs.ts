@@ -8,7 +8,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "run.transaction commits after its run has lost the job",
     needs: ({ behaviours }, { faults }) =>
       behaviours.includes("writes") && faults.includes("isolate-client"),
-    seed: 48,
+    seed: 100,
   },
   {
     name: "key-concurrency",
@@ -27,7 +27,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "the next job of a key starts beside a handler that was aborted",
     needs: ({ keys, behaviours }) =>
       keys?.concurrency === 1 && (behaviours.includes("deaf") || behaviours.includes("hangs")),
-    seed: 7,
+    seed: 31,
   },
   {
     name: "silent-removal",
