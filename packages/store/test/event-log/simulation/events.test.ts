@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { events } from "./workload.ts";
 
 it.each([
-  [1, "acknowledgedTransactions"],
+  [3, "acknowledgedTransactions"],
   [2, "gapsOfGroups"],
   [7, "rolledBackReaders"],
   [33, "retriedEvents"],
