@@ -19,7 +19,7 @@ export interface FeedRecord {
 }
 
 /** The jobs that a move of a group has yet to remove. */
-export interface MoveSweep {
+interface MoveSweep {
   /** The jobs from this offset on go, because the group will take their events from the log again. */
   readonly fromOffset: number;
   /** Whether all other unfinished jobs go too, because the group has skipped forward. */

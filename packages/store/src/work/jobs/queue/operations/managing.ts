@@ -250,7 +250,7 @@ function blocksOthers(queue: QueueWrite, id: Key): boolean {
 }
 
 /** Changes the mode, and returns false if the queue was in it already. */
-export function setMode(queue: QueueWrite, mode: QueueMode): boolean {
+function setMode(queue: QueueWrite, mode: QueueMode): boolean {
   if (mode === queue.mode) return false;
   queue.mode = mode;
   if (mode === "running") queue.table.delete(queueKeys.mode);
