@@ -10,6 +10,7 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { postgresVersion, startPostgres } from "../../adapters/test/postgres/server.ts";
 import { invoke } from "./invoke.ts";
+import { golden } from "./transcript.ts";
 
 const Mails = defineQueue("mails", { schema: z.string() });
 
@@ -55,5 +56,10 @@ test.skipIf(postgresVersion() === undefined)(
     });
     const mails = await node.open(Mails);
     await expect.poll(() => mails.counts(), { timeout: 40_000 }).toMatchObject({ waiting: 1 });
+
+    await expect.poll(async () => (await pool.query("SELECT FROM mosaik.outbox")).rowCount).toBe(0);
+    const site = { nodes: [], join: command.slice(2) };
+    const again = { args: ["outbox", "bind", "--yes"], env: { DATABASE_URL: server.url } };
+    await golden(site, "outbox-bind", again, ["outbox", "bind"]);
   },
 );

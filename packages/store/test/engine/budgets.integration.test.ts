@@ -64,6 +64,7 @@ import { readQueueHead } from "../../src/work/jobs/queue/operations/queue-head.t
 import { outputKey, queueKeys } from "../../src/work/jobs/queue/operations/queue-keys.ts";
 import { storeSchedule } from "../../src/work/jobs/schedule/operations.ts";
 import { reportRuns } from "../../src/work/jobs/worker/operations.ts";
+import { startChild } from "../../src/work/jobs/workflow/operations/family-operations.ts";
 
 const registry = new Registry(builtInKinds);
 const peer = "ab".repeat(32);
@@ -278,6 +279,12 @@ class GreedyReader extends ByteReader {
 }
 
 function inputsOf(operation: AnyOperation, kind: string): unknown[] {
+  // A made-up collection is never a queue with valid bounds, and this input has no list to fill.
+  if (operation === startChild) {
+    const [id = "", child = ""] = keys;
+    const job = { id: child, value: small };
+    return [checkInput(startChild, { id, token: 1, name: child, queue: of("queue"), job })];
+  }
   const leases = [holder, ...keys.map(leaseOf)];
   const inputs: unknown[] = [];
   for (let seed = 1; seed < 2_000 && inputs.length < 4; seed++) {
