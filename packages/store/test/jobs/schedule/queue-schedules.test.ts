@@ -78,7 +78,7 @@ describe("a schedule of a queue", () => {
 
   test.each([
     ["is removed", ({ data }: Client) => removeSchedule(data.client, ticks, "tick")],
-    ["loses its queue", ({ data }: Client) => data.drop("ticks")],
+    ["loses its queue", async ({ data }: Client) => (await data.drop("ticks")) !== undefined],
   ])("ends when it %s", (_how, end) =>
     inCluster(async (cluster) => {
       const node = await cluster.dataNode({ founders: "this-node" });
