@@ -1,8 +1,6 @@
 import { type Codec, type Schema, superjsonCodec } from "@mosaik/primitives";
 import {
   copyValue,
-  findFallbacks,
-  hasReplacedFields,
   isPlainData,
   isSameValue,
   prepareValue,
@@ -100,13 +98,6 @@ export class Values<Value> {
     unknownFields.noteRead(bytes, decoded.value, read.value);
     // A schema may return the same default or fallback every time, and a caller who changed it would change other keys.
     return copyValue(read.value) as Value; // a copy has the same type
-  }
-
-  /** The paths of the fields of a stored value in which `output`, its decoded form, has a fallback of the schema. */
-  fallbacksIn(bytes: Uint8Array, output: Value): string[] {
-    const stored = decodeValue(this.#codec, bytes);
-    if (!stored.ok || !this.#schema || !hasReplacedFields(stored.value, output)) return [];
-    return findFallbacks(this.#schema, stored.value);
   }
 
   /** Returns `next` with the unknown fields of the value that it was derived from. @throws `REJECTED`. */

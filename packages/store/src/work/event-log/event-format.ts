@@ -1,13 +1,22 @@
-import { type Codec, MosaikError, type Schema, type SpanDescription } from "@mosaik/primitives";
+import {
+  type Codec,
+  MosaikError,
+  type Schema,
+  type SpanDescription,
+  superjsonCodec,
+} from "@mosaik/primitives";
 import {
   type BatchLimits,
   checkInteger,
   checkOptions,
   checkType,
+  findFallbacks,
+  hasReplacedFields,
   messagingSpan,
   type OptionNames,
 } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../engine/encoding/key-format.ts";
+import { decodeValue } from "../../engine/encoding/value-format.ts";
 import { Values } from "../../engine/encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
 import { encodeName } from "../jobs/queue/job-format.ts";
@@ -38,6 +47,8 @@ export class EventFormat<Value> {
   /** An event that is appended in a transaction is only sent with the commit. */
   readonly transactionSpan: SpanDescription;
   readonly #log: string;
+  readonly #schema: Schema<Value>;
+  readonly #codec: Codec;
 
   constructor(log: string, schema: Schema<Value>, codec: Codec | undefined) {
     const names = { destination: log, operation: "append" };
@@ -45,6 +56,15 @@ export class EventFormat<Value> {
     this.appendSpan = { ...messagingSpan("send", names), cycle: `log ${log}` };
     this.transactionSpan = { ...messagingSpan("create", names), cycle: `log ${log}` };
     this.#log = log;
+    this.#schema = schema;
+    this.#codec = codec ?? superjsonCodec;
+  }
+
+  /** The paths of the fields of a stored event in which `output`, its decoded form, has a fallback of the schema. */
+  fallbacksIn(bytes: Uint8Array, output: Value): string[] {
+    const stored = decodeValue(this.#codec, bytes);
+    if (!stored.ok || !hasReplacedFields(stored.value, output)) return [];
+    return findFallbacks(this.#schema, stored.value);
   }
 
   /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */

@@ -151,7 +151,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
         if (offset < from || offset >= end) continue;
         const value = this.#format.values.decode(encoded, offset);
         if (this.#onFallback !== undefined) {
-          const fields = this.#format.values.fallbacksIn(encoded, value);
+          const fields = this.#format.fallbacksIn(encoded, value);
           if (fields.length > 0) this.#onFallback(offset, fields);
         }
         yield { offset, version, atMs, id: decodeName(id), key: decodeName(key), value };
