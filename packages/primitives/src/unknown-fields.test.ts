@@ -1,26 +1,29 @@
 import { type } from "arktype";
 import * as v from "valibot";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import * as z from "zod";
 import { type Schema, validate } from "./error.ts";
-import { findUnknownFields, restoreUnknownFields } from "./unknown-fields.ts";
+import { findUnknownFields, type Reading, restoreUnknownFields } from "./unknown-fields.ts";
 import { copyValue } from "./value-tree.ts";
 
-function find(schema: Schema, stored: unknown, known?: Set<string>): string[] {
+function readingOf(schema: Schema, stored: unknown, converted: string[] = []): Reading {
   const read = validate(schema, copyValue(stored));
   if (!read.ok) throw read.error;
-  return findUnknownFields(schema, stored, read.value, known);
+  return { stored, read: read.value, converted };
+}
+
+function find(schema: Schema, stored: unknown, converted?: string[]): string[] {
+  return findUnknownFields(readingOf(schema, stored, converted)).map(({ path }) => path);
 }
 
 /** The value that is stored in the end, or the fields for which the write is refused. */
-function restore(schema: Schema, stored: unknown, given: unknown): unknown {
-  const next = copyValue(given);
-  const restored = restoreUnknownFields(schema, copyValue(stored), next);
-  return restored.ok ? next : { refused: restored.error };
+function restore(schema: Schema, stored: unknown, next: unknown): unknown {
+  const restored = restoreUnknownFields(readingOf(schema, stored), next);
+  return restored.ok ? restored.value : { refused: restored.error };
 }
 
 const strip = { "+": "delete" } as const;
-const libraries: Record<string, { order: Schema; renaming: Schema }> = {
+const libraries: Record<string, { order: Schema }> = {
   zod: {
     order: z.object({
       state: z.string().default("new"),
@@ -29,9 +32,6 @@ const libraries: Record<string, { order: Schema; renaming: Schema }> = {
       payment: z.union([z.object({ card: z.string() }), z.object({ iban: z.string() })]),
       lines: z.array(z.object({ sku: z.string(), count: z.number().default(1) })),
     }),
-    renaming: z
-      .object({ is_paid: z.boolean().default(false), ship_to: z.object({ city: z.string() }) })
-      .transform((row) => ({ isPaid: row.is_paid, shipTo: row.ship_to })),
   },
   valibot: {
     order: v.object({
@@ -41,13 +41,6 @@ const libraries: Record<string, { order: Schema; renaming: Schema }> = {
       payment: v.union([v.object({ card: v.string() }), v.object({ iban: v.string() })]),
       lines: v.array(v.object({ sku: v.string(), count: v.optional(v.number(), 1) })),
     }),
-    renaming: v.pipe(
-      v.object({
-        is_paid: v.optional(v.boolean(), false),
-        ship_to: v.object({ city: v.string() }),
-      }),
-      v.transform((row) => ({ isPaid: row.is_paid, shipTo: row.ship_to })),
-    ),
   },
   arktype: {
     order: type({
@@ -62,15 +55,10 @@ const libraries: Record<string, { order: Schema; renaming: Schema }> = {
       }),
       lines: type({ ...strip, sku: "string", count: "number = 1" }).array(),
     }),
-    renaming: type({
-      ...strip,
-      is_paid: "boolean = false",
-      ship_to: { ...strip, city: "string" },
-    }).pipe((row) => ({ isPaid: row.is_paid, shipTo: row.ship_to })),
   },
 };
 
-describe.each(Object.entries(libraries))("with %s", (_, { order, renaming }) => {
+describe.each(Object.entries(libraries))("with %s", (_, { order }) => {
   const stored = {
     currency: "USD",
     address: { city: "Boston", zip: "02101" },
@@ -131,17 +119,6 @@ describe.each(Object.entries(libraries))("with %s", (_, { order, renaming }) => 
       refused: ["lines[0].isGift"],
     });
   });
-
-  it("a field that a transform renames is known, even if it holds its default", () => {
-    const row = { is_paid: false, ship_to: { city: "Boston" } };
-    const newer = { ...row, currency: "USD", ship_to: { city: "Boston", zip: "02101" } };
-    expect(find(renaming, row)).toEqual([]);
-    expect(find(renaming, newer)).toEqual(["currency", "ship_to.zip"]);
-    expect(restore(renaming, newer, { ...row, is_paid: true })).toEqual({
-      ...newer,
-      is_paid: true,
-    });
-  });
 });
 
 it("a schema that passes undeclared fields on has no unknown fields", () => {
@@ -155,27 +132,6 @@ it("a generated default does not hide an unknown field", () => {
   expect(restore(schema, { currency: "USD" }, { id: 9 })).toEqual({ id: 9, currency: "USD" });
 });
 
-it("a field that a migration has consumed is not put back, and one that it has moved is refused", () => {
-  const Current = z.object({ address: z.object({ city: z.string() }) });
-  const Former = z.object({ place: Current.shape.address });
-  const schema = z.union([Current, Former.transform(({ place }) => ({ address: place }))]);
-  const next = { address: { city: "Salem" } };
-  expect(restore(schema, { place: { city: "Boston" }, vat: 7 }, next)).toEqual({ ...next, vat: 7 });
-  expect(restore(schema, { place: { city: "Boston", zip: "02101" } }, next)).toEqual({
-    refused: ["place.zip"],
-  });
-});
-
-it("a field is not put into an alternative of a union to which its name means something", () => {
-  const schema = z.discriminatedUnion("kind", [
-    z.object({ kind: z.literal("card") }),
-    z.object({ kind: z.literal("bank"), fee: z.number().optional() }),
-  ]);
-  const stored = { kind: "card", fee: 3 };
-  expect(restore(schema, stored, { kind: "bank" })).toEqual({ refused: ["fee"] });
-  expect(restore(schema, stored, { kind: "bank", fee: 1 })).toEqual({ kind: "bank", fee: 1 });
-});
-
 it("the values of a Map are treated like the items of an array", () => {
   const schema = z.map(z.string(), z.object({ count: z.number() }));
   const stored = new Map([["nail", { count: 1, shelf: 7 }]]);
@@ -183,12 +139,49 @@ it("the values of a Map are treated like the items of an array", () => {
   expect(restore(schema, stored, new Map([["pin", { count: 1 }]]))).toHaveProperty("refused");
 });
 
-it("a schema that renames fields is examined once for each name, however long the array is", () => {
-  const inner = z.array(z.object({ a_b: z.number() }).transform((row) => ({ aB: row.a_b })));
-  const runs = vi.fn(inner["~standard"].validate);
-  const schema: Schema = { "~standard": { version: 1, vendor: "test", validate: runs } };
-  const rows = Array.from({ length: 1_000 }, (_, index) => ({ a_b: index }));
-  const known = new Set<string>();
-  expect([find(schema, rows, known), find(schema, rows, known)]).toEqual([[], []]);
-  expect(runs).toHaveBeenCalledTimes(3); // two reads and one experiment
+const Status = z.enum(["open", "paid"]).catch("open");
+const Card = z
+  .object({ kind: z.literal("card"), last: z.string() })
+  .catch({ kind: "card", last: "" });
+const Tags = z.array(z.enum(["a", "b"]));
+
+describe.each<[string, z.ZodType, stored: unknown, changed: unknown, path: string]>([
+  ["a fallback", Status, "refunded", "paid", "field"],
+  ["a fallback for a number", z.number().catch(0), "12 kg", 1, "field"],
+  ["a fallback of undefined", Tags.optional().catch(undefined), ["new"], ["b"], "field"],
+  ["a fallback that depends on its input", z.number().transform((n) => n % 10), 57, 8, "field"],
+  ["a fallback for a whole object", Card.optional(), { kind: "voucher" }, undefined, "field.kind"],
+  ["a fallback for a whole array", Tags.catch([]), ["a", "new"], ["b"], "field"],
+  ["a fallback in an array", z.array(Status), ["refunded"], ["paid", "open"], "field[0]"],
+  ["a fallback in an array that is emptied", z.array(Status), ["refunded"], [], "field[0]"],
+  ["a fallback in a Map", z.map(z.int(), Status), new Map([[1, "x"]]), new Map(), "field[0][1]"],
+  ["a fallback in a Set", z.set(Status), new Set(["open", "x"]), new Set(["paid"]), "field"],
+  ["a conversion", z.string().trim(), " ann ", "bob", "field"],
+])("a field that is read with %s", (_, field, stored, changed, path) => {
+  const schema = z.object({ field, note: z.string() });
+  const before = { field: stored, note: "" };
+
+  it("keeps its stored value if it is left as it was read", () => {
+    const next = { ...schema.parse(before), note: "called" };
+    expect(restore(schema, before, next)).toEqual({ field: stored, note: "called" });
+  });
+
+  it("cannot be changed, unless it is converted on purpose", () => {
+    expect(restore(schema, before, { field: changed, note: "" })).toEqual({ refused: [path] });
+    expect(find(schema, before, ["field"])).toEqual([]);
+  });
+});
+
+it("an item can be appended behind one with a fallback", () => {
+  expect(restore(z.array(Status), ["refunded"], ["open", "paid"])).toEqual(["refunded", "paid"]);
+});
+
+it("a field that was stripped cannot be written unseen", () => {
+  expect(restore(z.object({}), { fee: 3 }, { fee: 1 })).toEqual({ refused: ["fee"] });
+});
+
+it("the path of a converted field stands for every index", () => {
+  const stored = { lines: [{ euros: 1 }, { euros: 2, isGift: true }] };
+  const schema = z.object({ lines: z.array(z.object({})) });
+  expect(find(schema, stored, ["lines[].euros"])).toEqual(["lines[1].isGift"]);
 });

@@ -119,6 +119,11 @@ export function isSameValue(one: unknown, other: unknown): boolean {
   return isEqual(one, other, codecDepthMax, byIdentity);
 }
 
+/** Like {@link isSameValue}, but the order of the entries of a map or a set does not matter. */
+export function hasSameContent(one: unknown, other: unknown): boolean {
+  return isEqual(one, other, codecDepthMax, { ...byIdentity, ignoresOrder: true });
+}
+
 /** Answers {@link isSameValue} and {@link isPlainData} in a single pass. */
 export function isSamePlainData(one: unknown, other: unknown): boolean {
   return isEqual(one, other, codecDepthMax, asPlainData);
@@ -130,6 +135,7 @@ export function looksTheSame(one: unknown, other: unknown): boolean {
 }
 
 interface Rules {
+  readonly ignoresOrder?: boolean;
   /** If true, an instance does not even equal itself. */
   readonly plainOnly: boolean;
   /** The pairs of instances that have been compared, or `undefined` if instances are compared by identity. */
@@ -158,7 +164,8 @@ function isEqual(one: unknown, other: unknown, depthLeft: number, rules: Rules):
   if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
   if (one instanceof Date) return Object.is(one.getTime(), (other as Date).getTime());
   if (one instanceof Map || one instanceof Set) {
-    return haveEqualItems([...one], [...(other as Iterable<unknown>)], below, rules);
+    const compare = rules.ignoresOrder ? haveEqualMembers : haveEqualItems;
+    return compare([...one], [...(other as Iterable<unknown>)], below, rules);
   }
   if (compared === undefined) return false;
   if (compared.get(one) === other) return true; // a cycle, such as a child that refers to its parent
@@ -197,6 +204,22 @@ function skipUndefined(fields: Fields, keys: readonly string[], start: number): 
   let index = start;
   while (index < keys.length && fields[keys[index] as string] === undefined) index++;
   return index;
+}
+
+/** Takes linear time if the order is the same, and quadratic time at worst. */
+function haveEqualMembers(
+  one: readonly unknown[],
+  other: readonly unknown[],
+  depthLeft: number,
+  rules: Rules,
+): boolean {
+  if (one.length !== other.length) return false;
+  const unmatched = other.toReversed();
+  return one.every((item) => {
+    const at = unmatched.findLastIndex((candidate) => isEqual(item, candidate, depthLeft, rules));
+    if (at >= 0) unmatched.splice(at, 1);
+    return at >= 0;
+  });
 }
 
 function haveEqualItems(

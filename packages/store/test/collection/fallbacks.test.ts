@@ -1,3 +1,4 @@
+import { jsonCodec, superjsonCodec } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineCell, defineList, defineMap, definePriorityQueue } from "../../src/index.ts";
@@ -14,6 +15,8 @@ const read: Old = { status: "open", note: "" };
 const noted: Old = { ...read, note: "called" };
 const kept = { ...stored, note: "called" };
 
+const refusal = { code: "REJECTED", data: { reason: "unknown-fields", fields: ["status"] } };
+
 const ways: Record<string, (node: Client, next: Old) => Promise<unknown>> = {
   update: async (node, next) => (await node.open(Orders)).update("7", () => next),
   compareAndSet: async (node, next) => (await node.open(Orders)).compareAndSet("7", read, next),
@@ -25,7 +28,7 @@ const ways: Record<string, (node: Client, next: Old) => Promise<unknown>> = {
 };
 
 test.each(Object.entries(ways))(
-  "%s keeps a field with a fallback, unless it changes it",
+  "%s keeps a field with a fallback, and cannot change it",
   (_, write) =>
     withClients(async (node) => {
       const current = await node.open(defineMap("orders", raw));
@@ -33,8 +36,8 @@ test.each(Object.entries(ways))(
       await write(node, noted);
       expect(await current.get("7")).toEqual(kept);
       await current.set("7", stored);
-      await write(node, { ...read, status: "paid" });
-      expect(await current.get("7")).toEqual({ ...stored, status: "paid" });
+      await expect(write(node, { ...read, status: "paid" })).rejects.toMatchObject(refusal);
+      expect(await current.get("7")).toEqual(stored);
     }),
 );
 
@@ -60,14 +63,65 @@ test("a generated fallback is not written back", () =>
     const Numbered = defineMap("orders", { schema });
     const current = await node.open(defineMap("orders", raw));
     await current.set("7", { id: "A-7", note: "" });
-    await (await node.open(Numbered)).update("7", (order) => ({ ...order, note: "first" }));
-    expect(await current.get("7")).toEqual({ id: "A-7", note: "first" });
-    await node.transaction(async (tx) => {
-      const order = await tx.open(Numbered).get("7");
-      for (const note of ["second", "third"])
-        await tx.open(Numbered).set("7", { id: order?.id ?? 0, note });
-    });
-    expect(await current.get("7")).toEqual({ id: "A-7", note: "third" });
+    const updating = (await node.open(Numbered)).update("7", (order) => ({ ...order, note: "x" }));
+    await expect(updating).rejects.toMatchObject({ data: { fields: ["id"] } });
+    expect(await current.get("7")).toEqual({ id: "A-7", note: "" });
+  }));
+
+test.each([superjsonCodec, jsonCodec])(
+  "a schema that normalizes can change what it has written with $id",
+  (codec) =>
+    withClients(async (node) => {
+      const schema = z.object({
+        name: z.string().trim().toLowerCase(),
+        at: z.array(z.coerce.date()),
+        id: z.int().default(7),
+      });
+      const users = await node.open(defineMap("users", { schema, codec }));
+      await users.set("a", { name: " Ann ", at: ["2026-01-01"] });
+      const read = await users.update("a", (user) => ({
+        ...user,
+        name: " Bob",
+        at: [5, ...user.at],
+      }));
+      expect(await users.compareAndSet("a", read, { name: "Cy", at: [6] })).toBe(true);
+      await users.set("a", { name: "Di ", at: [8] });
+      expect(await users.get("a")).toEqual({ name: "di", at: [new Date(8)], id: 7 });
+    }),
+);
+
+test("a migration names the fields that it converts, and the others stay protected", () =>
+  withClients(async (node) => {
+    const Former = Old.extend({ version: z.literal(1), euros: z.int() });
+    const schema = z.union([
+      Old.extend({ version: z.literal(2), cents: z.int() }),
+      Former.transform(({ euros, ...rest }) => ({
+        ...rest,
+        version: 2 as const,
+        cents: 100 * euros,
+      })),
+    ]);
+    const current = await node.open(defineMap("orders", raw));
+    await current.set("7", { ...stored, version: 1, euros: 9 });
+    const discount = async (convertedFields?: string[]) => {
+      const orders = await node.open(defineMap("orders", { schema, convertedFields }));
+      return orders.update("7", (order) => ({ ...order, cents: order.cents - 1 }));
+    };
+    await expect(discount()).rejects.toThrow(/version, euros.*convertedFields/);
+    await discount(["version", "euros"]);
+    expect(await current.get("7")).toEqual({ ...stored, version: 2, cents: 899 });
+    expect(() => defineMap("orders", { schema, convertedFields: "euros" as never })).toThrow(
+      TypeError,
+    );
+  }));
+
+test("compareAndSet ignores the order of a Set or a Map", () =>
+  withClients(async (node) => {
+    const cell = await node.open(defineCell("cell", raw));
+    const of = (...ids: number[]) => [new Set(ids), new Map(ids.map((id) => [id, { id }]))];
+    await cell.set(of(1, 2));
+    expect(await cell.compareAndSet(of(3, 1), "next")).toBe(false);
+    expect(await cell.compareAndSet(of(2, 1), "next")).toBe(true);
   }));
 
 test("cells, lists and priority queues keep such a field too", () =>

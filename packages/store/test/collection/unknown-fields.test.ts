@@ -80,13 +80,32 @@ describe("an old release keeps the fields that it does not know", () => {
       expect(await current.get("7")).toEqual(stored);
     }));
 
-  test("unless it deletes the entry first", () =>
+  type Orders = ReturnType<typeof OldOrders.createTransactionHandle>;
+  test.each<[string, (orders: Orders) => Promise<unknown>]>([
+    ["delete and set", (orders) => orders.delete("7").then(() => orders.set("7", paid))],
+    ["set and delete", (orders) => orders.set("8", paid).then(() => orders.deleteMany(["7"]))],
+    ["clear and add", (orders) => orders.clear().then(() => orders.setIfAbsent("8", paid))],
+  ])("or refuses a transaction that may move the value with %s", (_, move) =>
     withReleases(async ({ node, current }) => {
-      await node.transaction(async (tx) => {
-        const orders = tx.open(OldOrders);
-        await Promise.all([orders.get("7"), orders.delete("7"), orders.set("7", paid)]);
+      const moving = node.transaction(async (tx) => {
+        await tx.open(OldOrders).get("7");
+        await move(tx.open(OldOrders));
       });
-      expect(await current.get("7")).toEqual({ ...paid, currency: "EUR" });
+      await expect(moving).rejects.toMatchObject(refusal);
+      expect(await all(current)).toEqual([["7", stored]]);
+    }),
+  );
+
+  test("unless it only deletes the entry, or deletes another", () =>
+    withReleases(async ({ node, old, current }) => {
+      await old.set("8", read);
+      await node.transaction(async (tx) => {
+        await tx.open(OldOrders).update("7", () => paid);
+        await tx.open(OldOrders).delete("8");
+      });
+      expect(await all(current)).toEqual([["7", kept]]);
+      await node.transaction((tx) => tx.open(OldOrders).delete("7"));
+      expect(await current.size()).toBe(0);
     }));
 
   test('unless its definition says "drop"', () =>
@@ -188,35 +207,42 @@ describe("a plain set", () => {
       }
     }));
 
-  const renamed = (field: z.ZodType) => z.object({ a: field }).transform(({ a }) => ({ b: a }));
-  test.each<[string, z.ZodType, ...unknown[]]>([
-    ["coerces", renamed(z.coerce.boolean()), { a: true }, { a: false }],
-    ["catches", renamed(z.string().optional().catch("none")), { a: "none" }, {}],
-    ["only lists", z.record(z.string(), z.unknown()).transform(Object.keys), { a: 1, b: 1 }, {}],
-  ])("is not refused for a field that the schema %s", (_, former, first, second) =>
-    withClients(async (node) => {
-      const schema = z.union([
-        z.strictObject({ b: z.any().optional() }),
-        z.array(z.string()),
-        former,
-      ]);
-      const earlier = await node.open(defineMap("values", { schema: z.unknown() }));
-      const map = await node.open(defineMap("values", { schema }));
-      for (const write of [() => map.set("a", second), () => map.update("a", () => second)]) {
-        await earlier.set("a", first);
-        await map.get("a");
-        await write();
-        expect(await map.get("a")).toEqual(schema.parse(second));
-      }
-    }),
-  );
-
   test("that was refused does not delay the closing of its node", () =>
     withReleases(async ({ node, old, cluster }) => {
       await old.get("7");
       const refused = expect(old.set("7", paid)).rejects.toMatchObject(refusal);
       await cluster.within(200, node.data.client.close());
       await refused;
+    }));
+});
+
+describe("a value with unknown fields is not taken out", () => {
+  test("of a list, except by a transaction that puts nothing back", () =>
+    withClients(async (node) => {
+      const OldList = defineList("orders", { schema: Old });
+      const current = await node.open(defineList("orders", { schema: New }));
+      const old = await node.open(OldList);
+      await current.push(stored);
+      const rotating = node.transaction(async (tx) => {
+        await tx.open(OldList).push((await tx.open(OldList).shift()) ?? read);
+      });
+      await expect(rotating).rejects.toMatchObject(refusal);
+      for (const take of [() => old.shift(), () => old.pop(), () => old.remove(0)])
+        await expect(take()).rejects.toMatchObject(refusal);
+      await old.push(paid);
+      expect(await old.pop()).toEqual(paid);
+      expect(await all(current)).toEqual([stored]);
+      expect(await node.transaction((tx) => tx.open(OldList).shift())).toEqual(read);
+    }));
+
+  test("of a priority queue", () =>
+    withClients(async (node) => {
+      const current = await node.open(definePriorityQueue("orders", { schema: New }));
+      const old = await node.open(definePriorityQueue("orders", { schema: Old }));
+      await current.set(1, "a", stored);
+      await old.min();
+      await expect(old.popMin()).rejects.toMatchObject(refusal);
+      expect(await current.size()).toBe(1);
     }));
 });
 

@@ -236,6 +236,22 @@ test("a release that reads an event with a fallback saves no checkpoint for the 
     expect(warnings).toEqual([expect.stringContaining("cannot save its checkpoint")]);
   }));
 
+test("a field that the log converts on purpose does not prevent a checkpoint", () =>
+  withLog({}, async (log, cluster) => {
+    await log.append(-5);
+    const from = numbers({ schema: z.number().transform(Math.abs), convertedFields: [""] });
+    const { warnings, log: logger } = collectWarnings();
+    const options = { from, version: 1, initial: () => 0 };
+    const first = await viewer(cluster, { log: logger });
+    first.views.fold(defineView("last", { ...options, reduce: (_, value) => value }));
+    await cluster.sleep(25_000);
+    const view = (await viewer(cluster)).views.fold(
+      defineView("last", { ...options, reduce: () => 0 }),
+    );
+    await view.catchUp();
+    expect([view.get(), warnings]).toEqual([5, []]);
+  }));
+
 test("a view without a version stores nothing, so a changed reduce begins at the first event", () =>
   withLog({}, async (log, cluster, writer) => {
     const total = (reduce: (sum: number, value: number) => number) =>

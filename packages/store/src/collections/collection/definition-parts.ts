@@ -2,7 +2,7 @@ import { superjsonCodec } from "@mosaik/primitives";
 import { checkType } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { TransactionExecutor } from "../../client/definition.ts";
-import { UnknownFields } from "../../engine/encoding/unknown-fields.ts";
+import { readConvertedFields, UnknownFields } from "../../engine/encoding/unknown-fields.ts";
 import { Values } from "../../engine/encoding/values.ts";
 import type { ValueOptions } from "./options.ts";
 
@@ -11,21 +11,28 @@ import type { ValueOptions } from "./options.ts";
  * the values. Nodes do not share them, because the values remember whether their node has read unknown fields.
  * With a transaction, it gives the parts that the handles of that attempt share.
  *
- * @throws `TypeError` if `unknownFields` is invalid.
+ * @throws `TypeError` if `unknownFields` or `convertedFields` is invalid.
  */
 export function partsPerClient<Value, Parts extends { readonly values: Values<Value> }>(
   name: string,
-  { schema, codec = superjsonCodec, unknownFields = "keep" }: ValueOptions<Value, unknown>,
+  {
+    schema,
+    codec = superjsonCodec,
+    unknownFields = "keep",
+    convertedFields,
+  }: ValueOptions<Value, unknown>,
   create: (values: Values<Value>) => Parts,
 ): (client: KeyspaceClient, transaction?: TransactionExecutor) => Parts {
   const isPolicy = unknownFields === "keep" || unknownFields === "drop";
   checkType(`\`unknownFields\` of "${name}"`, '"keep" or "drop"', unknownFields, isPolicy);
+  const converted = readConvertedFields(name, convertedFields);
   const created = new WeakMap<KeyspaceClient, Parts>();
   const ofAttempts = new WeakMap<TransactionExecutor, Parts>();
   return (client, transaction) => {
     let parts = created.get(client);
     if (parts === undefined) {
-      const unknown = unknownFields === "keep" ? new UnknownFields(name, schema, codec) : undefined;
+      const unknown =
+        unknownFields === "keep" ? new UnknownFields(name, schema, codec, converted) : undefined;
       parts = create(new Values(name, schema, codec, "value", unknown));
       created.set(client, parts);
     }

@@ -32,15 +32,22 @@ export interface ValueOptions<Value, Input = Value> extends SpaceOptions {
   /**
    * What a write does to the fields of a stored value that this schema strips or reads as something else, as with
    * `catch()`. Default: `"keep"`, with which a write preserves them or fails with `REJECTED`. `"drop"` writes the value
-   * as this schema has read it, which suits caches, and a release that removes or converts a field on purpose.
+   * as this schema has read it, which suits caches, and a deliberate overwrite.
    */
   readonly unknownFields?: "keep" | "drop" | undefined;
+  /**
+   * The paths of the stored fields that this schema converts or removes on purpose, such as `"euros"`, `"address.zip"` or
+   * `"lines[].euros"`. Writes may replace them and all that they contain, while the other fields stay protected. The
+   * path of the whole value is `""`. Default: none.
+   */
+  readonly convertedFields?: readonly string[] | undefined;
 }
 
 export const valueOptions: OptionNames<ValueOptions<never>> = {
   schema: true,
   codec: true,
   unknownFields: true,
+  convertedFields: true,
   space: true,
 };
 

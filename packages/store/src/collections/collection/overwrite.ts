@@ -19,59 +19,78 @@ export interface Protection {
 }
 
 /**
- * Carries out a write that replaces stored values, such as `set`. A transaction restores the unknown fields of a key
- * that it has read. Any other write is blind until this node has read a value with unknown fields. From then on, it
- * looks at the stored value first, and is refused if that value has any.
+ * What a write does to stored values. It `"replaces"` them with values of the caller, as `set` does, or it `"takes"` one
+ * out and returns it, as `pop` does. Any `"other"` write adds, deletes or moves values, or has compared them already.
  */
-export function runOverwrite<Output>(
+export type WriteKind = "replaces" | "takes" | "other";
+
+/**
+ * Carries out a write without losing unknown fields. A transaction restores those of a key that it has read, and must not
+ * both remove a value that has any and write a value. A plain write is blind until this node has read a value with
+ * unknown fields. From then on, it looks first at a value that it replaces or takes, and is refused if that has any.
+ */
+export function runProtected<Output>(
   executor: Executor,
   write: Call<Output>,
+  kind: WriteKind,
   protection: Protection,
   options: WaitOptions,
 ): Promise<Output> {
-  const { unknownFields } = protection;
+  const { unknownFields, headerBytes = 0, keyOf } = protection;
   const { operation } = write;
   const isClient = executor instanceof KeyspaceClient;
-  if (unknownFields === undefined || (isClient && !unknownFields.wereRead)) {
+  if (unknownFields === undefined || (isClient && (kind === "other" || !unknownFields.wereRead))) {
     return executor.run(write, options);
   }
-  // Data nodes have no schema, but a transaction runs operations here, where each of their puts can be examined.
-  const run: WriteOperation<unknown, Output>["run"] = (table, ...rest) =>
-    operation.run(guardTable(table, unknownFields, protection), ...rest);
-  const guarded = { ...write, operation: { ...operation, run } };
-  if (!isClient) return executor.run(guarded, options);
-  // A real transaction would let later writes of this node overtake this write.
-  return executor.runAfterCheck(write, (signal) => rehearse(executor, guarded, signal), options);
-}
 
-function guardTable(
-  table: Table,
-  unknownFields: UnknownFields,
-  { headerBytes = 0, keyOf }: Protection,
-): Table {
-  const protect = (key: Key, entry: Uint8Array): Uint8Array => {
+  const protect = (table: Table, key: Key, entry: Uint8Array): Uint8Array => {
     const hasSeen = table instanceof DraftTable && table.hasSeen(key);
     // Reading the entry without a reason would make a blind write conflict with other writes.
     if (entry.length <= headerBytes || !(hasSeen || unknownFields.wereRead)) return entry;
     const stored = table.get(key)?.value.subarray(headerBytes);
     if (stored === undefined) return entry;
-    const next = entry.subarray(headerBytes);
     if (!hasSeen) {
-      unknownFields.checkKept(stored, next, keyOf?.(key));
+      unknownFields.checkOverwrite(stored, keyOf?.(key));
       return entry;
     }
-    const value = unknownFields.restore(stored, next, keyOf?.(key));
+    const value = unknownFields.restore(stored, entry.subarray(headerBytes), keyOf?.(key));
     return headerBytes === 0 ? value : concatBytes(entry.subarray(0, headerBytes), value);
   };
-  return {
-    get: (key) => table.get(key),
-    scan: (range) => table.scan(range),
-    count: () => table.count(),
-    bound: (name) => table.bound(name),
-    put: (key, entry, expiresAt) => table.put(key, protect(key, entry), expiresAt),
-    delete: (key) => table.delete(key),
-    clear: () => table.clear(),
+
+  // Data nodes have no schema, but a transaction runs operations here, where each of their changes can be examined.
+  const run: WriteOperation<unknown, Output>["run"] = (table, ...rest) => {
+    const removed = new Map<Uint8Array, Key>();
+    const guarded: Table = {
+      get: (key) => table.get(key),
+      scan: (range) => table.scan(range),
+      count: () => table.count(),
+      bound: (name) => table.bound(name),
+      put: (key, entry, expiresAt) => {
+        removed.delete(entry); // a list moves items to make room
+        table.put(key, kind === "replaces" ? protect(table, key, entry) : entry, expiresAt);
+      },
+      delete: (key) => {
+        const entry = table.get(key)?.value;
+        if (entry !== undefined && entry.length > headerBytes) removed.set(entry, key);
+        return table.delete(key);
+      },
+      clear: () => {
+        unknownFields.noteRemoval("all");
+        table.clear();
+      },
+    };
+    const output = operation.run(guarded, ...rest);
+    for (const [entry, key] of removed) {
+      const stored = entry.subarray(headerBytes);
+      if (isClient && kind === "takes") unknownFields.checkTaking(stored, keyOf?.(key));
+      else unknownFields.noteRemoval([stored]);
+    }
+    return output;
   };
+  const guarded = { ...write, operation: { ...operation, run } };
+  if (!isClient) return executor.run(guarded, options);
+  // A real transaction would let later writes of this node overtake this write.
+  return executor.runAfterCheck(write, (signal) => rehearse(executor, guarded, signal), options);
 }
 
 /** Runs a write in a transaction that is never committed. */

@@ -11,7 +11,7 @@ import {
 } from "../../engine/operation.ts";
 import { type Entry, type Key, keyAfter, type Range } from "../../engine/table.ts";
 import { getTtl } from "../map/operations.ts";
-import { type Protection, runOverwrite } from "./overwrite.ts";
+import { type Protection, runProtected } from "./overwrite.ts";
 
 /** One collection, reached through a client or through a transaction. The handles of all kinds are built on it. */
 export class RemoteTable {
@@ -30,7 +30,10 @@ export class RemoteTable {
     input: NoInfer<Input>,
     options: WaitOptions | undefined,
   ): Promise<Output> {
-    return this.#executor.run(call(this.collection, operation, input), { signal: options?.signal });
+    const request = call(this.collection, operation, input);
+    const wait = { signal: options?.signal };
+    if (operation.access === "read") return this.#executor.run(request, wait);
+    return runProtected(this.#executor, request, "other", this.#protection, wait);
   }
 
   /** Like `run`, for a write that may replace stored values, whose unknown fields it must not erase. */
@@ -40,7 +43,21 @@ export class RemoteTable {
     options: WaitOptions | undefined,
   ): Promise<Output> {
     const write = call(this.collection, operation, input);
-    return runOverwrite(this.#executor, write, this.#protection, { signal: options?.signal });
+    return runProtected(this.#executor, write, "replaces", this.#protection, {
+      signal: options?.signal,
+    });
+  }
+
+  /** Like `run`, for a write that removes a value and returns it, which must not lose its unknown fields. */
+  take<Input, Output>(
+    operation: WriteOperation<Input, Output>,
+    input: NoInfer<Input>,
+    options: WaitOptions | undefined,
+  ): Promise<Output> {
+    const write = call(this.collection, operation, input);
+    return runProtected(this.#executor, write, "takes", this.#protection, {
+      signal: options?.signal,
+    });
   }
 
   /** The milliseconds that an entry has left, `Infinity` if it never expires, or `undefined` if there is none. */

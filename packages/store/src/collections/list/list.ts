@@ -453,7 +453,7 @@ export class ListHandle<Value = unknown, Input = Value> {
   }
 
   async #remove(index: number, options: WaitOptions | undefined): Promise<Value | undefined> {
-    const bytes = await this.#table.run(removeListItem, index, options);
+    const bytes = await this.#table.take(removeListItem, index, options);
     return bytes && decodeRemoved(this.name, bytes, () => this.#values.decode(bytes));
   }
 

@@ -260,7 +260,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * a new `ttlMs`.
    *
    * To change a part of a value, use `update`. A stored value may have fields that another release
-   * has written, and that this schema strips or replaces with a fallback. A transaction that has
+   * has written, and that this schema strips or reads as something else. A transaction that has
    * read the key keeps them. Any other `set` replaces the value unseen, until this node has read a
    * value with such fields from this map. From then on, it reads the stored value first, and
    * refuses to erase them.
@@ -282,14 +282,14 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
   /**
    * Atomically replaces a value by what `change` makes of it, and resolves with the new value. The
    * entry keeps its TTL unless you pass `ttlMs`. A field that `change` leaves alone keeps its
-   * stored value, even if this schema strips it or reads it as a fallback.
+   * stored value, even if this schema strips it or reads it as something else.
    *
    * The call is a transaction, so `change` runs again if another write comes between, and should
    * have no side effects. The updates that one node makes to a key run in the order of the calls.
    *
    * @param change - gets the value as `get` returns it, and returns a value as `set` takes it.
-   * @throws `NOT_FOUND` if the key is missing and there is no `initial` value. `REJECTED` if unknown
-   * fields have no certain place in the new value, as in an array whose items were changed.
+   * @throws `NOT_FOUND` if the key is missing and there is no `initial` value. `REJECTED` if `change`
+   * alters a field that this schema does not read as it is stored, or the array items around it.
    * @throws `TypeError` in a transaction if another of its calls changes the key meanwhile.
    * @throws Whatever `change` throws, and the errors of `get`, `set` and `node.transaction`.
    * @example

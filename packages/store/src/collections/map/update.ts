@@ -37,10 +37,7 @@ const updateOptions: OptionNames<UpdateOptions<unknown>> = {
 /** Carries out `update` of a map or a cell, which is documented there. */
 export async function updateValue<Value>(
   executor: Executor,
-  {
-    collection,
-    values: shared,
-  }: { readonly collection: CollectionRef; readonly values: Values<Value> },
+  { collection, values }: { readonly collection: CollectionRef; readonly values: Values<Value> },
   slot: Slot,
   change: (value: Value) => unknown,
   options: UpdateOptions<Value> = {},
@@ -56,8 +53,6 @@ export async function updateValue<Value>(
   const place = { collection: collection.name, field: "value", key };
 
   const readAndWrite = async (transaction: Executor): Promise<Value> => {
-    // The handles of a transaction have the values of their attempt already.
-    const values = transaction === executor ? shared : shared.forAttempt();
     const stored = await transaction.run(call(collection, getValue, encoded), { signal });
     if (stored === undefined && initial === undefined) {
       const message = `${describePlace(place)} does not exist, so update() has written nothing; to create it, pass the option initial`;

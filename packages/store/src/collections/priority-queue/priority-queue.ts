@@ -605,7 +605,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     end: "min" | "max",
     options: WaitOptions | undefined,
   ): Promise<PriorityEntry<K, Value> | undefined> {
-    const popped = await this.#table.run(popRankedItem, end, options);
+    const popped = await this.#table.take(popRankedItem, end, options);
     return (
       popped &&
       decodeRemoved(this.name, decodeRankedItem(popped[1]).value, () => this.#decode(...popped))

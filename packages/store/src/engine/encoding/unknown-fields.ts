@@ -1,15 +1,11 @@
 import { type Codec, MosaikError, type Schema } from "@mosaik/primitives";
 import {
+  checkType,
   copyValue,
-  encodeHex,
-  equalBytes,
-  findFallbacks,
   findUnknownFields,
-  hasReplacedFields,
-  isSameValue,
-  restoreReplacedFields,
+  looksTheSame,
+  type Reading,
   restoreUnknownFields,
-  sha256,
   validate,
 } from "@mosaik/primitives/internal";
 import { describePlace } from "./errors.ts";
@@ -19,127 +15,173 @@ import { decodeValue, encodeValue } from "./value-format.ts";
 /** How many fields an error names. */
 const namedFieldsMax = 10;
 
-/** What a node has learnt from reading through one definition. */
-interface Experience {
-  /** Whether a value with unknown fields has been read. From then on, a write may be about to erase them. */
-  wereRead: boolean;
-  /** The memory of `findUnknownFields`. */
-  readonly known: Set<string>;
+/** What one attempt of a transaction has done through a definition. */
+interface AttemptRecord {
+  /** The first value with unknown fields that it has read. */
+  read?: Uint8Array;
+  /** The values that it has removed, except those that are known to have no unknown fields. */
+  readonly removed: Uint8Array[];
+  hasWritten: boolean;
+}
+
+/** Returns the option `convertedFields` of a definition. @throws `TypeError` if it is invalid. */
+export function readConvertedFields(
+  name: string,
+  paths: readonly string[] = [],
+): readonly string[] {
+  const isList = Array.isArray(paths) && paths.every((path) => typeof path === "string");
+  checkType(`\`convertedFields\` of "${name}"`, "an array of paths", paths, isList);
+  return paths;
 }
 
 /**
- * Protects the fields of stored values that another release knows, and that the schema of this release strips, or
- * replaces with a fallback. A value that this release cannot read at all is not protected, because replacing it is the
- * only way to repair it.
+ * Compares a stored value with the output of a schema, as that output would be stored. A `Date` that the codec writes as
+ * the very text from which it was read has replaced nothing.
+ */
+export function readingOf(
+  codec: Codec,
+  stored: unknown,
+  output: unknown,
+  converted: readonly string[],
+): Reading {
+  try {
+    const read = decodeValue(codec, encodeValue(codec, output));
+    if (read.ok) return { stored, read: read.value, converted };
+  } catch {
+    // A reader's schema may return what no codec can encode.
+  }
+  return { stored, read: output, converted };
+}
+
+/**
+ * Protects the fields of stored values that the schema of this release strips or reads as something else. A value that
+ * this release cannot read at all is not protected, because replacing it is the only way to repair it.
  */
 export class UnknownFields {
   readonly #collection: string;
   readonly #schema: Schema;
   readonly #codec: Codec;
-  #experience: Experience = { wereRead: false, known: new Set() };
-  /** Only in an attempt of a transaction: the outputs with replaced fields that it has got, by the hash of their bytes. */
-  #outputs: Map<string, unknown[]> | undefined;
+  readonly #converted: readonly string[];
+  /** Shared by a node and its transactions. */
+  #experience = { wereRead: false };
+  #attempt: AttemptRecord | undefined;
 
-  constructor(collection: string, schema: Schema, codec: Codec) {
+  constructor(collection: string, schema: Schema, codec: Codec, converted: readonly string[]) {
     this.#collection = collection;
     this.#schema = schema;
     this.#codec = codec;
+    this.#converted = converted;
   }
 
+  /** Whether a value with unknown fields has been read. From then on, a write may be about to erase them. */
   get wereRead(): boolean {
     return this.#experience.wereRead;
   }
 
-  /** The same protection for one attempt of a transaction. It remembers what the attempt has read. */
+  /** The same protection for one attempt of a transaction, which must not both remove such a value and write one. */
   forAttempt(): UnknownFields {
-    const own = new UnknownFields(this.#collection, this.#schema, this.#codec);
+    const own = new UnknownFields(this.#collection, this.#schema, this.#codec, this.#converted);
     own.#experience = this.#experience;
-    own.#outputs = new Map();
+    own.#attempt = { removed: [], hasWritten: false };
     return own;
   }
 
   /** Notes that the schema has made a different `output` of a stored value, which was decoded from `bytes`. */
   noteRead(bytes: Uint8Array, stored: unknown, output: unknown): void {
-    const experience = this.#experience;
-    const outputs = this.#outputs;
-    if (experience.wereRead && outputs === undefined) return;
-    const isReplaced = hasReplacedFields(stored, output) && !this.#encodesAs(output, bytes);
-    if (isReplaced && outputs !== undefined) {
-      const name = nameOf(bytes);
-      outputs.set(name, [...(outputs.get(name) ?? []), copyValue(output)]);
-    }
-    experience.wereRead ||=
-      findUnknownFields(this.#schema, stored, output, experience.known).length > 0 ||
-      (isReplaced && findFallbacks(this.#schema, stored).length > 0);
+    const attempt = this.#attempt;
+    if (attempt === undefined ? this.wereRead : attempt.read !== undefined) return;
+    const converted = this.#converted;
+    // Most outputs differ only by a default, which shows without the cost of encoding them.
+    if (pathsIn({ stored, read: output, converted }).length === 0) return;
+    if (pathsIn(readingOf(this.#codec, stored, output, converted)).length === 0) return;
+    this.#experience.wereRead = true;
+    if (attempt !== undefined) attempt.read = bytes;
+  }
+
+  /** Notes that a value is about to be written. @throws `REJECTED` if the attempt has removed unknown fields. */
+  noteWrite(): void {
+    if (this.#attempt === undefined) return;
+    this.#checkMove(this.#attempt.removed);
+    this.#attempt.hasWritten = true;
+  }
+
+  /** Notes that values are about to be removed. @throws `REJECTED` if they have unknown fields, and the attempt writes. */
+  noteRemoval(values: Uint8Array[] | "all"): void {
+    const attempt = this.#attempt;
+    if (attempt === undefined) return;
+    const removed = values !== "all" ? values : attempt.read ? [attempt.read] : [];
+    if (attempt.hasWritten) this.#checkMove(removed);
+    for (const bytes of removed) attempt.removed.push(bytes);
   }
 
   /**
-   * Returns `next` with what the schema has stripped from the value that it replaces, and with the stored values of the
-   * fields that the schema has replaced and the writer has not changed.
+   * Returns `next` with the stored values of the unknown fields of the value that it replaces.
    *
-   * @throws `REJECTED` if their place is ambiguous.
+   * @throws `REJECTED` if the writer has changed such a field, or if it cannot be put back.
    */
   restore(stored: Uint8Array, next: Uint8Array, key: CollectionKey | undefined): Uint8Array {
-    PLANTED: if (globalThis.plantedBug === "unknown-fields-erased") return next;
-    const [before, after] = [decodeValue(this.#codec, stored), decodeValue(this.#codec, next)];
-    if (!before.ok || !after.ok) return next;
-    const refusal = (fields: readonly string[]): MosaikError => {
-      const problem =
-        "Their place in the new value is ambiguous, because an array, a union, a fallback or a transform around them " +
-        "has changed it, so nothing was written. Leave this change to a release that knows the fields";
-      return this.#refusal(key, fields, problem);
-    };
-    const read = validate(this.#schema, copyValue(before.value));
-    if (!read.ok || isSameValue(before.value, read.value)) return next;
-
-    const seen = this.#outputs?.size ? this.#outputs.get(nameOf(stored)) : undefined;
-    const replaced = this.#encodesAs(read.value, stored)
-      ? after
-      : restoreReplacedFields(this.#schema, before.value, after.value, seen);
-    if (!replaced.ok) throw refusal(replaced.error);
-    let { value } = replaced;
-    PLANTED: if (globalThis.plantedBug === "fallback-written-back") value = after.value;
-    const restored = restoreUnknownFields(this.#schema, before.value, value);
-    if (!restored.ok) throw refusal(restored.error);
-    if (!restored.value && value === after.value) return next;
-    const bytes = encodeValue(this.#codec, value);
-    // The attempt may write the key again, from what it has read before this write.
-    if (seen !== undefined) this.#outputs?.set(nameOf(bytes), seen);
-    return bytes;
+    const reading = this.#read(stored);
+    const fields = pathsIn(reading);
+    if (reading === undefined || fields.length === 0) return next;
+    const intended = decodeValue(this.#codec, next);
+    if (!intended.ok) return next;
+    const restored = restoreUnknownFields(reading, intended.value);
+    if (restored.ok) {
+      const bytes = encodeValue(this.#codec, restored.value);
+      // The old fields may undo the change, as the version number of an earlier form does.
+      const again = this.#read(bytes);
+      if (again !== undefined && looksTheSame(again.read, intended.value)) return bytes;
+    }
+    PLANTED: if (globalThis.plantedBug === "fallback-written-back") return next;
+    const problem =
+      "The new value changes or moves them, or would be read differently with them, so nothing was written. Leave " +
+      "this change to a release that knows the fields";
+    throw this.#refusal(key, restored.ok ? fields : restored.error, problem);
   }
 
-  /** @throws `REJECTED` if a stored value has unknown fields that `next` lacks. */
-  checkKept(stored: Uint8Array, next: Uint8Array, key: CollectionKey | undefined): void {
-    const unknown = this.#find(stored);
-    if (unknown.length === 0) return;
-    // A field that an instance keeps in private looks unknown too, but this release writes it.
-    const kept = new Set(this.#find(next));
-    const fields = unknown.filter((field) => !kept.has(field));
-    if (fields.length === 0) return;
+  /** @throws `REJECTED` if a stored value has unknown fields, which a write that has not read it would erase. */
+  checkOverwrite(stored: Uint8Array, key: CollectionKey | undefined): void {
     const problem =
       "Replacing the value would erase them, so nothing was written. To keep them, change it with update(), or " +
       "read and write it in one transaction";
-    throw this.#refusal(key, fields, problem);
+    this.#refuseAny(stored, key, problem);
   }
 
-  /** True for an output that only looks different from what is stored, as an instance of a class does. */
-  #encodesAs(output: unknown, bytes: Uint8Array): boolean {
-    try {
-      return equalBytes(encodeValue(this.#codec, output), bytes);
-    } catch {
-      return false; // A reader's schema may return what no codec can encode.
+  /** @throws `REJECTED` if a stored value has unknown fields, which would be missing from its only remaining copy. */
+  checkTaking(stored: Uint8Array, key: CollectionKey | undefined): void {
+    const problem =
+      "The caller would get the value without them, so it was not removed. To consume it, remove it in a transaction";
+    this.#refuseAny(stored, key, problem);
+  }
+
+  /** Examines removed values, and takes those out of the array that have nothing to lose. */
+  #checkMove(removed: Uint8Array[]): void {
+    PLANTED: if (globalThis.plantedBug === "moved-without-unknown-fields") return;
+    // A node that has read no such value cannot be moving one.
+    if (!this.wereRead) return;
+    const problem =
+      "The transaction removes this value and writes another, which may be a copy without them, so the call was " +
+      "refused. Change the value in its place, or leave the move to a release that knows the fields";
+    for (let last = removed.at(-1); last !== undefined; last = removed.at(-1)) {
+      this.#refuseAny(last, undefined, problem);
+      removed.pop();
     }
   }
 
-  #find(bytes: Uint8Array): string[] {
-    const decoded = decodeValue(this.#codec, bytes);
-    if (!decoded.ok) return [];
-    const read = validate(this.#schema, copyValue(decoded.value));
-    if (!read.ok || isSameValue(decoded.value, read.value)) return [];
-    return [
-      ...findUnknownFields(this.#schema, decoded.value, read.value),
-      ...(this.#encodesAs(read.value, bytes) ? [] : findFallbacks(this.#schema, decoded.value)),
-    ];
+  #refuseAny(stored: Uint8Array, key: CollectionKey | undefined, problem: string): void {
+    const fields = pathsIn(this.#read(stored));
+    if (fields.length > 0) throw this.#refusal(key, fields, problem);
+  }
+
+  #read(bytes: Uint8Array): Reading | undefined {
+    const stored = decodeValue(this.#codec, bytes);
+    if (!stored.ok) return undefined;
+    const output = validate(this.#schema, copyValue(stored.value));
+    if (!output.ok) return undefined;
+    const converted = this.#converted;
+    return looksTheSame(stored.value, output.value)
+      ? { stored: stored.value, read: stored.value, converted }
+      : readingOf(this.#codec, stored.value, output.value, converted);
   }
 
   #refusal(key: CollectionKey | undefined, all: readonly string[], problem: string): MosaikError {
@@ -152,14 +194,15 @@ export class UnknownFields {
     const names = fields.map((field) => field || "the whole value").join(", ");
     const others = all.length > fields.length ? ` and ${all.length - fields.length} more` : "";
     const message =
-      `${describePlace(place)} has fields that this node's schema strips or replaces with a fallback, probably from ` +
-      `another release: ${names}${others}. ${problem}. If they may be lost, define the collection with unknownFields: "drop"`;
+      `${describePlace(place)} has fields that this node's schema strips or reads as something else, probably from ` +
+      `another release: ${names}${others}. ${problem}. If the schema converts them on purpose, list them in the option ` +
+      'convertedFields. If they may be lost, use a definition with unknownFields: "drop"';
     return new MosaikError("REJECTED", message, {
       data: { ...place, reason: "unknown-fields", fields },
     });
   }
 }
 
-function nameOf(bytes: Uint8Array): string {
-  return encodeHex(sha256(bytes));
+function pathsIn(reading: Reading | undefined): string[] {
+  return reading === undefined ? [] : findUnknownFields(reading).map(({ path }) => path);
 }

@@ -1,6 +1,7 @@
 import { type Codec, type Schema, superjsonCodec } from "@mosaik/primitives";
 import {
   copyValue,
+  hasSameContent,
   isPlainData,
   isSameValue,
   prepareValue,
@@ -17,7 +18,7 @@ export interface Expected {
   /** The bytes that this release would store for the value, if they can be derived from it. */
   readonly bytes: Uint8Array | undefined;
   /**
-   * Whether this node reads stored bytes as the expected value. They may differ from `bytes` in the order of fields,
+   * Whether this node reads stored bytes as the expected value. They may differ from `bytes` in the order of fields or entries,
    * or because another release wrote them without a newer field.
    */
   matches(stored: Uint8Array): boolean;
@@ -58,7 +59,7 @@ export class Values<Value> {
     this.#field = field;
   }
 
-  /** A copy for one attempt of a transaction, whose writes then know what the attempt has read. */
+  /** A copy for one attempt of a transaction, whose writes then know what the attempt has removed. */
   forAttempt(): Values<Value> {
     const unknownFields = this.unknownFields?.forAttempt();
     if (unknownFields === undefined) return this;
@@ -78,6 +79,7 @@ export class Values<Value> {
 
   /** Like `encode`, but returns `undefined` if the schema's output is `undefined`. */
   encodeOptional(input: unknown, key?: CollectionKey): Uint8Array | undefined {
+    this.unknownFields?.noteWrite();
     try {
       const value = prepareValue(this.#schema, this.#codec, input);
       return value === undefined ? undefined : encodeValue(this.#codec, value);
@@ -122,7 +124,7 @@ export class Values<Value> {
     }
     const matches = (stored: Uint8Array): boolean => {
       try {
-        return isSameValue(this.decode(stored), copy);
+        return hasSameContent(this.decode(stored), copy);
       } catch {
         // This node cannot read the stored value, so the caller must be expecting a different
         // value.

@@ -24,6 +24,11 @@ export interface EventLogOptions<Value, Input = Value> extends SpaceOptions, Eve
   readonly schema: SchemaOption<Value, Input>;
   /** The codec of the events. All nodes must use the same codec. Default: superjson. */
   readonly codec?: Codec | undefined;
+  /**
+   * The paths of the stored fields that this schema converts on purpose, such as `"version"` or `"lines[].price"`. If it
+   * reads any other field as something else, views save no checkpoint. Default: none.
+   */
+  readonly convertedFields?: readonly string[] | undefined;
 }
 
 /** An event log inside a transaction, as returned by `tx.open`. */
@@ -61,6 +66,7 @@ export const logFormats: WeakMap<object, EventFormat<unknown>> = new WeakMap();
 const logOptions: OptionNames<EventLogOptions<never>> = {
   schema: true,
   codec: true,
+  convertedFields: true,
   retain: true,
   duplicateWindowMs: true,
   space: true,
@@ -99,7 +105,7 @@ export function defineEventLog<Value, Input = Value>(
   checkSchemas(owner, options, ["schema"]);
   const bounds = boundsIn(owner, "event-log", options);
   // Only the type of the schema's input is forgotten.
-  const format = new EventFormat(name, schema as Schema<Value>, codec);
+  const format = new EventFormat(name, schema as Schema<Value>, codec, options.convertedFields);
   const log = {
     name,
     kind: "event-log",

@@ -10,12 +10,13 @@ import {
   checkInteger,
   checkOptions,
   checkType,
-  findFallbacks,
-  hasReplacedFields,
+  findUnknownFields,
+  isSameValue,
   messagingSpan,
   type OptionNames,
 } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../engine/encoding/key-format.ts";
+import { readConvertedFields, readingOf } from "../../engine/encoding/unknown-fields.ts";
 import { decodeValue } from "../../engine/encoding/value-format.ts";
 import { Values } from "../../engine/encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
@@ -47,24 +48,30 @@ export class EventFormat<Value> {
   /** An event that is appended in a transaction is only sent with the commit. */
   readonly transactionSpan: SpanDescription;
   readonly #log: string;
-  readonly #schema: Schema<Value>;
+  readonly #converted: readonly string[];
   readonly #codec: Codec;
 
-  constructor(log: string, schema: Schema<Value>, codec: Codec | undefined) {
+  constructor(
+    log: string,
+    schema: Schema<Value>,
+    codec: Codec | undefined,
+    convertedFields?: readonly string[],
+  ) {
     const names = { destination: log, operation: "append" };
     this.values = new Values(log, schema, codec, "event");
     this.appendSpan = { ...messagingSpan("send", names), cycle: `log ${log}` };
     this.transactionSpan = { ...messagingSpan("create", names), cycle: `log ${log}` };
     this.#log = log;
-    this.#schema = schema;
+    this.#converted = readConvertedFields(log, convertedFields);
     this.#codec = codec ?? superjsonCodec;
   }
 
-  /** The paths of the fields of a stored event in which `output`, its decoded form, has a fallback of the schema. */
+  /** The paths of the fields of a stored event in which `output`, its decoded form, has something else, which may be a fallback. */
   fallbacksIn(bytes: Uint8Array, output: Value): string[] {
     const stored = decodeValue(this.#codec, bytes);
-    if (!stored.ok || !hasReplacedFields(stored.value, output)) return [];
-    return findFallbacks(this.#schema, stored.value);
+    if (!stored.ok || isSameValue(stored.value, output)) return [];
+    const fields = findUnknownFields(readingOf(this.#codec, stored.value, output, this.#converted));
+    return fields.filter((field) => field.isReplaced).map((field) => field.path);
   }
 
   /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */

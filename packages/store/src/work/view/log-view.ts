@@ -203,8 +203,9 @@ export class LogView<Value> extends View<Value> {
 
   #noteFallback(offset: number, fields: readonly string[]): void {
     const message =
-      `the schema reads the event with the offset ${offset} only with a fallback, which must not be stored in place ` +
-      "of its data; deploy a schema that can read the event";
+      `the schema reads ${fields[0] || "the value"} of the event with the offset ${offset} as something else, which must not be stored ` +
+      "in place of its data; deploy a schema that can read the event, or list a field that it converts on purpose in " +
+      "the option convertedFields of the log";
     this.#fallback ??= new MosaikError("UNREADABLE_VALUE", message, { data: { offset, fields } });
   }
 

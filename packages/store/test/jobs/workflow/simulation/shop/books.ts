@@ -1,5 +1,4 @@
 import type { JobStatus, JobStep } from "../../../../../src/work/jobs/index.ts";
-import type { Invoice } from "./invoices.ts";
 
 /** What the shop asks of the bank, the insurer and the carrier. */
 export type Effect = "charge" | "refund" | "insure" | "uninsure" | "ship" | "recall";
@@ -26,13 +25,14 @@ export class Books {
   readonly signals: SentSignal[] = [];
   /** Whether an operator has tried to cancel the job. */
   isCancelled = false;
-  /** The job, its timeline, the items that are reserved for it and its invoice, as they are in the end. */
+  /** The job, its timeline, the items that are reserved for it and its invoice with a copy, as they are in the end. */
   end:
     | {
         job: JobStatus<Receipt>;
         timeline: readonly JobStep[];
         reserved: number;
-        invoice: Invoice | undefined;
+        invoice: { isPaid: boolean } | undefined;
+        copy: unknown;
       }
     | undefined;
 

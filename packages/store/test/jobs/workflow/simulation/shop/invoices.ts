@@ -2,39 +2,87 @@
 import { isMosaikError } from "@mosaik/primitives";
 import type { Process } from "@mosaik/simulator";
 import { z } from "zod";
-import { defineMap } from "../../../../../src/index.ts";
+import { defineList, defineMap } from "../../../../../src/index.ts";
 import type { Step } from "../../../../../src/work/jobs/index.ts";
 import type { Order, Release } from "./plan.ts";
 
 const OldInvoice = z.object({
   isPaid: z.boolean(),
   method: z.enum(["card", "wallet"]).catch("card"),
+  weight: z.number().catch(0),
+  tags: z
+    .array(z.enum(["urgent"]))
+    .optional()
+    .catch(undefined),
+  locale: z.string().transform((locale) => locale.slice(0, 2)),
   address: z.object({ city: z.string() }),
   lines: z.array(z.object({ cents: z.int() })),
 });
 type OldInvoice = z.infer<typeof OldInvoice>;
 
-/** The new release has added a field at each level, and a method of payment that the old release reads as a card. */
+/** The new release has added a field at each level, and values that the old release reads as something else. */
 const Invoice = z.object({
   isPaid: z.boolean(),
   method: z.enum(["card", "wallet", "voucher"]),
+  weight: z.union([z.number(), z.string()]),
+  tags: z.array(z.string()),
+  locale: z.string(),
   currency: z.string().default("EUR"),
   address: z.object({ city: z.string(), country: z.string().optional() }),
   lines: z.array(z.object({ cents: z.int(), isGift: z.boolean().default(false) })),
 });
-export type Invoice = z.infer<typeof Invoice>;
+type Invoice = z.infer<typeof Invoice>;
 
 const OldInvoices = defineMap("shop-invoices", { schema: OldInvoice });
 export const Invoices = defineMap("shop-invoices", { schema: Invoice });
+
+/** The invoices as they are stored, which the model can read even if a release has damaged them. */
+export const StoredInvoices = defineMap("shop-invoices", {
+  schema: z.looseObject({ isPaid: z.boolean() }),
+});
+
+/** A list with a copy of the invoice of one order. */
+export const copiesOf = (order: number, schema: z.ZodType = Invoice) =>
+  defineList(`shop-copies-${order}`, { schema });
 
 /** What the website writes for each order. */
 export const newInvoice: Invoice = {
   isPaid: false,
   method: "voucher",
+  weight: "12 kg",
+  tags: ["fragile"],
+  locale: "en-US",
   currency: "USD",
   address: { city: "Boston", country: "US" },
   lines: [{ cents: 900, isGift: true }],
 };
+
+/** Tries a change by which the old release would lose what it does not know. The model finds it if it succeeds. */
+async function tryToLoseFields(node: Process["node"], order: number): Promise<void> {
+  const key = String(order);
+  const invoices = OldInvoices.createHandle(node.data.client);
+  const Copies = copiesOf(order, OldInvoice);
+  const changes = [
+    () => invoices.update(key, (old) => ({ ...old, weight: old.weight + 1 })),
+    () => invoices.update(key, (old) => ({ ...old, tags: [...(old.tags ?? []), "urgent"] })),
+    () => invoices.update(key, (old) => ({ ...old, locale: old.locale.toUpperCase() })),
+    () =>
+      node.transaction(async (tx) => {
+        const invoice = await tx.open(OldInvoices).get(key);
+        await tx.open(OldInvoices).delete(key);
+        if (invoice !== undefined) await tx.open(OldInvoices).set(key, invoice);
+      }),
+    () => node.transaction(async (tx) => tx.open(Copies).push(await tx.open(Copies).shift())),
+    async () => {
+      const copies = Copies.createHandle(node.data.client);
+      await copies.at(0); // A plain removal is blind until its node has read unknown fields.
+      await copies.push(await copies.shift());
+    },
+  ];
+  await changes[order % changes.length]?.().catch((error: unknown) => {
+    if (!isMosaikError(error, "REJECTED")) throw error;
+  });
+}
 
 /** Marks the invoice of an order as paid, in one of the ways in which people change a value. */
 export async function markPaid(
@@ -47,6 +95,7 @@ export async function markPaid(
   const definition = (release === "old" ? OldInvoices : Invoices) as typeof OldInvoices;
   const key = String(number);
   const pay = (invoice: OldInvoice): OldInvoice => ({ ...invoice, isPaid: true });
+  if (release === "old") await tryToLoseFields(node, number);
   const way = (["update", "transaction", "compareAndSet", "set"] as const)[number % 4];
   if (way === "transaction") {
     return step.transaction(async (tx) => {

@@ -65,10 +65,11 @@ function* checkEffects(books: Books, { job, reserved }: End): Generator<string> 
 }
 
 /** Whichever release has marked an invoice as paid, it has changed nothing else. */
-function* checkInvoice({ job, invoice }: End): Generator<string> {
+function* checkInvoice({ job, invoice, copy }: End): Generator<string> {
   const isPaid = job.state === "completed" || invoice?.isPaid;
   if (!isSameValue(invoice, { ...newInvoice, isPaid }))
     yield `is ${job.state} with the invoice ${JSON.stringify(invoice)}`;
+  if (!isSameValue(copy, newInvoice)) yield `has the copy ${JSON.stringify(copy)} of its invoice`;
 }
 
 /** An accepted signal is received once or reported, and a parcel has all notes from before the checkout, in order. */

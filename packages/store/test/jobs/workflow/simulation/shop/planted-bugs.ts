@@ -14,13 +14,13 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 2,
   },
   {
-    name: "unknown-fields-erased",
-    bug: "an old release writes back only the fields that it knows",
+    name: "moved-without-unknown-fields",
+    bug: "an old release removes a value and writes back only the fields that it knows",
     seed: 2,
   },
   {
     name: "fallback-written-back",
-    bug: "an old release writes back its fallback for a value that it does not know",
+    bug: "an old release overwrites a value that it does not know with a change of its fallback",
     seed: 2,
   },
 ];

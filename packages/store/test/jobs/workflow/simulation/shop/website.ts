@@ -1,9 +1,10 @@
 import type { Dice, Simulation } from "@mosaik/simulator";
 import type { Node } from "mosaik";
+import { z } from "zod";
 import type { SignalDefinition } from "../../../../../src/work/jobs/index.ts";
 import { insist, wasAccepted } from "../../../simulation/expectations.ts";
 import type { Books, SentSignal } from "./books.ts";
-import { Invoices, newInvoice } from "./invoices.ts";
+import { copiesOf, Invoices, newInvoice, StoredInvoices } from "./invoices.ts";
 import { busyMs, type Order, type Plan } from "./plan.ts";
 import { Checkout, definitionsOf, Note, type Numbered, Reserved, Withdrawal } from "./shop.ts";
 
@@ -61,8 +62,12 @@ export class Website {
 
     await sim.sleep(dice.between(0, busyMs - 2_000));
     const value = format(order.number);
-    const invoices = Invoices.createHandle(this.#node.data.client);
-    await insist(sim, () => invoices.setIfAbsent(String(order.number), newInvoice));
+    await insist(sim, () =>
+      this.#node.transaction(async (tx) => {
+        if (await tx.open(Invoices).setIfAbsent(String(order.number), newInvoice))
+          await tx.open(copiesOf(order.number)).push(newInvoice);
+      }),
+    );
     await insist(sim, () => orders.add(value, { id }));
     const cancelling = cancel();
     for (let left = order.notes; left > 0; left--) await send(Note, Number);
@@ -85,8 +90,9 @@ export class Website {
       const job = await orders.get(idOf(order));
       const timeline = await orders.steps(idOf(order));
       const reserved = (await (await node.open(Reserved)).get(idOf(order))) ?? 0;
-      const invoice = await (await node.open(Invoices)).get(String(order.number));
-      return job && { job, timeline, reserved, invoice };
+      const invoice = await (await node.open(StoredInvoices)).get(String(order.number));
+      const copy = await (await node.open(copiesOf(order.number, z.unknown()))).at(0);
+      return job && { job, timeline, reserved, invoice, copy };
     });
   }
 }
