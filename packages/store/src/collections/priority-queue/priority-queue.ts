@@ -438,6 +438,8 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * is empty. Only one caller gets each entry. **The entry is lost if that caller crashes or gets
    * `UNKNOWN_OUTCOME`.**
    *
+   * @throws `REJECTED` outside a transaction if the value has unknown fields, once this node has
+   * read any through this definition. Nothing is removed then.
    * @throws `UNREADABLE_VALUE` if the removed entry does not match the schemas. The error's
    * `data.bytes` holds its value.
    * @example
@@ -455,6 +457,8 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * is empty. Only one caller gets each entry. **The entry is lost if that caller crashes or gets
    * `UNKNOWN_OUTCOME`.**
    *
+   * @throws `REJECTED` outside a transaction if the value has unknown fields, once this node has
+   * read any through this definition. Nothing is removed then.
    * @throws `UNREADABLE_VALUE` if the removed entry does not match the schemas. The error's
    * `data.bytes` holds its value.
    * @example
