@@ -151,11 +151,14 @@ export class Handles {
     const run = { what, life: this.#life, callback, lasts: key === "elect" };
     return new Proxy(callback, {
       apply: (_, self, args: unknown[]) => {
-        const given = args.map((arg) =>
-          isHandle(arg) || (key === "transaction" && isInstance(arg))
-            ? this.#proxy(arg, key === "transaction" ? "tx" : "run")
-            : arg,
-        );
+        const given = args.map((arg, at) => {
+          // A step is the last argument of its function and of its compensation.
+          const isStep = (key === "step" || key === "compensate") && at === args.length - 1;
+          if (isStep && isInstance(arg)) return this.#proxy(arg, "step");
+          if (key === "transaction" && (isHandle(arg) || isInstance(arg)))
+            return this.#proxy(arg, "tx");
+          return isHandle(arg) ? this.#proxy(arg, "run") : arg;
+        });
         const result = this.#driver.run(run, () => callback.apply(self, given));
         if (tagOf(result) !== "AsyncGenerator") return result;
         // The handler of a streaming function does its work whenever it is asked for the next item.
