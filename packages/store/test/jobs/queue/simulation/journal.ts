@@ -1,5 +1,10 @@
 import type { Period } from "@mosaik/simulator";
-import type { JobStatus, RemovedJob, WorkerEvent } from "../../../../src/work/jobs/index.ts";
+import type {
+  JobState,
+  JobStatus,
+  RemovedJob,
+  WorkerEvent,
+} from "../../../../src/work/jobs/index.ts";
 import type { Behaviour, JobChange } from "./plan.ts";
 
 /** The value of a job. Ids are used again and again, but each call of `add` has its own serial number. */
@@ -23,12 +28,17 @@ export const sharedPriority = -1;
 const serialOf = ({ id, priority }: JobStatus): number =>
   priority === sharedPriority ? Number(id.slice("job ".length)) : 999 - (priority % 1_000);
 
+/** Whether a job in this state is done with. */
+export const isEnded = (state: JobState | undefined): boolean =>
+  state === "completed" || state === "failed" || state === "cancelled";
+
 /** A call of `add`. All times of the journal are those of the simulation. */
 export interface Addition extends Task {
   /** An id that the queue chooses is known only once the add is acknowledged. */
   id: string | undefined;
   readonly hasChosenId: boolean;
-  readonly key: string | undefined;
+  /** A replacement without a key gets that of the job which it meets, once the watch has shown that job. */
+  key: string | undefined;
   readonly unique: string | undefined;
   readonly attempts: number;
   readonly deadlineMs: number | undefined;
@@ -127,6 +137,8 @@ export class Journal {
     if (before !== undefined && before.priority !== after?.priority) {
       const replaced = after && { replacedBy: serialOf(after) };
       const serial = serialOf(before);
+      const added = this.additions[replaced?.replacedBy ?? -1];
+      if (added !== undefined && !isEnded(before.state)) added.key ??= before.key;
       this.steps.push({ id, serial, version, seenMs, before, after: undefined, ...replaced });
       before = undefined;
     }

@@ -1,10 +1,10 @@
 // What a queue promises, stated over the journal of a seed. Nothing here looks inside the queue.
 import { overlaps } from "@mosaik/simulator";
-import type { JobState } from "../../../../src/work/jobs/index.ts";
 import { checkAdding, isSuperseded } from "./adding-model.ts";
 import { checkEvents } from "./event-model.ts";
 import {
   isDeadlineFailure,
+  isEnded,
   isFailureOrLoss,
   isPostponement,
   type Journal,
@@ -45,10 +45,6 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
       : checkKeys(journal, plan.keys, (serial) => mayBeDeclined(plan, serial))),
   ];
 }
-
-/** Whether a job in this state is done with. */
-export const isEnded = (state: JobState | undefined): boolean =>
-  state === "completed" || state === "failed" || state === "cancelled";
 
 const nameOf = ({ serial, attempt }: RunFacts): string => `attempt ${attempt} of job ${serial}`;
 const endOf = (run: RunFacts): number =>

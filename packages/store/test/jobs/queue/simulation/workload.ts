@@ -13,6 +13,7 @@ import {
 import {
   type Addition,
   isDeadlineFailure,
+  isEnded,
   isFailureOrLoss,
   isPostponement,
   Journal,
@@ -22,7 +23,7 @@ import {
   type Task,
 } from "./journal.ts";
 import { checkLog } from "./log-model.ts";
-import { checkJournal, isEnded } from "./model.ts";
+import { checkJournal } from "./model.ts";
 import { type JobChange, type Plan, planOf, settings } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { defineJobs, Ledger, type Stage, WorkerProcess } from "./worker-process.ts";
@@ -241,9 +242,8 @@ class Story implements WorkloadRun {
     if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
     // Jobs without an id share a write with those that are added in the same turn.
     const id = given.id ?? (dice.chance(0.4) ? undefined : `job ${serial}`);
-    const [drawn] = keys === undefined ? [] : dice.sample(keys, 1);
-    // A replacement without a key keeps that of the job which it meets, and the journal could not name it in advance.
-    const key = drawn ?? (given.replace ? keys?.[0] : undefined);
+    const inheritsKey = given.replace === true && keys !== undefined && dice.chance(0.5);
+    const [key] = keys === undefined || inheritsKey ? [] : dice.sample(keys, 1);
     const { replace = false, unique, maxDelayMs, delayMs = dice.chance(0.2) ? 1_500 : 0 } = given;
     const ownAttempts = dice.chance(0.3) ? dice.between(1, 2) : undefined;
     const deadlineMs = plan.hasDeadlines && dice.chance(0.6) ? dice.between(20, 2_500) : undefined;
