@@ -621,23 +621,117 @@ it("a parent is not replayed for each child that ends", { tags: "slow" }, () =>
   }),
 );
 
-it("a job that completes without the step of a function that it has not awaited says how that step has failed", () =>
-  withQueue({}, async (_, cluster) => {
-    const { log, lines } = recordingLogger();
-    const queue = await (await cluster.client({ log })).open(numbers());
-    queue.work((_, run) => {
-      const send = async (ms: number) => {
-        await run.step(`after ${ms}`, () => cluster.sleep(ms).then(refuse));
+describe("a step that the handler has left behind", () => {
+  it.each([false, true])(
+    "fails the job, and a retry runs it again (replayEveryStep: %s)",
+    (replayEveryStep) =>
+      withQueue({}, async (queue, cluster) => {
+        let isDown = true;
+        const send = (ms: number) => cluster.sleep(ms).then(() => isDown && refuse());
+        queue.work(
+          (_, run) => {
+            const helper = async (ms: number) => await run.step(`after ${ms}`, () => send(ms));
+            // The test runner would report the rejections that nobody handles.
+            for (const ms of [0, 1_000]) helper(ms).catch(() => {});
+          },
+          { replayEveryStep },
+        );
+        const job = await queue.add(1);
+        await expect(queue.waitFor(job)).rejects.toThrow(/"after 0" has failed.*without waiting/);
+        isDown = false;
+        await queue.retry(job.id);
+        await queue.waitFor(job.id);
+        expect(await timeline(queue, job.id)).toEqual([
+          "after 0 completed",
+          "after 1000 completed",
+        ]);
+      }),
+  );
+
+  it("fails the job although a replay gets its failure before the handler returns", () =>
+    withQueue({ retry: { backoffMs: 60_000 } }, async (queue, cluster) => {
+      const handler = async (_: number, run: JobRun) => {
+        run.step("mail", () => cluster.sleep(500).then(refuse)).catch(() => {});
+        run.step("audit", failOnce).catch(() => {});
+        await cluster.sleep(100);
       };
-      // The test runner would report the rejections that nobody handles.
-      for (const ms of [0, 1_000]) send(ms).catch(() => {});
+      const old = queue.work(handler);
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      await old.close();
+      queue.work(handler);
+      await expect(queue.waitFor(job)).rejects.toThrow('"mail" has failed');
+    }));
+
+  it("may catch the failure of a step inside it, but no step can follow it", () =>
+    withQueue({}, async (_, cluster) => {
+      const { log, lines } = recordingLogger();
+      const queue = await (await cluster.client({ log })).open(numbers());
+      queue.work((_, run) => {
+        run
+          .step("outer", () => run.step("inner", refuse).catch(() => {}))
+          .then(() => run.step("next", () => {}))
+          .catch(() => {});
+      });
+      await queue.waitFor(await queue.add(1));
+      expect(lines.at(-1)).toMatchObject([
+        expect.stringContaining("not started"),
+        { name: "next" },
+      ]);
+    }));
+});
+
+describe("a step that ignores its timeout", () => {
+  it.each([
+    ["is retried", 2, ["+1", "-1", "+1", "-1", "+2", "-2"]],
+    ["is caught", 1, ["+1", "-1", "+2", "-2"]],
+  ])("keeps the key until it returns, if it %s", (_, attempts, expected) =>
+    withQueue({}, async (queue, cluster) => {
+      const seen: string[] = [];
+      const write = async (n: number) => {
+        await cluster.sleep(seen.push(`+${n}`) === 1 ? 4_000 : 10);
+        seen.push(`-${n}`);
+      };
+      const options = { timeoutMs: 100, retry: { attempts } };
+      queue.work((n, run) => run.step("write", () => write(n), options).catch(() => {}), {
+        concurrency: 2,
+      });
+      await queue.add(1, { key: "ann" });
+      await cluster.within(5_000, queue.waitFor(await queue.add(2, { key: "ann" })));
+      expect(seen).toEqual(expected);
+    }),
+  );
+
+  it("loses the key after a lease period, and is reported", () =>
+    withQueue({ retry: { attempts: 1 } }, async (_, cluster) => {
+      const { log, lines } = recordingLogger();
+      const queue = await (await cluster.client({ log })).open(numbers({ retry: { attempts: 1 } }));
+      queue.work((n, run) => run.step("write", () => (n === 1 ? hang() : n), { timeoutMs: 100 }), {
+        leaseMs: 5_000,
+      });
+      await queue.add(1, { key: "ann" });
+      const next = await queue.add(2, { key: "ann" });
+      await cluster.sleep(4_900);
+      expect(await queue.get(next.id)).toMatchObject({ state: "waiting" });
+      await cluster.within(1_000, queue.waitFor(next));
+      expect(lines.at(-1)).toMatchObject([
+        expect.stringContaining("has not returned"),
+        { step: "write" },
+      ]);
+    }));
+});
+
+it("a wait that has lost against a timer lists the signal that it takes before the next step", () =>
+  withQueue({}, async (queue, cluster) => {
+    queue.work(async (_, run) => {
+      await Promise.race([run.waitForSignal(Approval), cluster.sleep(10)]);
+      await queue.signal(run.id, Approval, "ann");
+      await cluster.sleep(500);
     });
-    await queue.waitFor(await queue.add(1, { id: "ann" }));
-    expect(lines.filter(([message]) => message.includes("has completed"))).toEqual([
-      [
-        expect.stringContaining("have failed for good"),
-        { queue: "jobs", id: "ann", names: ["after 0", "after 1000"] },
-      ],
+    const job = await queue.add(1);
+    await queue.waitFor(job);
+    expect(await queue.steps(job.id)).toMatchObject([
+      { name: "approval", state: "completed", result: "ann" },
     ]);
   }));
 

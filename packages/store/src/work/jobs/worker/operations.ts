@@ -37,7 +37,7 @@ export const reportRuns: WriteOperation<
     readonly reports: readonly Report[];
     readonly steps: readonly StepReport[];
     readonly logs?: readonly LogReport[] | undefined;
-    /** The tokens of all its aborted runs whose handlers have not returned. */
+    /** The tokens of all its runs whose aborted handlers or timed-out steps have not returned. */
     readonly stopping?: readonly number[] | undefined;
     /** Whether it has aborted all its runs, and will start no more under this number. */
     readonly hasLeft?: boolean | undefined;

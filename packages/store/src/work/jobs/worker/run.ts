@@ -97,6 +97,8 @@ export interface JobRunListener<Value> {
   emit(event: WorkerEvent): void;
   /** The run has ended, although its handler has not returned. */
   outlived(token: number, id: string): void;
+  /** A step has timed out, and `returned` resolves when its function has ended. The run goes on meanwhile. */
+  stepTimedOut(token: number, id: string, step: string, returned: Promise<void>): void;
   /** The handler has returned, thrown or been suspended, which may be long after the run has ended. */
   returned(token: number, tookMs: number): void;
 }
@@ -305,6 +307,8 @@ export class Run<Value> {
       stepLogNumber: this.#assignment.stepLog,
       settings: this.#settings,
       replaysEveryStep,
+      timedOut: (step, returned) =>
+        this.#listener.stepTimedOut(this.#token, this.#id, step, returned),
     });
     const children = new Children({ ...shared, stepLog, steps });
     const waits = new Waits(queue, stepLog, steps, children);
@@ -502,25 +506,9 @@ export class Run<Value> {
       const message = "the handler has succeeded, but its result cannot be stored";
       return this.#fail(new Error(message, { cause }), true);
     }
-    if (this.#workflow !== undefined) this.#warnOfLeftovers(this.#workflow);
     this.#end();
     // The worker emits the event, once it knows whether the outcome was stored.
     this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
-  }
-
-  #warnOfLeftovers({ steps }: Workflow): void {
-    const { client, queue } = this.#init;
-    for (const [how, what] of [
-      ["retried", "were waiting for another attempt"],
-      ["final", "have failed for good"],
-    ] as const) {
-      const names = steps.leftBehind(how);
-      if (names.length === 0) continue;
-      client.context.log.warn(
-        `a job has completed without its steps that ${what}, because they lost a race or their function was not awaited, as in forEach(async …)`,
-        { queue: queue.name, id: this.#id, names },
-      );
-    }
   }
 
   #timedOut(timeoutMs: number): void {

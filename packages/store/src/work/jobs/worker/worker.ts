@@ -95,6 +95,13 @@ interface Stops {
   readonly hasLeft: boolean;
 }
 
+/** The function of a step that has timed out less than a lease period ago, and has not returned. */
+interface OverdueStep {
+  readonly worker: number;
+  readonly token: number;
+  readonly timer: Timer | undefined;
+}
+
 /** A report about a step that the data nodes have not confirmed. */
 interface PendingStep {
   readonly worker: number;
@@ -107,7 +114,8 @@ interface PendingStep {
  *
  * 1. A handler starts only while the lease is held under which its job was assigned, and only soon after that.
  * 2. A handler keeps its slot until it returns. If it has outlived its run, it is stuck, and the worker asks for one job
- *    less. Each request names these handlers, so that they keep their keys.
+ *    less. Each request names these handlers, so that they keep their keys. It also names the runs whose steps
+ *    have timed out without returning. Those functions take no slot, or a step that hangs would block its own retry.
  * 3. One request is under way at a time. Reports that arise meanwhile share the next one, and are sent until they are
  *    confirmed; the queue counts each of them once.
  * 4. A parked handler has no slot. When its job wakes, it gets the next free slot before any new job does. If none
@@ -130,6 +138,7 @@ export class Worker<Value> implements JobWorker {
    */
   readonly #stuck = new Map<number, { readonly worker: number; readonly timer: Timer }>();
   readonly #longStuck = new Set<number>();
+  readonly #overdueSteps = new Set<OverdueStep>();
   /** The numbers under which the queue may hold keys for handlers that are gone, or has yet to hear of stuck handlers. */
   readonly #unreportedStops = new Set<number>();
   /** Whether the closing worker has aborted its last runs. */
@@ -297,6 +306,7 @@ export class Worker<Value> implements JobWorker {
     this.#pause?.cancel();
     void this.#init.threads?.close();
     for (const { timer } of this.#stuck.values()) timer.cancel();
+    for (const { timer } of this.#overdueSteps) timer?.cancel();
     this.#dropReports();
     this.#reportLastStops();
     for (const stream of [...this.#streams]) stream.end();
@@ -583,6 +593,11 @@ export class Worker<Value> implements JobWorker {
   #stopsOf(worker: number): Stops {
     const stopping: number[] = [];
     for (const [token, stuck] of this.#stuck) if (stuck.worker === worker) stopping.push(token);
+    for (const step of this.#overdueSteps) {
+      // A request has no room for more, so the keys of any further steps are not held.
+      if (step.worker === worker && stopping.length < queueLimits.concurrency)
+        stopping.push(step.token);
+    }
     return { stopping, hasLeft: this.#hasGivenUp || this.#registration?.number !== worker };
   }
 
@@ -714,6 +729,8 @@ export class Worker<Value> implements JobWorker {
       },
       emit: (event) => this.#emit(event),
       outlived: (token, id) => this.#watchStuck(worker, token, id),
+      stepTimedOut: (token, id, step, returned) =>
+        this.#watchStep(worker, token, { id, step }, returned),
       returned: (token, tookMs) => {
         this.#averageRunMs += latestRunWeight * (tookMs - this.#averageRunMs);
         this.#handlers.delete(token);
@@ -747,6 +764,36 @@ export class Worker<Value> implements JobWorker {
     this.#longStuck.delete(token);
     this.#unreportedStops.add(stuck.worker);
     if (this.#state === "closed") this.#reportLastStops();
+  }
+
+  /** Names a run as stopping until the function of its step returns, so that it keeps its key when it ends or sleeps. */
+  #watchStep(
+    worker: number,
+    token: number,
+    facts: { readonly id: string; readonly step: string },
+    returned: Promise<void>,
+  ): void {
+    PLANTED: if (globalThis.plantedBug === "step-timeout-frees-key") return;
+    const { client, queue, leaseMs } = this.#init;
+    const forget = (): void => {
+      if (!this.#overdueSteps.delete(overdue)) return;
+      timer?.cancel();
+      this.#unreportedStops.add(worker);
+      if (this.#state === "closed") this.#reportLastStops();
+      else this.#changed();
+    };
+    const giveUp = (): void => {
+      const message =
+        "a step has not returned one lease period after its timeout. It can no longer commit with its run, but its " +
+        "next attempt or other jobs of its key may now overlap with it; pass step.signal to what it waits for";
+      client.context.log.warn(message, { queue: queue.name, ...facts, leaseMs });
+      forget();
+    };
+    const timer =
+      this.#state === "closed" ? undefined : client.context.clock.after(leaseMs, giveUp);
+    const overdue = { worker, token, timer };
+    this.#overdueSteps.add(overdue);
+    void returned.then(forget);
   }
 
   #giveBack(token: number): void {

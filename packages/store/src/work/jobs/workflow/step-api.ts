@@ -51,6 +51,7 @@ export interface StepOptions<Value = unknown> {
   /**
    * How long each attempt may take, in milliseconds. After that, `step.signal` aborts with `TIMEOUT`,
    * and the attempt has failed. It applies to the compensation too. Default: no limit.
+   * A function that ignores the signal keeps the job's `key` until it returns, for up to the worker's `leaseMs`.
    *
    * A step with a compensation that has timed out may have had its effect. Unless a later attempt
    * returns or throws a {@link PermanentError}, its job fails, whatever the handler catches.
@@ -181,7 +182,8 @@ export interface JobSteps {
    * the function. The function runs **at least once**, because its worker may crash before the
    * result is stored. If the function throws, only this step is retried. The handler stays
    * where it is during the backoff, and another job uses its slot. Steps may run in parallel, and the
-   * job does not end while one of them is running.
+   * job does not end while one of them is running. A step that is still open when the handler returns,
+   * such as the loser of a race, gets all its attempts, and fails the job if it fails.
    *
    * @returns A copy of the result, as superjson decodes it. A result that cannot be encoded or
    * exceeds 256 KiB makes the job a dead letter.

@@ -31,4 +31,14 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a signal that is repeated with its id is sent again",
     seed: 1,
   },
+  {
+    name: "step-timeout-frees-key",
+    bug: "the next job of a key starts beside a step that has timed out",
+    seed: 1,
+  },
+  {
+    name: "left-step-forgotten",
+    bug: "a job completes although a step that it has left behind has failed",
+    seed: 1,
+  },
 ];

@@ -40,6 +40,7 @@ import {
 import { plantedBugs } from "./planted-bugs.ts";
 import { checkRetries, undoingOf } from "./retry-model.ts";
 import { Accounts, Bookings, Rounds, workOnRounds } from "./rounds.ts";
+import { StragglerJobs, Stragglers } from "./stragglers.ts";
 
 /** How long the workflows of a seed may take after its last fault, in milliseconds. */
 const endingMsMax = 120_000;
@@ -68,6 +69,7 @@ class Story implements WorkloadRun {
   readonly #dice: Dice;
   readonly #journal = new Journal();
   readonly #rounds: Rounds;
+  readonly #stragglers: StragglerJobs;
   /** The machine that adds, signals and watches the jobs. */
   readonly #application: Machine;
   /** The machines that have a worker for each queue. */
@@ -84,8 +86,9 @@ class Story implements WorkloadRun {
     this.#plan = plan;
     this.#dice = dice;
     sim.sets.push({ collections: [...queueNames, Ledger.name, Squatters.name] });
-    sim.sets.push({ collections: [Accounts.name, Bookings.name] });
+    sim.sets.push({ collections: [Accounts.name, Bookings.name, Stragglers.name] });
     this.#rounds = new Rounds(sim, dice);
+    this.#stragglers = new StragglerJobs(sim, dice, this.#journal);
     this.#application = sim.addMachine({ name: "workflow application", isSpared: true });
     this.#machines = Array.from({ length: plan.workers }, (_, slot) =>
       sim.addMachine({
@@ -119,6 +122,7 @@ class Story implements WorkloadRun {
     const queues = await this.#openQueues();
     const [orders] = queues;
     this.#track(this.#rounds.act(this.#node));
+    this.#track(this.#stragglers.act(this.#node, () => this.#isOver));
     for (const workflow of plan.workflows) await this.#squat(workflow);
     for (const { serial, parent, key } of plan.workflows) {
       if (parent !== undefined) continue;
@@ -163,7 +167,7 @@ class Story implements WorkloadRun {
     sim.count("stepTransactions", commits.length);
     sim.count("signals", signals.length);
     const check = this.#plan.kind === "retries" ? checkRetries : checkJournal;
-    return [...check(journal, this.#plan), ...this.#rounds.check()];
+    return [...check(journal, this.#plan), ...this.#rounds.check(), ...this.#stragglers.check()];
   }
 
   get #node() {
@@ -404,7 +408,7 @@ class Story implements WorkloadRun {
         return new Handler(host, workflow, run).handle();
       }, options);
     });
-    workers.push(workOnRounds(process, leaseMs));
+    workers.push(workOnRounds(process, leaseMs), this.#stragglers.work(process, leaseMs));
     return {
       close: async () => {
         await untilAwake(process);

@@ -97,7 +97,7 @@ export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number 
  * Applies the reports of a worker, and frees their slots. Returns the tokens of the `completed` and `suspended` reports
  * that came from runs which no longer had their jobs.
  *
- * @param stopping - the tokens of the aborted runs whose handlers have not returned.
+ * @param stopping - the tokens of the runs whose aborted handlers or timed-out steps have not returned.
  */
 export function applyReports(
   queue: QueueWrite,

@@ -1,5 +1,6 @@
 /**
- * A run that is aborted loses its job at once, but its handler may go on writing. So it keeps a hold on its key.
+ * A run that is aborted loses its job at once, but its handler may go on writing. So it keeps a hold on its key. So
+ * does a run that ends or sleeps while the function of a step goes on after its timeout.
  *
  * 1. A hold ends when the worker says that the handler has returned.
  * 2. Otherwise it expires one lease period after the worker has confirmed the abort, or has lost its lease. Until then
