@@ -32,17 +32,17 @@ test("a commit takes no time, but only the reads of its own node wait for it", a
 });
 
 test("time passes while a step or its compensation awaits its transaction", async () => {
-  await using cluster = await createTestCluster({ dataNodes: 1, latencyMs: [1, 2] });
+  // If the kit took the transaction for real work, it would wait for longer than a test may run.
+  const patienceMs = hour;
+  await using cluster = await createTestCluster({ dataNodes: 1, latencyMs: [1, 2], patienceMs });
   const jobs = await (await cluster.addNode()).open(Jobs);
-  // If each transaction waited for a real second, the test would run out of time.
   const count = (step: Step) => step.transaction((tx) => tx.open(Counts).increment("steps"));
   jobs.work(async (_, run) => {
-    for (let at = 0; at < 40; at++)
-      await run.step(`${at}`, count, { compensate: (_, step) => count(step) });
+    await run.step("count", count, { compensate: (_, step) => count(step) });
     throw new PermanentError("refused");
   });
   await expect(jobs.waitFor(await jobs.add("a"))).rejects.toThrow("refused");
-  expect(await (await (await cluster.addNode()).open(Counts)).get("steps")).toBe(80);
+  expect(await (await (await cluster.addNode()).open(Counts)).get("steps")).toBe(2);
 });
 
 test("nodes call each other and receive items without any help", { tags: "slow" }, async () => {
