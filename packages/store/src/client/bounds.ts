@@ -14,6 +14,7 @@ import {
 import { configureBounds, getBounds, raiseBounds } from "../engine/bound-operations.ts";
 import {
   type BoundName,
+  type Bounds,
   boundOf,
   boundRulesOf,
   entriesOf,
@@ -142,8 +143,7 @@ export async function followDefinition(
   found: StoredBounds,
   options: WaitOptions | undefined,
 ): Promise<void> {
-  const { name, kind, bounds: stated } = collection;
-  if (stated === undefined) return;
+  const { name, kind, bounds: stated = {} } = collection;
   const { log } = client.context;
   let stored = found;
   let raised = raisedBounds(kind, stored, stated);
@@ -160,7 +160,7 @@ export async function followDefinition(
       refusal = `this node may not raise it (${error.message})`;
     }
   }
-  for (const [setting, value] of entriesOf(stated)) {
+  for (const [setting, value] of entriesOf({ ...omittedBounds(kind, stored), ...stated })) {
     const storedValue = boundOf(kind, stored.bounds, setting);
     if (value === storedValue) continue;
     const [has, wanted] = [formatBound(setting, storedValue), formatBound(setting, value)];
@@ -172,13 +172,29 @@ export async function followDefinition(
     const reason = (setting in raised && refusal) || reasonToStay(stored, setting, value);
     // A shell would take a name with a space or a `#` apart.
     const argument = /^[\w.:/-]+$/.test(name) ? name : `'${name}'`;
+    const difference =
+      setting in stated
+        ? `has ${setting} ${wanted}, but the stored value ${has} stays in force, because ${reason}`
+        : `omits ${setting}, but the stored value ${has} stays in force and deletes data`;
     const message =
-      `the definition of "${name}" has ${setting} ${wanted}, but the stored value ${has} stays in force, because ` +
-      `${reason}. To follow the definition, call ${configureCall(setting, wanted)} on the handle, or run ` +
+      `the definition of "${name}" ${difference}. To follow the definition, call ${configureCall(setting, wanted)} on the handle, or run ` +
       `\`mosaik collections configure ${argument} ${setting}=${wanted}\``;
     if (remember(client, message)) log.warn(message, facts);
   }
-  remember(client, identityOf(collection));
+  if (collection.bounds !== undefined) remember(client, identityOf(collection));
+}
+
+/** The defaults of the bounds by which another definition has made a collection delete more than it would by default. */
+function omittedBounds(kind: string, { bounds, configured }: StoredBounds): Bounds {
+  const evicts = bounds["limit.whenFull"] === whenFullValues.evict;
+  const deletes = (name: BoundName): boolean =>
+    name.startsWith("limit.") ? evicts && name !== "limit.whenFull" : name !== "duplicateWindowMs";
+  return Object.fromEntries(
+    boundRulesOf(kind)
+      .filter(([name]) => deletes(name) && !configured.includes(name))
+      .filter(([name, { byDefault }]) => boundOf(kind, bounds, name) < byDefault)
+      .map(([name, { byDefault }]) => [name, byDefault]),
+  );
 }
 
 /** The value of a bound, as `mosaik collections configure` takes it. */

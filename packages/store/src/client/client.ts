@@ -92,6 +92,8 @@ export class KeyspaceClient implements Executor {
   /** Limits the writes that wait for those checks, which no space has counted yet. */
   readonly #waitingBytes = new ByteBudget();
   readonly #unfinished = new UnfinishedWrites();
+  /** The calls of {@link holdWrites} that are under way. */
+  readonly #holds = new Set<{ readonly name: string }>();
   #lastPosition = 0;
   #closing: Promise<void> | undefined;
 
@@ -286,6 +288,22 @@ export class KeyspaceClient implements Executor {
   }
 
   /**
+   * Runs `read`, and keeps later writes of this client to a collection from overtaking it. The writes behind those wait
+   * too, so it must make only unordered reads.
+   */
+  async holdWrites<Result>({ name }: CollectionRef, read: () => Promise<Result>): Promise<Result> {
+    this.#gatherer.flush();
+    const hold = { name };
+    this.#holds.add(hold);
+    try {
+      return await read();
+    } finally {
+      this.#holds.delete(hold);
+      for (const client of this.#clients.values()) client.resume();
+    }
+  }
+
+  /**
    * Makes a linearizable read, or a read at the `point` of an earlier read. It first waits for the earlier writes of
    * this client to the keys that it reads.
    *
@@ -409,7 +427,8 @@ export class KeyspaceClient implements Executor {
     signal?.throwIfAborted();
     const bytes = encodeCheckedWrite(calls);
     const outcome = new Promise<Uint8Array>((answered, failed) => {
-      const { series, isHeld, position = ++this.#lastPosition } = order ?? {};
+      const { series, position = ++this.#lastPosition } = order ?? {};
+      const isHeld = this.#holds.size === 0 ? order?.isHeld : this.#heldBy(calls, order?.isHeld);
       this.#submit({ calls, bytes, signal, series, isHeld, position, answered, failed });
     });
     const writes = order?.isUnordered ? [] : this.#unfinished.begin(calls);
@@ -422,6 +441,14 @@ export class KeyspaceClient implements Executor {
     } finally {
       this.#unfinished.end(writes);
     }
+  }
+
+  /** Only the holds that exist now count, or a stream of new ones could keep a write waiting for ever. */
+  #heldBy(calls: readonly Call[], isHeld: RoutedWrite["isHeld"]): () => boolean {
+    const holds = [...this.#holds].filter(({ name }) =>
+      calls.some(({ collection }) => collection.name === name),
+    );
+    return () => isHeld?.() || holds.some((hold) => this.#holds.has(hold));
   }
 
   #submit(write: RoutedWrite): void {

@@ -50,12 +50,42 @@ describe("a later definition", () => {
         defineEventLog("clicks", { schema, retain: { forMs: 1_000 } }),
       );
       await node.open(defineEventLog("clicks", { schema: z.unknown() }));
-      expect(warnings).toEqual([]);
+      expect(warnings.splice(0)).toEqual([expect.stringContaining("omits retain.forMs")]);
       await node.open(defineEventLog("clicks", { schema, retain: { forMs: none } }));
       expect(warnings).toEqual([expect.stringContaining("cannot remove a bound")]);
       await clicks.append(1);
       await cluster.sleep(3_000);
       expect(await clicks.status()).toMatchObject({ firstOffset: 1, bytes: 0 });
+    }));
+
+  it("is told once of each omitted bound that deletes data, unless it was configured", () =>
+    withNode(async ({ node, warnings }) => {
+      await node.open(defineEventLog("log", { schema, retain: { bytes: 9 } }));
+      await node.open(defineQueue("jobs", { schema, retainFailed: { jobs: 9 } }));
+      await node.open(defineMap("cache", { schema, limit: { entries: 9, whenFull: "evict" } }));
+      await node.open(defineSet("seen", { schema, limit: { bytes: 9, whenFull: "evict" } }));
+      await node.open(definePriorityQueue("top", { schema, capacity: 9 }));
+      await node.open(defineList("refusing", { schema, limit: { entries: 9 } }));
+      const chosen = await node.open(defineEventLog("chosen", { schema }));
+      await chosen.configure({ retain: { bytes: 9 } });
+      for (let round = 0; round < 2; round++) {
+        await node.open(defineEventLog("log", { schema }));
+        await node.open(defineQueue("jobs", { schema }));
+        await node.open(defineMap("cache", { schema }));
+        await node.open(defineSet("seen", { schema }));
+        await node.open(definePriorityQueue("top", { schema }));
+        await node.open(defineList("refusing", { schema }));
+        await node.open(defineEventLog("chosen", { schema }));
+      }
+      expect(warnings).toEqual([
+        'the definition of "log" omits retain.bytes, but the stored value 9 stays in force and deletes data. To ' +
+          "follow the definition, call configure({ retain: { bytes: Infinity } }) on the handle, or run " +
+          "`mosaik collections configure log retain.bytes=Infinity`",
+        expect.stringContaining("jobs retainFailed.jobs=100000"),
+        expect.stringContaining("cache limit.entries=Infinity"),
+        expect.stringContaining("seen limit.bytes=Infinity"),
+        expect.stringContaining("top capacity=Infinity"),
+      ]);
     }));
 
   it("raises one bound and leaves another, and logs both", () =>

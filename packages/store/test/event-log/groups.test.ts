@@ -369,6 +369,24 @@ describe("managing a group", () => {
       ]);
     }));
 
+  it("keeps the pending events of a move back, if a retention is configured afterwards", () =>
+    withLog({}, async (log, cluster) => {
+      const worker = log.work("g", (value) => {
+        if (value > 0) throw new Error("the bank is down");
+      });
+      await append(log, [0, 1, 2]);
+      await cluster.sleep(500);
+      await worker.close();
+      await log.group("g").move("first");
+      await log.configure({ retain: { forMs: 1 } });
+      await cluster.sleep(5_000);
+      expect((await log.status()).firstOffset).toBe(3);
+      const [seen, gaps]: [number[], EventGap[]] = [[], []];
+      log.work("g", (value) => seen.push(value), { onGap: (gap) => gaps.push(gap) });
+      await untilDone(log, cluster);
+      expect([seen, gaps]).toEqual([[1, 2], [{ from: 0, to: 1 }]]);
+    }));
+
   it("says what skipping forward and deleting discard", () =>
     withLog({}, async (log, cluster) => {
       const worker = log.work("g", (value) => {

@@ -107,6 +107,25 @@ describe("reading", () => {
       await expect(valuesOf(log, { offset: 9 })).rejects.toMatchObject({ code: "NOT_FOUND" });
     }));
 
+  it("begins a reader of the latest events between what was confirmed and what its node appends next", () =>
+    inCluster(async (cluster) => {
+      const servers = await cluster.dataNodes();
+      const leader = leaderOf(servers);
+      const lagging = servers.find((server) => server !== leader) ?? leader;
+      const [ahead, behind] = [await leader.open(numbers()), await lagging.open(numbers())];
+      const others = servers.filter((server) => server !== lagging).map(({ peer }) => peer);
+      const partition = cluster.memory.partitionOneWay(others, [lagging.peer]);
+      await ahead.append(0);
+      const reader = behind.read({ start: "latest" });
+      const appending = behind.append(1);
+      await cluster.sleep(50);
+      partition[Symbol.dispose]();
+      await appending;
+      await ahead.append(2);
+      expect((await reader.next()).value).toMatchObject({ value: 1 });
+      await reader.return?.();
+    }));
+
   it("yields an event that is appended right after a reader of the latest events was made", () =>
     withLog({}, async (log) => {
       await log.append(0);

@@ -108,6 +108,26 @@ test("keys share nothing if reduce returns a part of the initial value, or keeps
     expect([empty.values, byDefault.values]).toEqual([[], []]);
   }));
 
+test("keys share nothing if reduce assigns a constant in place", () =>
+  withLog({}, async (log, cluster) => {
+    const defaultTags = [0];
+    const Tags = defineView("tags", {
+      from,
+      key,
+      initial: () => ({ inner: { tags: [] as number[] } }),
+      reduce: (entry, value) => {
+        if (value < 0) entry.inner.tags = defaultTags;
+        else entry.inner.tags.push(value);
+        return entry;
+      },
+    });
+    const view = (await viewer(cluster)).views.fold(Tags);
+    await append(log, [5, -1, 1, -2, 2]);
+    await view.catchUp();
+    const tags = [view.get("odd")?.inner.tags, view.get("even")?.inner.tags, defaultTags];
+    expect(tags).toEqual([[0, 1], [0, 2], [0]]);
+  }));
+
 test("an iteration neither sees later events nor changes what they do", () =>
   withLog({}, async (log, cluster) => {
     const Counts = defineView("counts", {

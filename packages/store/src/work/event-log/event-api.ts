@@ -72,7 +72,8 @@ export interface LoggedEvent<Value> extends EventInfo, EventPosition {
  * Where a reader or a consumer group begins.
  *
  * - `"first"`: the oldest event that the log still has.
- * - `"latest"`: the next event that is appended.
+ * - `"latest"`: the next event that is appended. A reader gets no event that was confirmed before
+ *   it began, and every event that its node appends afterwards. Those appends wait until it has begun.
  * - `{ offset }`: the event with this offset.
  * - `{ sinceMs }`: the first event at or after this time, in milliseconds since 1970. A time in the
  *   future is the same as `"latest"`. If the retention has removed such events, all removed events

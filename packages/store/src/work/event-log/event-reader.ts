@@ -12,9 +12,7 @@ import { type EventPage, readEvents } from "./operations/log-operations.ts";
 
 /** What a subscription has told a reader about the head of its log. */
 interface News {
-  /** The version after which the subscription has begun. */
-  readonly since?: number;
-  /** How often the head may have changed since. */
+  /** How often the head may have changed. */
   readonly changes: number;
   readonly failure?: MosaikError;
 }
@@ -55,7 +53,6 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     this.#log = log;
     this.#format = format;
     this.#onFallback = onFallback;
-    // The subscription reaches the data node before any later write of this node, which a read would not.
     const subscription = follow ? this.#subscribe() : undefined;
     const aborting = onAbort(signal, () => this.#ended.abort());
     onAbort(this.#ended.signal, () => {
@@ -83,23 +80,25 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
 
   #subscribe(): Disposable {
     const news = this.#news;
-    const changed = (version: number): void =>
-      news.set({ since: news.value.since ?? version, changes: news.value.changes + 1 });
+    const changed = (): void => news.set({ changes: news.value.changes + 1 });
     return this.#client.subscribe(
       this.#log,
       { prefix: logKeys.head },
       {
-        changes: ([first], version) => changed(first === undefined ? version : first.version - 1),
+        changes: changed,
         resync: changed,
         failed: (failure) => news.set({ ...news.value, failure }),
       },
     );
   }
 
-  /** It does not wait for the loop, because the place can no longer be found once the retention has passed it. */
+  /**
+   * Finds the end of the log at once, without waiting for the loop. The start of the subscription would not do, because
+   * the data node that serves it may lag.
+   */
   async #findLatest(): Promise<Start> {
-    const { since: version = 0 } = await this.#untilNews(0);
-    const { output, point } = await this.#read({ kind: "version", version }, true);
+    const read = () => this.#read({ kind: "latest" }, true);
+    const { output, point } = await this.#client.holdWrites(this.#log, read);
     return { kind: "resume", offset: output.offset, version: point.version };
   }
 
@@ -169,11 +168,10 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   }
 
   /** Waits until the head has changed more often than this. */
-  async #untilNews(changes: number): Promise<News> {
+  async #untilNews(changes: number): Promise<void> {
     const hasNews = (news: News): boolean => news.changes > changes || news.failure !== undefined;
     await condition(this.#news, hasNews, { signal: this.#ended.signal });
-    const news = this.#news.value;
-    if (news.failure !== undefined) throw news.failure;
-    return news;
+    const { failure } = this.#news.value;
+    if (failure !== undefined) throw failure;
   }
 }

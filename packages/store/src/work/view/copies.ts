@@ -17,6 +17,9 @@ import {
 } from "@mosaik/primitives/internal";
 import { decodeValue, encodeValue } from "../../engine/encoding/value-format.ts";
 
+/** How many fields and items a value may have, at all depths, to be searched after each event. */
+const searchedPartsMax = 256;
+
 /** A value that shares nothing with its original. */
 export interface Copy<Value> {
   readonly value: Value;
@@ -56,6 +59,36 @@ export function copyOf<Value>(
 /** Copies the data in an event, in which a schema may have put one default for all events. Instances stay shared. */
 export function copyEvent(event: unknown): unknown {
   return isObject(event) ? new DataCopier().copy(event) : event;
+}
+
+/**
+ * Takes a result of `reduce` away from the application, which may have put a constant anywhere in it. Only a search of
+ * the whole value can tell, so this returns `undefined` for a value that is too large to search after each event.
+ *
+ * @param owned - the objects that only the view has. Those of a copy are added.
+ */
+export function takeOver<Value>(value: Value & object, owned: WeakSet<object>): Value | undefined {
+  const found = new Set<object>([value]);
+  let partsLeft = searchedPartsMax;
+  let isOwned = true;
+  // The loop also visits what it adds.
+  for (const object of found) {
+    isOwned &&= owned.has(object);
+    let parts: unknown[];
+    if (Array.isArray(object)) parts = object;
+    else if (isPlainObject(object)) parts = Object.values(object);
+    else parts = partsOf(object).map(([, part]) => part);
+    partsLeft -= parts.length;
+    if (partsLeft < 0) return undefined;
+    for (const part of parts) if (isObject(part)) found.add(part);
+  }
+  PLANTED: if (globalThis.plantedBug === "view-keeps-constant") return value;
+  if (isOwned) return value;
+  const copier = new DataCopier();
+  const copy = copier.copy(value) as Value; // a copy has the same type
+  if (copier.found === "other") return undefined;
+  for (const object of copier.copies.values()) owned.add(object);
+  return copy;
 }
 
 /** The objects that all results of `initial` share, which are constants of the application. */

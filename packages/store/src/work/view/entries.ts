@@ -2,7 +2,7 @@ import type { Codec } from "@mosaik/primitives";
 import { checkType, detached } from "@mosaik/primitives/internal";
 import { type KeyRange, SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { compareKeys } from "../../engine/table.ts";
-import { Constants, copyEvent, copyOf } from "./copies.ts";
+import { Constants, copyEvent, copyOf, takeOver } from "./copies.ts";
 
 /** The definition of a view of any source. It has methods, so that a `View<number>` is also a `View<unknown>`. */
 export interface AnyViewDefinition<Value> {
@@ -18,6 +18,8 @@ interface Slot<Value> {
   readonly value: Value;
   /** How many snapshots had been taken when it was stored. Any later snapshot may still need it as it is. */
   readonly snapshots: number;
+  /** Whether {@link takeOver} has given up on this key. Trying again would cost as much as the value is large. */
+  readonly isUnsearched?: boolean;
   /** The copy that all readers share, once somebody has read it and if it can be frozen. */
   frozen?: Value;
 }
@@ -30,6 +32,7 @@ interface Slot<Value> {
 export class Entries<Value> {
   readonly #definition: AnyViewDefinition<Value>;
   readonly #slots = new SortedTree<string, Slot<Value>>(compareKeys);
+  readonly #owned = new WeakSet<object>();
   #snapshots = 0;
   #constants: Constants | undefined;
 
@@ -83,13 +86,23 @@ export class Entries<Value> {
       else before = this.#copy(key, slot === undefined ? initial(key) : slot.value);
       const after = reduce(before, copyEvent(event), info);
       if (after === undefined) this.#slots.delete(key);
-      else if (after === before || isPrimitive(after)) this.set(key, after);
+      else if (isPrimitive(after)) this.set(key, after);
       else {
-        this.#constants ??= new Constants(initial(key), initial(key));
-        this.set(key, this.#constants.areIn(after) ? this.#copy(key, after) : after);
+        // The value is not a primitive.
+        let value = slot?.isUnsearched ? undefined : takeOver(after as Value & object, this.#owned);
+        const isUnsearched = value === undefined;
+        value ??= after === before ? after : this.#withoutInitial(key, after);
+        this.#slots.set(key, { value, snapshots: this.#snapshots, isUnsearched });
       }
       return key;
     });
+  }
+
+  /** Returns the value, or a copy if it contains a constant that `initial` returns. */
+  #withoutInitial(key: string, value: Value): Value {
+    const { initial } = this.#definition;
+    this.#constants ??= new Constants(initial(key), initial(key));
+    return this.#constants.areIn(value) ? this.#copy(key, value) : value;
   }
 
   #copy(key: string, value: Value): Value {

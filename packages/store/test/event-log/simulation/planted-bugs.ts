@@ -37,6 +37,11 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 1,
   },
   {
+    name: "view-keeps-constant",
+    bug: "the keys of a view share a constant that reduce has assigned",
+    seed: 1,
+  },
+  {
     name: "rewind-drops-pending",
     bug: "moving a group back forgets its unfinished events",
     seed: 1,

@@ -13,6 +13,8 @@ interface Entry {
   readonly folded: { readonly offset: number; readonly serial: number }[];
   /** The entries with odd keys also have their offsets in a set, which cannot be frozen. */
   readonly offsets?: Set<number>;
+  /** The offsets of all events but the first. It begins as a constant that all keys are given. */
+  later?: number[];
 }
 
 /** The initial value of all keys. */
@@ -87,6 +89,7 @@ export class Viewer {
   #fold(variant: Variant): Subject {
     const { plan } = this.#stage;
     const { needs, release } = variant;
+    const noOffsets: number[] = [];
     const Folded = defineView("folded", {
       // A view that needs the whole log can only be defined with a definition that does not mention the retention.
       from: defineLog(needsWholeLog(variant) ? { ...plan, retain: {} } : plan, release),
@@ -95,6 +98,8 @@ export class Viewer {
       initial: () => empty,
       reduce: (entry, { serial }, { offset }): Entry => {
         entry.folded.push({ offset, serial });
+        if (entry.later === undefined) entry.later = noOffsets;
+        else entry.later.push(offset);
         if (offset % 2 === 0) return entry;
         return { ...entry, offsets: (entry.offsets ?? new Set<number>()).add(offset) };
       },
@@ -165,7 +170,9 @@ export class Viewer {
     if (hasRetention(plan) && needsWholeLog(subject) && !journal.isRestored)
       sim.violation("a view that needs the whole log was not refused despite the retention");
     let count = 0;
-    for (const [key, { folded, offsets }] of entries) {
+    for (const [key, { folded, offsets, later }] of entries) {
+      if (later?.length !== folded.length - 1)
+        sim.violation(`the entry ${key} shares a list with another entry`);
       for (const [at, { offset, serial }] of folded.entries()) {
         const event = journal.events[serial];
         if (event !== undefined) journal.place(event, offset);

@@ -20,7 +20,7 @@ export interface WatchOptions extends WaitOptions {
   /**
    * Starts the watch after this version, which comes from an earlier event or from a replica. If
    * the version is too old or is 0, the first event is a `resync`. Default: the watch starts when
-   * its request reaches a data node.
+   * its request reaches a data node. If that data node lags, the watch begins with some earlier changes.
    */
   readonly after?: number | undefined;
   /** Ends the iteration, without an error, when it aborts. */

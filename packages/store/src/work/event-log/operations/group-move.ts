@@ -6,7 +6,7 @@
  * 2. The jobs before the position stay. Only a move forward discards those that are unfinished, and says how many.
  * 3. A group may have more jobs than one write can remove. The timer continues, and no job starts until it is done.
  * 4. The offsets of the removed jobs are noted. If the retention comes to such an event before the group does, the group
- *    copies it again.
+ *    copies it again. A log without a retention needs the notes too, because it can be given one at any time.
  *
  * @module
  */
@@ -61,10 +61,6 @@ export function continueMove(queue: QueueWrite): void {
   const { feed } = queue.head;
   if (!feed?.sweep) return;
   const { fromOffset, skips, next } = feed.sweep;
-  const log = queue.context.table(feed.log);
-  const hasRetention = Number.isFinite(
-    Math.min(log.bound("retain.forMs"), log.bound("retain.bytes")),
-  );
   const range = { ...prefixRange(queueKeys.job), start: queueKeys.job + next };
   const found = take(queue.table, range, queueLimits.batchJobs + 1);
   for (const [at, [key]] of found.entries()) {
@@ -78,8 +74,7 @@ export function continueMove(queue: QueueWrite): void {
     if (job === undefined) continue;
     const offset = Number(decodeKey(id));
     if (offset >= fromOffset || (skips && !hasEnded(job.state))) queue.remove(id, job);
-    if (offset >= fromOffset && hasRetention)
-      queue.table.put(queueKeys.givenBack + counterKey(offset), noValue);
+    if (offset >= fromOffset) queue.table.put(queueKeys.givenBack + counterKey(offset), noValue);
   }
   feed.sweep = null;
 }

@@ -93,8 +93,6 @@ export type Start =
   | { readonly kind: "first" | "latest" }
   | { readonly kind: "offset"; readonly offset: number }
   | { readonly kind: "time"; readonly sinceMs: number }
-  /** The first event that was appended after this version of the key space. */
-  | { readonly kind: "version"; readonly version: number }
   /** This offset, provided that the events before it are still those that the log had at this version. */
   | { readonly kind: "resume"; readonly offset: number; readonly version: number };
 
@@ -104,6 +102,5 @@ export const startLayout: Layout<Start> = layout.variant("kind", {
   latest: {},
   offset: { offset: counterLayout },
   time: { sinceMs: counterLayout },
-  version: { version: counterLayout },
   resume: { offset: counterLayout, version: counterLayout },
 });
