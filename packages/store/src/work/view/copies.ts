@@ -69,24 +69,37 @@ export function copyEvent(event: unknown): unknown {
  */
 export function takeOver<Value>(value: Value & object, owned: WeakSet<object>): Value | undefined {
   const found = new Set<object>([value]);
+  /** The objects of the view that refer to others. */
+  const holders = new Set<object>();
   let partsLeft = searchedPartsMax;
-  let isOwned = true;
   // The loop also visits what it adds.
   for (const object of found) {
-    isOwned &&= owned.has(object);
     let parts: unknown[];
     if (Array.isArray(object)) parts = object;
     else if (isPlainObject(object)) parts = Object.values(object);
     else parts = partsOf(object).map(([, part]) => part);
     partsLeft -= parts.length;
     if (partsLeft < 0) return undefined;
-    for (const part of parts) if (isObject(part)) found.add(part);
+    for (const part of parts) {
+      if (!isObject(part)) continue;
+      found.add(part);
+      if (!owned.has(part) && owned.has(object)) holders.add(object);
+    }
   }
   PLANTED: if (globalThis.plantedBug === "view-keeps-constant") return value;
-  if (isOwned) return value;
-  const copier = new DataCopier();
+  if (holders.size === 0 && owned.has(value)) return value;
+  // Only what is new is copied, unless it is in a map, a set or a frozen object.
+  const inPlace = [...holders].every(
+    (holder) => (Array.isArray(holder) || isPlainObject(holder)) && !Object.isFrozen(holder),
+  );
+  const copier = new DataCopier(inPlace ? owned : undefined);
   const copy = copier.copy(value) as Value; // a copy has the same type
+  const changes: [object, string, unknown][] = [];
+  for (const holder of inPlace ? holders : [])
+    for (const [name, part] of Object.entries(holder))
+      if (isObject(part) && !owned.has(part)) changes.push([holder, name, copier.copy(part)]);
   if (copier.found === "other") return undefined;
+  for (const [holder, name, part] of changes) Reflect.set(holder, name, part);
   for (const object of copier.copies.values()) owned.add(object);
   return copy;
 }
@@ -164,10 +177,16 @@ class DataCopier {
   readonly copies = new Map<object, object>();
   found: "freezable" | "data" | "other" = "freezable";
   hasAccessor = false;
+  readonly #kept: WeakSet<object> | undefined;
+
+  /** @param kept - objects that are not copied. */
+  constructor(kept?: WeakSet<object>) {
+    this.#kept = kept;
+  }
 
   copy(value: unknown): unknown {
     if (typeof value === "function") this.found = "other";
-    if (typeof value !== "object" || value === null) return value;
+    if (typeof value !== "object" || value === null || this.#kept?.has(value)) return value;
     const known = this.copies.get(value);
     if (known !== undefined) return known;
     if (isPlainObject(value)) return this.#copyFields(value);
