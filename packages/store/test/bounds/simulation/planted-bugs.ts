@@ -12,4 +12,9 @@ export const plantedBugs: readonly PlantedBug[] = [
     bug: "a definition raises a bound that was configured",
     seed: 3,
   },
+  {
+    name: "omitted-bound-unreported",
+    bug: "a definition is not told of a bound that it omits and that deletes data",
+    seed: 3,
+  },
 ];

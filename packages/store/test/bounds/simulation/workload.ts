@@ -52,6 +52,10 @@ class Model {
     this.highest = bound;
   }
 
+  get mayBeConfigured(): boolean {
+    return this.#configuration !== "none";
+  }
+
   /** A definition that states a bound is about to be used. */
   mayRaise(stated: number | undefined): void {
     if (stated === undefined || !Number.isFinite(stated)) return;
@@ -96,11 +100,21 @@ class DefinitionsRun implements WorkloadRun {
   readonly #service: Machine;
   readonly #script: Machine;
   readonly #stories: readonly Story[];
+  /** The collections of which the service has been told that a definition omits their bound. */
+  readonly #omissions = new Set<unknown>();
 
   constructor(sim: Simulation, dice: Dice) {
     this.#sim = sim;
     this.#dice = dice;
-    this.#service = sim.addMachine({ name: "definitions service", isSpared: true });
+    this.#service = sim.addMachine({
+      name: "definitions service",
+      isSpared: true,
+      program: () => ({
+        logged: (message, facts) => {
+          if (message.includes(" omits ")) this.#omissions.add(facts?.collection);
+        },
+      }),
+    });
     this.#script = sim.addMachine({ name: "script with an old definition", isSpared: true });
     this.#stories = subjects.map((subject) => {
       const bound = dice.between(3, 5);
@@ -186,6 +200,8 @@ class DefinitionsRun implements WorkloadRun {
     const kept = await this.#insist(() => reader.read());
     // A restore takes back items and settings alike.
     if (!this.#sim.areSetsIntact) return kept;
+    if (!model.mayBeConfigured && !this.#omissions.has(subject.name))
+      this.#sim.violation(`a definition that omits the bound of ${subject.name} got no warning`);
     for (let serial = model.keptFrom; serial < model.items; serial++) {
       if (kept.includes(serial)) continue;
       this.#sim.violation(
