@@ -111,7 +111,7 @@ class DefinitionsRun implements WorkloadRun {
       isSpared: true,
       program: () => ({
         logged: (message, facts) => {
-          if (message.includes(" omits ")) this.#omissions.add(facts?.collection);
+          if (message.includes(" omits ")) this.#omissions.add(facts?.["collection"]);
         },
       }),
     });
