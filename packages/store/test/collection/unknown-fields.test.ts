@@ -96,6 +96,16 @@ describe("an old release keeps the fields that it does not know", () => {
     }),
   );
 
+  test("and a refused removal has no effect if the transaction goes on", () =>
+    withReleases(async ({ node, old, current }) => {
+      await old.get("7");
+      await node.transaction(async (tx) => {
+        await tx.open(OldOrders).set("8", paid);
+        await expect(tx.open(OldOrders).delete("7")).rejects.toMatchObject(refusal);
+      });
+      expect(await current.get("7")).toEqual(stored);
+    }));
+
   test("unless it only deletes the entry, or deletes another", () =>
     withReleases(async ({ node, old, current }) => {
       await old.set("8", read);
@@ -216,33 +226,71 @@ describe("a plain set", () => {
     }));
 });
 
-describe("a value with unknown fields is not taken out", () => {
-  test("of a list, except by a transaction that puts nothing back", () =>
+describe("an object that is removed and added again", () => {
+  const OldList = defineList("orders", { schema: Old });
+  const NewList = defineList("orders", { schema: New });
+
+  test("keeps its unknown fields in a list, while a copy is the caller's own value", () =>
     withClients(async (node) => {
-      const OldList = defineList("orders", { schema: Old });
-      const current = await node.open(defineList("orders", { schema: New }));
-      const old = await node.open(OldList);
-      await current.push(stored);
-      const rotating = node.transaction(async (tx) => {
-        await tx.open(OldList).push((await tx.open(OldList).shift()) ?? read);
-      });
-      await expect(rotating).rejects.toMatchObject(refusal);
-      for (const take of [() => old.shift(), () => old.pop(), () => old.remove(0)])
-        await expect(take()).rejects.toMatchObject(refusal);
-      await old.push(paid);
-      expect(await old.pop()).toEqual(paid);
-      expect(await all(current)).toEqual([stored]);
-      expect(await node.transaction((tx) => tx.open(OldList).shift())).toEqual(read);
+      const [old, current] = [await node.open(OldList), await node.open(NewList)];
+      await current.pushMany([stored, stored, stored, stored]);
+      await old.push((await old.shift()) as Old);
+      await old.unshift(Object.assign((await old.pop()) as Old, { state: "paid" }));
+      const taken = (await old.remove(1)) as Old;
+      await node.transaction((tx) => tx.open(OldList).pushMany([taken]));
+      await old.push({ ...((await old.remove(1)) as Old) });
+      expect(await all(current)).toEqual([kept, stored, stored, { ...read, currency: "EUR" }]);
     }));
 
-  test("of a priority queue", () =>
+  test("is refused after a change that would lose them, until that is undone", () =>
     withClients(async (node) => {
+      const [old, current] = [await node.open(OldList), await node.open(NewList)];
+      await current.push(stored);
+      const order = (await old.shift()) as Old;
+      order.lines.unshift({ sku: "pin" });
+      const data = { fields: ["lines[0].isGift"], bytes: expect.any(Uint8Array) };
+      await expect(old.push(order)).rejects.toMatchObject({ code: "REJECTED", data });
+      order.lines.shift();
+      await old.push(order);
+      expect(await all(current)).toEqual([stored]);
+    }));
+
+  test("keeps a field with a generated fallback", () =>
+    withClients(async (node) => {
+      let count = 0;
+      const schema = z.object({ state: z.number().catch(() => ++count) });
+      const old = await node.open(defineList("orders", { schema }));
+      const current = await node.open(NewList);
+      await current.push(stored);
+      await old.push((await old.shift()) as { state: number });
+      expect(await all(current)).toEqual([stored]);
+    }));
+
+  test("keeps them in a transaction, which refuses a copy", () =>
+    withClients(async (node) => {
+      const current = await node.open(NewList);
+      await (await node.open(OldList)).push(paid);
+      await current.push(stored);
+      const rotate = (change: (order: Old) => Old) =>
+        node.transaction(async (tx) => {
+          const old = tx.open(OldList);
+          for (let left = 3; left > 0; left--) await old.push(change((await old.shift()) as Old));
+        });
+      await expect(rotate((order) => ({ ...order }))).rejects.toMatchObject(refusal);
+      await rotate((order) => order);
+      expect(await all(current)).toEqual([stored, { ...paid, currency: "EUR" }]);
+    }));
+
+  test("keeps them in a priority queue, whose evictions are never refused", () =>
+    withClients(async (node) => {
+      const OldQueue = definePriorityQueue("orders", { schema: Old, capacity: 1 });
+      const old = await node.open(OldQueue);
       const current = await node.open(definePriorityQueue("orders", { schema: New }));
-      const old = await node.open(definePriorityQueue("orders", { schema: Old }));
       await current.set(1, "a", stored);
-      await old.min();
-      await expect(old.popMin()).rejects.toMatchObject(refusal);
-      expect(await current.size()).toBe(1);
+      await old.set(2, "b", (await old.popMin())?.value as Old);
+      expect(await all(current)).toEqual([{ priority: 2, key: "b", value: stored }]);
+      await node.transaction((tx) => tx.open(OldQueue).set(3, "c", paid));
+      expect(await all(old)).toEqual([{ priority: 3, key: "c", value: paid }]);
     }));
 });
 

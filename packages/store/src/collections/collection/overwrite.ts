@@ -19,15 +19,15 @@ export interface Protection {
 }
 
 /**
- * What a write does to stored values. It `"replaces"` them with values of the caller, as `set` does, or it `"takes"` one
- * out and returns it, as `pop` does. Any `"other"` write adds, deletes or moves values, or has compared them already.
+ * What a write does to stored values. It `"replaces"` them with values of the caller, as `set` does. Any `"other"` write
+ * adds, removes or moves values, or has compared them already.
  */
-export type WriteKind = "replaces" | "takes" | "other";
+type WriteKind = "replaces" | "other";
 
 /**
  * Carries out a write without losing unknown fields. A transaction restores those of a key that it has read, and must not
- * both remove a value that has any and write a value. A plain write is blind until this node has read a value with
- * unknown fields. From then on, it looks first at a value that it replaces or takes, and is refused if that has any.
+ * both remove a value that has any and write a new one. A plain write is blind until this node has read a value with
+ * unknown fields. From then on, it looks first at a value that it replaces, and is refused if that has any.
  */
 export function runProtected<Output>(
   executor: Executor,
@@ -59,7 +59,7 @@ export function runProtected<Output>(
 
   // Data nodes have no schema, but a transaction runs operations here, where each of their changes can be examined.
   const run: WriteOperation<unknown, Output>["run"] = (table, ...rest) => {
-    const removed = new Map<Uint8Array, Key>();
+    const removed = new Set<Uint8Array>();
     const guarded: Table = {
       get: (key) => table.get(key),
       scan: (range) => table.scan(range),
@@ -71,7 +71,7 @@ export function runProtected<Output>(
       },
       delete: (key) => {
         const entry = table.get(key)?.value;
-        if (entry !== undefined && entry.length > headerBytes) removed.set(entry, key);
+        if (entry !== undefined && entry.length > headerBytes) removed.add(entry);
         return table.delete(key);
       },
       clear: () => {
@@ -80,11 +80,9 @@ export function runProtected<Output>(
       },
     };
     const output = operation.run(guarded, ...rest);
-    for (const [entry, key] of removed) {
-      const stored = entry.subarray(headerBytes);
-      if (isClient && kind === "takes") unknownFields.checkTaking(stored, keyOf?.(key));
-      else unknownFields.noteRemoval([stored]);
-    }
+    // A write that replaces values removes others only by eviction, which moves nothing.
+    if (kind === "other")
+      unknownFields.noteRemoval([...removed].map((entry) => entry.subarray(headerBytes)));
     return output;
   };
   const guarded = { ...write, operation: { ...operation, run } };

@@ -48,18 +48,6 @@ export class RemoteTable {
     });
   }
 
-  /** Like `run`, for a write that removes a value and returns it, which must not lose its unknown fields. */
-  take<Input, Output>(
-    operation: WriteOperation<Input, Output>,
-    input: NoInfer<Input>,
-    options: WaitOptions | undefined,
-  ): Promise<Output> {
-    const write = call(this.collection, operation, input);
-    return runProtected(this.#executor, write, "takes", this.#protection, {
-      signal: options?.signal,
-    });
-  }
-
   /** The milliseconds that an entry has left, `Infinity` if it never expires, or `undefined` if there is none. */
   async ttl(key: Key, options: WaitOptions | undefined): Promise<number | undefined> {
     const ttlMs = await this.run(getTtl, key, options);

@@ -328,8 +328,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * Removes the value at an index and returns it, or returns `undefined` if the index is outside
    * the list.
    *
-   * @throws `REJECTED` outside a transaction if the value has unknown fields, once this node has
-   * read any through this definition. Nothing is removed then.
    * @throws `UNREADABLE_VALUE` if the value does not match the schema. **The value has been
    * removed**, and the error's `data.bytes` holds it.
    * @example
@@ -346,8 +344,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * Removes the last value and returns it, or returns `undefined` if the list is empty. Only one
    * caller gets each value. **The value is lost if that caller crashes or gets `UNKNOWN_OUTCOME`.**
    *
-   * @throws `REJECTED` outside a transaction if the value has unknown fields, once this node has
-   * read any through this definition. Nothing is removed then.
    * @throws `UNREADABLE_VALUE` if the removed value does not match the schema. The error's
    * `data.bytes` holds the value.
    * @example
@@ -365,8 +361,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * caller gets each value. **The value is lost if that caller crashes or gets `UNKNOWN_OUTCOME`**,
    * so use a job queue for work that must be done.
    *
-   * @throws `REJECTED` outside a transaction if the value has unknown fields, once this node has
-   * read any through this definition. Nothing is removed then.
    * @throws `UNREADABLE_VALUE` if the removed value does not match the schema. The error's
    * `data.bytes` holds the value.
    * @example
@@ -459,8 +453,11 @@ export class ListHandle<Value = unknown, Input = Value> {
   }
 
   async #remove(index: number, options: WaitOptions | undefined): Promise<Value | undefined> {
-    const bytes = await this.#table.take(removeListItem, index, options);
-    return bytes && decodeRemoved(this.name, bytes, () => this.#values.decode(bytes));
+    const bytes = await this.#table.run(removeListItem, index, options);
+    if (bytes === undefined) return undefined;
+    const value = decodeRemoved(this.name, bytes, () => this.#values.decode(bytes));
+    this.#values.unknownFields?.noteTaken(bytes, value);
+    return value;
   }
 
   async *#slice(

@@ -438,8 +438,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * is empty. Only one caller gets each entry. **The entry is lost if that caller crashes or gets
    * `UNKNOWN_OUTCOME`.**
    *
-   * @throws `REJECTED` outside a transaction if the value has unknown fields, once this node has
-   * read any through this definition. Nothing is removed then.
    * @throws `UNREADABLE_VALUE` if the removed entry does not match the schemas. The error's
    * `data.bytes` holds its value.
    * @example
@@ -457,8 +455,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * is empty. Only one caller gets each entry. **The entry is lost if that caller crashes or gets
    * `UNKNOWN_OUTCOME`.**
    *
-   * @throws `REJECTED` outside a transaction if the value has unknown fields, once this node has
-   * read any through this definition. Nothing is removed then.
    * @throws `UNREADABLE_VALUE` if the removed entry does not match the schemas. The error's
    * `data.bytes` holds its value.
    * @example
@@ -609,11 +605,12 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     end: "min" | "max",
     options: WaitOptions | undefined,
   ): Promise<PriorityEntry<K, Value> | undefined> {
-    const popped = await this.#table.take(popRankedItem, end, options);
-    return (
-      popped &&
-      decodeRemoved(this.name, decodeRankedItem(popped[1]).value, () => this.#decode(...popped))
-    );
+    const popped = await this.#table.run(popRankedItem, end, options);
+    if (popped === undefined) return undefined;
+    const bytes = decodeRankedItem(popped[1]).value;
+    const entry = decodeRemoved(this.name, bytes, () => this.#decode(...popped));
+    this.#values.unknownFields?.noteTaken(bytes, entry.value);
+    return entry;
   }
 }
 

@@ -21,7 +21,15 @@ interface AttemptRecord {
   read?: Uint8Array;
   /** The values that it has removed, except those that are known to have no unknown fields. */
   readonly removed: Uint8Array[];
+  /** The objects that its removals have handed out. Writing one of them loses nothing. */
+  readonly taken: Set<unknown>;
   hasWritten: boolean;
+}
+
+/** The stored form of an object that a removal has handed out, and what the object was at that time. */
+interface Origin {
+  readonly bytes: Uint8Array;
+  readonly reading: Reading;
 }
 
 /** Returns the option `convertedFields` of a definition. @throws `TypeError` if it is invalid. */
@@ -63,7 +71,7 @@ export class UnknownFields {
   readonly #codec: Codec;
   readonly #converted: readonly string[];
   /** Shared by a node and its transactions. */
-  #experience = { wereRead: false };
+  #experience = { wereRead: false, origins: new WeakMap<object, Origin>() };
   #attempt: AttemptRecord | undefined;
 
   constructor(collection: string, schema: Schema, codec: Codec, converted: readonly string[]) {
@@ -78,11 +86,11 @@ export class UnknownFields {
     return this.#experience.wereRead;
   }
 
-  /** The same protection for one attempt of a transaction, which must not both remove such a value and write one. */
+  /** The same protection for one attempt of a transaction, which must not remove such a value and write a new one. */
   forAttempt(): UnknownFields {
     const own = new UnknownFields(this.#collection, this.#schema, this.#codec, this.#converted);
     own.#experience = this.#experience;
-    own.#attempt = { removed: [], hasWritten: false };
+    own.#attempt = { removed: [], taken: new Set(), hasWritten: false };
     return own;
   }
 
@@ -98,9 +106,20 @@ export class UnknownFields {
     if (attempt !== undefined) attempt.read = bytes;
   }
 
-  /** Notes that a value is about to be written. @throws `REJECTED` if the attempt has removed unknown fields. */
-  noteWrite(): void {
-    if (this.#attempt === undefined) return;
+  /** Notes that a removal hands out `value`, which has just been read from `bytes`. */
+  noteTaken(bytes: Uint8Array, value: unknown): void {
+    if (typeof value !== "object" || value === null) return;
+    this.#attempt?.taken.add(value);
+    if (!this.wereRead) return;
+    const stored = decodeValue(this.#codec, bytes);
+    if (!stored.ok) return;
+    const reading = readingOf(this.#codec, stored.value, value, this.#converted);
+    if (pathsIn(reading).length > 0) this.#experience.origins.set(value, { bytes, reading });
+  }
+
+  /** Notes that a value is about to be written. @throws `REJECTED` if it is new, and the attempt has removed unknown fields. */
+  noteWrite(value: unknown): void {
+    if (this.#attempt === undefined || this.#attempt.taken.has(value)) return;
     this.#checkMove(this.#attempt.removed);
     this.#attempt.hasWritten = true;
   }
@@ -120,7 +139,35 @@ export class UnknownFields {
    * @throws `REJECTED` if the writer has changed such a field, or if it cannot be put back.
    */
   restore(stored: Uint8Array, next: Uint8Array, key: CollectionKey | undefined): Uint8Array {
-    const reading = this.#read(stored);
+    const problem =
+      "The new value changes or moves them, or would be read differently with them, so nothing was written. Leave " +
+      "this change to a release that knows the fields";
+    return this.#restore(this.#read(stored), next, (fields) => this.#refusal(key, fields, problem));
+  }
+
+  /**
+   * Returns `next`, the encoded form of `value`, with the unknown fields that it had if a removal has handed it out.
+   *
+   * @throws `REJECTED` as `restore` does. The error carries the stored form, which may be the last copy.
+   */
+  restoreTaken(value: unknown, next: Uint8Array, key: CollectionKey | undefined): Uint8Array {
+    const origin = this.#experience.origins.get(value as object); // a primitive is simply not found
+    if (origin === undefined) return next;
+    PLANTED: if (globalThis.plantedBug === "moved-without-unknown-fields") return next;
+    const problem =
+      "The value was removed with them and has been changed in a way that would lose them, so it was not added " +
+      "again. Its encoded form is in data.bytes of this error. Add it without that change, or remove and add it in " +
+      "one transaction, so that it stays stored";
+    return this.#restore(origin.reading, next, (fields) =>
+      this.#refusal(key, fields, problem, { bytes: origin.bytes.slice() }),
+    );
+  }
+
+  #restore(
+    reading: Reading | undefined,
+    next: Uint8Array,
+    refusal: (fields: readonly string[]) => MosaikError,
+  ): Uint8Array {
     const fields = pathsIn(reading);
     if (reading === undefined || fields.length === 0) return next;
     const intended = decodeValue(this.#codec, next);
@@ -128,15 +175,14 @@ export class UnknownFields {
     const restored = restoreUnknownFields(reading, intended.value);
     if (restored.ok) {
       const bytes = encodeValue(this.#codec, restored.value);
+      // An unchanged value needs no second reading, in which a generated fallback would differ.
+      if (looksTheSame(reading.read, intended.value)) return bytes;
       // The old fields may undo the change, as the version number of an earlier form does.
       const again = this.#read(bytes);
       if (again !== undefined && looksTheSame(again.read, intended.value)) return bytes;
     }
     PLANTED: if (globalThis.plantedBug === "fallback-written-back") return next;
-    const problem =
-      "The new value changes or moves them, or would be read differently with them, so nothing was written. Leave " +
-      "this change to a release that knows the fields";
-    throw this.#refusal(key, restored.ok ? fields : restored.error, problem);
+    throw refusal(restored.ok ? fields : restored.error);
   }
 
   /** @throws `REJECTED` if a stored value has unknown fields, which a write that has not read it would erase. */
@@ -147,21 +193,14 @@ export class UnknownFields {
     this.#refuseAny(stored, key, problem);
   }
 
-  /** @throws `REJECTED` if a stored value has unknown fields, which would be missing from its only remaining copy. */
-  checkTaking(stored: Uint8Array, key: CollectionKey | undefined): void {
-    const problem =
-      "The caller would get the value without them, so it was not removed. To consume it, remove it in a transaction";
-    this.#refuseAny(stored, key, problem);
-  }
-
   /** Examines removed values, and takes those out of the array that have nothing to lose. */
   #checkMove(removed: Uint8Array[]): void {
-    PLANTED: if (globalThis.plantedBug === "moved-without-unknown-fields") return;
     // A node that has read no such value cannot be moving one.
     if (!this.wereRead) return;
     const problem =
       "The transaction removes this value and writes another, which may be a copy without them, so the call was " +
-      "refused. Change the value in its place, or leave the move to a release that knows the fields";
+      "refused. Change the value in its place, add the very object that the removal has returned, or " +
+      "leave the move to a release that knows the fields";
     for (let last = removed.at(-1); last !== undefined; last = removed.at(-1)) {
       this.#refuseAny(last, undefined, problem);
       removed.pop();
@@ -184,7 +223,12 @@ export class UnknownFields {
       : readingOf(this.#codec, stored.value, output.value, converted);
   }
 
-  #refusal(key: CollectionKey | undefined, all: readonly string[], problem: string): MosaikError {
+  #refusal(
+    key: CollectionKey | undefined,
+    all: readonly string[],
+    problem: string,
+    details?: { readonly bytes: Uint8Array },
+  ): MosaikError {
     const place = {
       collection: this.#collection,
       field: "value",
@@ -198,7 +242,7 @@ export class UnknownFields {
       `another release: ${names}${others}. ${problem}. If the schema converts them on purpose, list them in the option ` +
       'convertedFields. If they may be lost, use a definition with unknownFields: "drop"';
     return new MosaikError("REJECTED", message, {
-      data: { ...place, reason: "unknown-fields", fields },
+      data: { ...place, reason: "unknown-fields", fields, ...details },
     });
   }
 }

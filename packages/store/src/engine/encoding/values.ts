@@ -69,17 +69,18 @@ export class Values<Value> {
   /**
    * Validates an input of the schema, and encodes its output.
    *
-   * @throws `INVALID_VALUE`, also for `undefined`, which stands for a missing entry everywhere.
+   * @throws `INVALID_VALUE`, also for `undefined`, which stands for a missing entry everywhere. `REJECTED` if unknown
+   * fields of a removed value would be lost.
    */
   encode(input: unknown, key?: CollectionKey): Uint8Array {
     const bytes = this.encodeOptional(input, key);
     if (bytes === undefined) throw invalid(this.#place(key), "it must not be undefined");
-    return bytes;
+    return this.unknownFields?.restoreTaken(input, bytes, key) ?? bytes;
   }
 
   /** Like `encode`, but returns `undefined` if the schema's output is `undefined`. */
   encodeOptional(input: unknown, key?: CollectionKey): Uint8Array | undefined {
-    this.unknownFields?.noteWrite();
+    this.unknownFields?.noteWrite(input);
     try {
       const value = prepareValue(this.#schema, this.#codec, input);
       return value === undefined ? undefined : encodeValue(this.#codec, value);

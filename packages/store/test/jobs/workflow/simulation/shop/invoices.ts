@@ -75,7 +75,6 @@ async function tryToLoseFields(node: Process["node"], order: number): Promise<vo
     () => node.transaction(async (tx) => tx.open(Copies).push(await tx.open(Copies).shift())),
     async () => {
       const copies = Copies.createHandle(node.data.client);
-      await copies.at(0); // A plain removal is blind until its node has read unknown fields.
       await copies.push(await copies.shift());
     },
   ];
