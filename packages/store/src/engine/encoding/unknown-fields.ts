@@ -113,7 +113,7 @@ export class UnknownFields {
     if (!this.wereRead) return;
     const stored = decodeValue(this.#codec, bytes);
     if (!stored.ok) return;
-    const reading = readingOf(this.#codec, stored.value, value, this.#converted);
+    const reading = readingOf(this.#codec, stored.value, copyValue(value), this.#converted);
     if (pathsIn(reading).length > 0) this.#experience.origins.set(value, { bytes, reading });
   }
 

@@ -4,6 +4,7 @@ import type { Process } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineList, defineMap } from "../../../../../src/index.ts";
 import type { Step } from "../../../../../src/work/jobs/index.ts";
+import type { Books } from "./books.ts";
 import type { Order, Release } from "./plan.ts";
 
 const OldInvoice = z.object({
@@ -58,7 +59,7 @@ export const newInvoice: Invoice = {
 };
 
 /** Tries a change by which the old release would lose what it does not know. The model finds it if it succeeds. */
-async function tryToLoseFields(node: Process["node"], order: number): Promise<void> {
+async function tryToLoseFields(node: Process["node"], order: number, books: Books): Promise<void> {
   const key = String(order);
   const invoices = OldInvoices.createHandle(node.data.client);
   const Copies = copiesOf(order, OldInvoice);
@@ -75,12 +76,17 @@ async function tryToLoseFields(node: Process["node"], order: number): Promise<vo
     () => node.transaction(async (tx) => tx.open(Copies).push(await tx.open(Copies).shift())),
     async () => {
       const copies = Copies.createHandle(node.data.client);
-      await copies.push(await copies.shift());
+      books.unfinishedMoves++;
+      const copy = await copies.shift();
+      if (copy !== undefined) await copies.push(copy).catch(ignoreRefusal);
+      books.unfinishedMoves--;
     },
   ];
-  await changes[order % changes.length]?.().catch((error: unknown) => {
-    if (!isMosaikError(error, "REJECTED")) throw error;
-  });
+  await changes[order % changes.length]?.().catch(ignoreRefusal);
+}
+
+function ignoreRefusal(error: unknown): void {
+  if (!isMosaikError(error, "REJECTED")) throw error;
 }
 
 /** Marks the invoice of an order as paid, in one of the ways in which people change a value. */
@@ -88,13 +94,14 @@ export async function markPaid(
   { node }: Pick<Process, "node">,
   release: Release,
   { number }: Order,
+  books: Books,
   step: Step,
 ): Promise<void> {
   // The code below is that of both releases, and uses only what the old one knows.
   const definition = (release === "old" ? OldInvoices : Invoices) as typeof OldInvoices;
   const key = String(number);
   const pay = (invoice: OldInvoice): OldInvoice => ({ ...invoice, isPaid: true });
-  if (release === "old") await tryToLoseFields(node, number);
+  if (release === "old") await tryToLoseFields(node, number, books);
   const way = (["update", "transaction", "compareAndSet", "set"] as const)[number % 4];
   if (way === "transaction") {
     return step.transaction(async (tx) => {
