@@ -16,7 +16,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "moved-without-unknown-fields",
     bug: "an old release removes a value and writes back only the fields that it knows",
-    seed: 2,
+    seed: 1,
   },
   {
     name: "fallback-written-back",
