@@ -77,7 +77,6 @@ describe.each(Object.entries(libraries))("with %s", (_, { order }) => {
     ],
   };
   const [nail, pin] = read.lines;
-  const lines = [{ ...nail, isGift: true }, pin];
 
   it("unknown fields are found in objects, records, unions and arrays", () => {
     expect(find(order, read)).toEqual([]);
@@ -97,7 +96,7 @@ describe.each(Object.entries(libraries))("with %s", (_, { order }) => {
       ...stored,
       state: "paid",
       address: { city: "Salem", zip: "02101" },
-      lines: [...lines, nut],
+      lines: [stored.lines[0], pin, nut], // an untouched item with unknown fields gains no default
     });
   });
 

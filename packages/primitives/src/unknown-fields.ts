@@ -61,11 +61,10 @@ export function restoreUnknownFields(reading: Reading, next: unknown): Result<un
   const restore = (part: Reading, path: string, written: unknown): unknown => {
     const fields = findUnknownFields(part, path);
     if (fields.length === 0) return written;
-    const parts = partsOf(part, path);
-    const isOnlyStripped = parts !== undefined && !fields.some((field) => field.isReplaced);
     // What looks like an added default may be a part of a fallback for the whole object, and must not be stored.
-    if (!isOnlyStripped && looksTheSame(part.read, written)) return part.stored;
+    if (looksTheSame(part.read, written)) return part.stored;
 
+    const parts = partsOf(part, path);
     const items = containedItems(written);
     if (parts !== undefined && isPlainObject(part.stored) && isPlainObject(written)) {
       const restored = { ...written };
@@ -89,6 +88,7 @@ export function restoreUnknownFields(reading: Reading, next: unknown): Result<un
       const isMap = builtInTypeOf(written) === "Map";
       return isMap ? new Map(restored as [unknown, unknown][]) : new Set(restored);
     }
+    const isOnlyStripped = parts !== undefined && !fields.some((field) => field.isReplaced);
     const isRemoved = written === undefined || written === null || items?.length === 0;
     if (!(isRemoved && isOnlyStripped)) for (const field of fields) refused.push(field.path);
     return written;

@@ -56,6 +56,27 @@ test('a plain set after a get is refused, unless the definition says "drop"', ()
     expect(await current.get("7")).toEqual(noted);
   }));
 
+test("the fallback of an object is not mixed into a stored object with other fields", () =>
+  withClients(async (node) => {
+    const size = z.object({ width: z.int() }).catch({ width: 0 });
+    const current = await node.open(defineMap("orders", raw));
+    const old = await node.open(defineMap("orders", { schema: Old.extend({ size }) }));
+    await current.set("7", { ...read, size: { radius: 3 } });
+    await old.update("7", (order) => ({ ...order, note: "called" }));
+    expect(await current.get("7")).toEqual({ ...noted, size: { radius: 3 } });
+  }));
+
+test("a removed object keeps a field that the schema has replaced in place", () =>
+  withClients(async (node) => {
+    const reopen = (order: unknown) => Object.assign(order as object, { status: "open" });
+    const schema = z.preprocess(reopen, Old.loose());
+    const current = await node.open(defineList("orders", raw));
+    const old = await node.open(defineList("orders", { schema }));
+    await current.push(stored);
+    await old.push(await old.shift());
+    expect(await current.at(0)).toEqual(stored);
+  }));
+
 test("a generated fallback is not written back", () =>
   withClients(async (node) => {
     let count = 0;

@@ -110,9 +110,9 @@ export class UnknownFields {
   noteTaken(bytes: Uint8Array, value: unknown): void {
     if (typeof value !== "object" || value === null) return;
     this.#attempt?.taken.add(value);
-    if (!this.wereRead) return;
+    // `wereRead` is no shortcut here, because it misses a schema that changes its input in place.
     const stored = decodeValue(this.#codec, bytes);
-    if (!stored.ok) return;
+    if (!stored.ok || looksTheSame(stored.value, value)) return;
     const reading = readingOf(this.#codec, stored.value, copyValue(value), this.#converted);
     if (pathsIn(reading).length > 0) this.#experience.origins.set(value, { bytes, reading });
   }
