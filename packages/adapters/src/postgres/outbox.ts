@@ -41,15 +41,16 @@ export interface Outbox {
   /**
    * Adds a job if, and only if, the PostgreSQL transaction commits. It needs no answer from the
    * data nodes, so it also works while they are away. A call that is made before the commit, awaited
-   * or not, commits with the transaction or makes it fail.
+   * or not, commits with the transaction or makes it fail. To go on after a failed call, make it
+   * under a savepoint, and roll back to that.
    *
    * @param transaction - the open transaction: a `pg` client after `BEGIN`, or the `tx` of another library.
    * @param options - as in `queue.add`. A `delayMs` counts from this call.
    * @returns The id of the job. The queue has the job a moment after the commit, unless it is a duplicate.
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, `TypeError` or `RangeError` for a bad
    * option, and `TypeError` for an object that is no known transaction. Errors of PostgreSQL are
-   * passed on: `25P01` if no transaction is open, and `23514` if the table belongs to another
-   * network. After any error, the transaction can only be rolled back.
+   * passed on, such as `25P01` if no transaction is open. The commit throws `23514` after a bad value
+   * or option, even if you have caught that error, and if the table belongs to another network.
    * @example
    * ```ts
    * await db.transaction(async (tx) => {
@@ -199,8 +200,10 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
         return send(insertStatement(table, notify, { network, target: target.name, key, payload }));
       });
     } catch (error) {
-      // The caller may not be waiting for this call, and must not commit without its row.
-      await send(failStatement).catch(() => {});
+      // The caller may ignore this error or not be waiting for it, and must not commit without its row.
+      PLANTED: if (globalThis.plantedBug === "forgets-failed-call") throw error;
+      const reason = error instanceof Error ? error.message : "its value could not be checked";
+      await send(failStatement(table, reason)).catch(() => {});
       throw error;
     }
     await inserting;

@@ -1,5 +1,5 @@
 import { checkType, encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
-import { tableDefault, tableNameLengthMax } from "./config.ts";
+import { errorLengthMax, tableDefault, tableNameLengthMax } from "./config.ts";
 
 /** The name of an outbox table. Its parts need no escaping. */
 export interface TableName {
@@ -75,7 +75,7 @@ CREATE TABLE IF NOT EXISTS ${bond} (
   network text NOT NULL,
   origins jsonb NOT NULL DEFAULT '{}'
 );
-${guardStatements(name)}${addFunction(name)}`;
+${guardStatements(name)}${failFunction(name)}${addFunction(name)}`;
 }
 
 /** The setting in which a transaction has the beginning of the last statement that has added a row. */
@@ -85,6 +85,7 @@ const currentStatement = "left(current_query(), 200)";
 /**
  * The trigger that keeps a row from committing by itself. It is deferred, so it runs during the commit. In a transaction,
  * the current statement is then `COMMIT`. Otherwise it is still the one that has added the row, or there is none.
+ * It also refuses the marker of a failed call, which is a row without a target.
  *
  * `SAVEPOINT` would prove a transaction too, but is a second statement. Drivers that prepare every text cannot send two
  * at once, and a commit could come between two that are sent apart.
@@ -95,6 +96,10 @@ function guardStatements(name: TableName): string {
   return `CREATE OR REPLACE FUNCTION ${guard}() RETURNS trigger LANGUAGE plpgsql AS $guard$
 DECLARE adding text := nullif(current_setting('${addingStatement}', true), '');
 BEGIN
+  IF NEW.target = '' THEN
+    RAISE check_violation USING MESSAGE = concat('the whole transaction has been rolled back, because a call of the outbox has failed in it: ', NEW.error),
+      HINT = 'To go on after a failed call, make it under a savepoint, and roll back to that.';
+  END IF;
   IF coalesce(${currentStatement}, adding) = adding THEN
     RAISE no_active_sql_transaction USING MESSAGE = 'the outbox was called outside a transaction, so nothing was added: '
       'the transaction had ended, or a pool was passed in its place. Pass the open transaction, and call the outbox before it ends';
@@ -110,10 +115,26 @@ END $trigger$;
 `;
 }
 
+/** Undoes an earlier `SET CONSTRAINTS ALL IMMEDIATE` for the trigger, and fails if the trigger is missing. */
+function deferGuard(name: TableName): string {
+  return `SET CONSTRAINTS ${inSchema(name, "_guard")} DEFERRED`;
+}
+
 /**
- * The function that inserts a row for a network. `SET CONSTRAINTS` undoes an earlier `ALL IMMEDIATE` for the trigger,
- * and fails if the trigger is missing.
+ * The function that makes the commit fail with a reason, by inserting a marker that the trigger refuses. It must not
+ * raise the error itself: PostgreSQL answers the `COMMIT` of an aborted transaction with a rollback and no error, which
+ * most libraries report as a success. A rollback to a savepoint removes the marker like any other row.
  */
+function failFunction(name: TableName): string {
+  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_fail")}(text) RETURNS void LANGUAGE plpgsql AS $fail$
+BEGIN
+  ${deferGuard(name)};
+  INSERT INTO ${name.sql} (target, payload, error) VALUES ('', '', $1);
+END $fail$;
+`;
+}
+
+/** The function that inserts a row for a network, or makes the commit fail if the table belongs to another network. */
 function addFunction(name: TableName): string {
   const { sql, text, bond } = name;
   return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_add")}(text, text, text, bytea) RETURNS void LANGUAGE plpgsql AS $add$
@@ -124,10 +145,11 @@ BEGIN
     bound := (SELECT network FROM ${bond});
   END IF;
   IF bound IS DISTINCT FROM $1 THEN
-    RAISE check_violation USING MESSAGE = format('${text} belongs to the network "%s", so nothing was added for "%s". '
-      'Give each application its own table with the option "table", or hand this one over with: mosaik outbox bind', bound, $1);
+    PERFORM ${inSchema(name, "_fail")}(format('${text} belongs to the network "%s", so nothing was added for "%s". '
+      'Give each application its own table with the option "table", or hand this one over with: mosaik outbox bind', bound, $1));
+    RETURN;
   END IF;
-  SET CONSTRAINTS ${inSchema(name, "_guard")} DEFERRED;
+  ${deferGuard(name)};
   PERFORM set_config('${addingStatement}', ${currentStatement}, true);
   INSERT INTO ${sql} (target, key, payload) VALUES ($2, nullif($3, ''), $4);
 END $add$;
@@ -173,9 +195,12 @@ export function insertStatement(name: TableName, notify: boolean, row: NewRow): 
   return `/* outbox insert */ SELECT ${adding}, ${waitForDisk}${notify ? `, pg_notify('${name.bare}', '')` : ""}`;
 }
 
-/** The statement that takes the place of an insert whose arguments were refused. */
-export const failStatement =
-  "/* outbox fail */ DO $fail$ BEGIN RAISE 'a call of the outbox has failed, so its transaction must not commit'; END $fail$";
+/** The statement that takes the place of an insert whose arguments were refused, and makes the commit fail. */
+export function failStatement(name: TableName, reason: string): string {
+  // A character that the encoding of the database lacks would abort the transaction.
+  const ascii = reason.slice(0, errorLengthMax).replace(/\P{ASCII}/gu, "?");
+  return `/* outbox fail */ SELECT ${inSchema(name, "_fail")}(${textLiteral(ascii)})`;
+}
 
 /** PostgreSQL cannot store the character U+0000, so that is replaced. */
 export function storableText(text: string): string {

@@ -14,6 +14,13 @@ import { postgresVersion, startPostgres } from "./server.ts";
 const Shipments = defineQueue("shipments", { schema: z.string() });
 const soldOut = new Error("sold out");
 
+/** The message with which a transaction fails. Drizzle has the server's error as the cause of its own. */
+const messageOf = (committing: Promise<unknown>): Promise<string> =>
+  committing.then(
+    () => "the transaction has resolved",
+    (error) => (error.cause ?? error).message,
+  );
+
 describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () => {
   const resources = new AsyncDisposableStack();
   let url: string;
@@ -105,13 +112,43 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
       expect(await stored()).toMatchObject({ rows: ["a"], calls: ["added"] });
     });
 
-    it("commit: a call with a bad value fails the transaction, although it is not awaited", async () => {
-      const committing = library.transaction(async (tx) => {
-        await order(tx);
-        forget(add(tx, "a", 7 as never));
+    describe.each(["caught", "not awaited"])("failed call that is %s", (how) => {
+      it.each<[string, (tx: Transaction) => Promise<unknown>, string, string]>([
+        ["an invalid value", (tx) => add(tx, "a", 7 as never), "refused", "expected string"],
+        [
+          "a value that is too large",
+          (tx) => add(tx, "a", "x".repeat(600_000)),
+          "refused",
+          "bytes",
+        ],
+        [
+          "an unknown option",
+          (tx) => outbox.add(tx.handle, Shipments, "a", { delay: 1 } as never),
+          "refused",
+          "delayMs",
+        ],
+        [
+          "the table of another network",
+          (tx) => {
+            const { data, elect, discovery } = node;
+            const blog = createOutbox({ name: "blog", data, elect, discovery });
+            return blog.add(tx.handle, Shipments, "a");
+          },
+          "added",
+          "belongs to the network",
+        ],
+      ])("the commit throws for %s", async (_, call, outcome, reason) => {
+        const committing = library.transaction(async (tx) => {
+          await order(tx);
+          await add(tx, "good");
+          forget(call(tx));
+          if (how === "caught") await Promise.all(outcomes);
+        });
+        expect(await messageOf(committing)).toMatch(
+          new RegExp(`rolled back, because a call of the outbox has failed in it: .*${reason}`),
+        );
+        expect(await stored()).toEqual({ orders: 0, rows: [], calls: [outcome] });
       });
-      await committing.catch(() => {}); // only some libraries notice that their COMMIT has rolled back
-      expect(await stored()).toEqual({ orders: 0, rows: [], calls: ["refused"] });
     });
 
     it("rollback: no row stays, whether or not its call was awaited", async () => {
@@ -183,6 +220,15 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
         await add(tx, "good");
       });
       expect(await stored()).toMatchObject({ rows: ["good"] });
+    });
+
+    it("savepoint: the commit throws if a call has failed under one that was released", async () => {
+      const committing = library.transaction(async (tx) => {
+        await order(tx);
+        await tx.nested((inner) => add(inner, "bad", 7 as never).catch(() => {}));
+      });
+      expect(await messageOf(committing)).toMatch(/a call of the outbox has failed/);
+      expect(await stored()).toMatchObject({ orders: 0, rows: [] });
     });
   });
 });

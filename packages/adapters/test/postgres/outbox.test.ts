@@ -152,7 +152,10 @@ describe("adding in a transaction", () => {
       await outbox.add(tx, Mails, "fine");
       adding = outbox.add(tx, Mails, 7 as never).catch(({ code }) => code);
     });
-    await expect(committing).rejects.toThrow(/rolled back/);
+    await expect(committing).rejects.toMatchObject({
+      code: "23514",
+      message: expect.stringMatching(/a call of the outbox has failed in it: .*expected string/),
+    });
     expect(await adding).toBe("INVALID_VALUE");
     expect(await rowsLeft()).toEqual([]);
   });
@@ -198,7 +201,7 @@ describe("adding in a transaction", () => {
         );
         await expect(adding).rejects.toThrow(/whose commit can be made to wait/);
       });
-      await expect(committing).rejects.toThrow(/rolled back/);
+      await expect(committing).rejects.toThrow(/rolled back.*whose commit can be made to wait/);
     }
   });
 

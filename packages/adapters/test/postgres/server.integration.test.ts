@@ -110,6 +110,17 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
     },
   );
 
+  it.each(["SET CONSTRAINTS ALL IMMEDIATE", "SET session_replication_role = replica"])(
+    "fails the commit of a failed call after %s",
+    async (setting) => {
+      const committing = transact(pool, async (tx) => {
+        await tx.query(setting);
+        await outbox.add(tx, Mails, 7 as never).catch(() => {});
+      });
+      await expect(committing).rejects.toMatchObject({ code: "23514" });
+    },
+  );
+
   it("gives a new table to only one of two networks whose first transactions overlap", async () => {
     await pool.query("DELETE FROM mosaik.outbox_bond");
     const { data, elect, discovery } = node;

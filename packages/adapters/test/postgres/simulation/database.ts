@@ -20,7 +20,7 @@ interface StoredRow {
 /** An open transaction of the application. */
 export interface ModelTransaction {
   readonly run: RunQuery;
-  /** Returns false if the database is down or a statement has failed, which rolls the transaction back. */
+  /** Returns false if the database is down or the transaction has the marker of a failed call, which rolls the transaction back. */
   commit(): boolean;
 }
 
@@ -32,8 +32,8 @@ const textOf = (hex: string) => decodeUtf8(decodeHex(hex));
 
 /**
  * What the outbox may assume of PostgreSQL: positions rise in the order of the insertions, rows appear when they are
- * committed, a statement is atomic, locked rows are skipped, and an insert is refused unless its network is that of the
- * bond. Statements and answers can be late or lost, and so can notifications.
+ * committed, a statement is atomic, locked rows are skipped, and a commit is refused after a failed call or an insert for
+ * another network than that of the bond. Statements and answers can be late or lost, and so can notifications.
  *
  * The model recognises each statement by its comment. The tests with PGlite check the SQL itself.
  */
@@ -73,8 +73,8 @@ export class ModelDatabase {
       run: async (sql) => {
         const [network = "", target = "", key = "", payload = ""] = hexValuesOf(sql);
         hasFailed ||=
-          !sql.includes("outbox insert") || this.#bondFor(network).network !== textOf(network);
-        if (hasFailed) throw new Error("the transaction has failed");
+          sql.includes("outbox fail") || this.#bondFor(network).network !== textOf(network);
+        if (hasFailed) return;
         const position = ++this.#lastPosition;
         const id = `${this.#number}-${position}`.padStart(36, "0");
         const line = key === "" ? undefined : textOf(`${target}00${key}`);

@@ -17,4 +17,9 @@ export const plantedBugs: readonly PlantedBug[] = [
     bug: "the relay of a laptop takes the rows, because its network has the same name",
     seed: 2,
   },
+  {
+    name: "forgets-failed-call",
+    bug: "a transaction commits without the row of a call whose error it has caught",
+    seed: 2,
+  },
 ];

@@ -10,6 +10,7 @@ it.each([2, 3, 4])(
     for (const name of [
       "arrivals",
       "rollbacks",
+      "failedCalls",
       "lateCommits",
       "heldRows",
       "lockedDeletions",

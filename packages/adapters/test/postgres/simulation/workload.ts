@@ -27,7 +27,8 @@ interface Item {
 
 /**
  * Transactions in two databases with the same table name commit out of order or roll back, while relays, data nodes and
- * the databases fail. Exactly the committed items must arrive, each once, and in the order of their keys.
+ * the databases fail. Exactly the committed items must arrive, each once, and in the order of their keys. A
+ * transaction that has caught the error of a call must not commit.
  *
  * A second application with another network name, and a laptop with the same name and data of its own, use the same
  * tables. Their relays must get nothing. The rows of the laptop belong to the cluster, and the others must be refused.
@@ -96,7 +97,12 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
           else await calls.append(tx.run, Events, value, { key });
           await sim.sleep(dice.pick([0, 5, 50, 400]));
         }
-        if (dice.chance(0.2) || !tx.commit()) return sim.count("rollbacks");
+        if (dice.chance(0.2)) return sim.count("rollbacks");
+        const isMistaken = own.some((value) => value % 40 === 39);
+        if (isMistaken)
+          await calls.append(tx.run, Events, "7" as never).catch(() => sim.count("failedCalls"));
+        if (!tx.commit()) return sim.count("rollbacks");
+        if (isMistaken) sim.violation("a transaction has committed although a call had failed");
         for (const [at, item] of items.entries()) item.isCommitted ||= own.includes(at);
       }
 
@@ -111,8 +117,9 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
           if (node.name === running().node.name) await transact(calls, database);
           else {
             const tx = database.begin();
-            const adding = calls.append(tx.run, Events, -1).catch(() => sim.count("refusedRows"));
+            const adding = calls.append(tx.run, Events, -1);
             if (tx.commit()) sim.violation(`a row of the ${machine.name} has been committed`);
+            else sim.count("refusedRows");
             await adding;
           }
           await sim.sleep(dice.between(300, 1_000));
