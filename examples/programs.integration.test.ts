@@ -240,6 +240,8 @@ describe("programs that share messages and data", { concurrent: true }, () => {
       await first.said(/packing order 2 of Ada\n/);
       first.kill();
       const second = start(...args.split(" "));
+      // Either customer's orders may be held for the killed packer, so either may finish last.
+      await second.said(/packing order 19 of Grace\n/);
       await second.said(/packing order 20 of Ada\n/);
       const packed = (text: string) => text.match(/(?<=packing order )\d+/g)?.map(Number) ?? [];
       const all = [...packed(first.output()), ...packed(second.output())];

@@ -12,6 +12,7 @@ const node = await createNode({ network: "orders", tags: [role], seeds });
 
 if (role === "packer") {
   // Start several workers. If you kill one in the middle of an order, another packs that order.
+  // It waits 11 seconds first, in case the first worker was only cut off and is still packing.
   node.streams.work(
     Orders,
     async ({ number, customer }) => {

@@ -243,6 +243,20 @@ export const workCloseTimeoutMsDefault = 30_000;
  */
 export const redeliveryPauseMs = 1_000;
 
+/**
+ * How long an aborted handler of a consumer group can count on keeping its key, in milliseconds. It
+ * equals the default lease of a job. A handler that runs for longer is reported.
+ */
+export const abortedHandlerMs = 4_000;
+
+/**
+ * How long a producer holds the keys of a member that it has lost, in milliseconds. The member may
+ * notice the loss, and abort its handlers, up to 6.5 seconds later than the producer: a ping
+ * interval and the longest silence of a connection with the default tuning. If this is too short,
+ * two handlers work on one key. If it is too long, those keys stand still after every crash.
+ */
+export const lostKeysHoldMs: number = 7_000 + abortedHandlerMs;
+
 /** How often handlers may throw on one item until its producer reports that as a problem. */
 export const failuresBeforeProblem = 5;
 

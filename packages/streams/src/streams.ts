@@ -237,7 +237,9 @@ export class Streams implements Service {
    * Joins a consumer group, whose members share the items of a stream. An item is acknowledged when
    * the handler returns. If its member leaves or dies before that, it goes to another member, so it
    * is handled at least once. With `partitionBy`, a producer's items with the same key are handled
-   * one at a time and in order, but a handler that ignores `run.signal` can overlap with the next.
+   * one at a time and in order. If a member crashes or loses its connection, the keys that it had
+   * therefore wait for 11 seconds, which leaves its handlers four seconds to return after
+   * `run.signal` has aborted. Other keys do not wait.
    *
    * If the handler throws, a warning is logged, and the group gets the item again after a pause of
    * one second, however often it fails. Later items with the same key wait for it. To skip an item,

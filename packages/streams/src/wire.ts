@@ -147,6 +147,8 @@ const Settle = v.object({
   returned: v.optional(v.pipe(v.array(ReturnedParcel), v.maxLength(settledMax))),
   /** True if the member wants no items until its next `settle`. */
   isBusy: v.optional(v.boolean()),
+  /** True if the member runs no handler for this subscription, and will never start one. */
+  hasStopped: v.optional(v.boolean()),
 });
 
 /** From a producer to one member: the group will not get some items. */

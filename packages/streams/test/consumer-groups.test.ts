@@ -4,7 +4,12 @@ import "@mosaik/primitives/system";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { warnings } from "../../discovery/test/cluster.ts";
-import { defineStream, type StreamWorker } from "../src/index.ts";
+import {
+  defineStream,
+  type ItemRun,
+  type ProduceOptions,
+  type StreamWorker,
+} from "../src/index.ts";
 import { Cluster, inCluster, type Node } from "./cluster.ts";
 
 const Count = defineStream<number>("count");
@@ -518,6 +523,88 @@ describe("a worker", () => {
       expect(work({ group, filter: {} })).toThrow('no option "filter"');
       expect(work({ group, concurrency: 0 })).toThrow(RangeError);
       expect(() => streams.consume(Count, { group } as never)).toThrow("needs a handler");
+    }));
+});
+
+describe("the key of an aborted handler", () => {
+  /** Gives item 0 to a member whose handler returns `lingerMs` after its abort, and adds a second member. */
+  async function startLingering(
+    cluster: Cluster,
+    lingerMs: number,
+    options: ProduceOptions<number> = {},
+  ) {
+    const { log, lines } = warnings();
+    const [hub, node] = [await cluster.node(), await cluster.nodeWith({ log })];
+    const producer = hub.streams.produce(ByDigit, options);
+    const events: unknown[] = [];
+    const linger = async (_: number, { signal }: ItemRun) => {
+      events.push("begun");
+      await new Promise((resolve) => signal.addEventListener("abort", resolve));
+      await cluster.sleep(lingerMs);
+      events.push("returned");
+    };
+    const worker = node.streams.work(ByDigit, linger, { group, tuning: { closeTimeoutMs: 100 } });
+    await producer.send(0);
+    await cluster.until(() => events.length > 0);
+    await hub.streams.work(ByDigit, (item) => events.push(item), { group }).when.subscribed();
+    const lost = () => cluster.until(() => producer.consumers.length === 1, 10_000);
+    const reports = () => lines.filter(({ message }) => message.includes("after it was aborted"));
+    return { node, producer, worker, events, lost, reports };
+  }
+
+  it.each(["is cut off", "closes"])("waits if its member %s, while other keys go on", (how) =>
+    inCluster(async (cluster) => {
+      const { node, producer, worker, events, lost, reports } = await startLingering(
+        cluster,
+        3_900,
+      );
+      if (how === "closes") await worker.close();
+      else cluster.memory.partition([node.peer]);
+      await lost();
+      for (const item of [10, 1]) await producer.send(item);
+      await cluster.sleep(10_500);
+      expect(events).toEqual(["begun", 1, "returned"]);
+      await cluster.within(600, producer.flush());
+      expect(events).toEqual(["begun", 1, "returned", 0, 10]);
+      expect(reports()).toEqual([]);
+    }),
+  );
+
+  it("waits even if all of its items are dropped meanwhile", () =>
+    inCluster(async (cluster) => {
+      const lag = { policy: "drop-oldest", itemsMax: 1 } as const;
+      const { producer, worker, events, lost } = await startLingering(cluster, 3_900, { lag });
+      await worker.close();
+      await lost();
+      for (const item of [1, 10]) {
+        await producer.send(item);
+        await cluster.sleep(100);
+      }
+      await cluster.within(11_000, producer.flush());
+      expect(events).toEqual(["begun", 1, "returned", 10]);
+    }));
+
+  it("passes on in the end, and a handler that has not returned is reported", () =>
+    inCluster(async (cluster) => {
+      const { node, producer, events, reports } = await startLingering(cluster, 1e9);
+      cluster.memory.partition([node.peer]);
+      await cluster.within(18_000, producer.flush());
+      expect(events).toEqual(["begun", 0]);
+      expect(reports()).toMatchObject([{ facts: { group, sequence: 0 } }]);
+    }));
+
+  it("is not confused with a key that was on its way to a member that closed in order", () =>
+    inCluster(async (cluster) => {
+      const [hub, node] = [await cluster.node(), await cluster.node()];
+      const producer = hub.streams.produce(ByDigit);
+      const worker = node.streams.work(ByDigit, forever, { group });
+      await producer.when.subscribed();
+      await cluster.sleep(2_000);
+      await producer.send(0);
+      await worker.close();
+      const next = hub.streams.work(ByDigit, () => {}, { group });
+      await cluster.within(500, producer.flush());
+      expect([worker.stats.items, next.stats.done]).toEqual([0, 1]);
     }));
 });
 

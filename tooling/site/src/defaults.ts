@@ -111,6 +111,7 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Consumers of a producer", count(streams.consumersMaxDefault), "maxConsumers"],
     ["Consumers from one node", count(streams.consumersPerPeerMaxDefault), "maxConsumersPerPeer"],
     ["Consumer groups of a producer", count(streams.groupsMax)],
+    ["Hold on the keys of a group's lost member", time(streams.lostKeysHoldMs)],
   ],
   Groups: [
     [

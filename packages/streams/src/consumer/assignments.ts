@@ -62,6 +62,7 @@ export class Settlements {
   #returned: ReturnedParcel[] = [];
   #cost = 0;
   #isBusy = false;
+  #hasStopped = false;
 
   constructor(source: GroupSource, clock: Clock) {
     this.source = source;
@@ -91,6 +92,12 @@ export class Settlements {
     this.#nextReport.schedule();
   }
 
+  /** Says that no handler runs or will start, so that the producer need not hold any key. */
+  stop(): void {
+    this.#hasStopped = true;
+    this.#nextReport.schedule();
+  }
+
   /** Sends what has been collected now. */
   flush(): void {
     this.#nextReport.flush();
@@ -112,6 +119,7 @@ export class Settlements {
       ...(done.length > 0 && { done }),
       ...(returned.length > 0 && { returned }),
       ...(this.#isBusy && { isBusy: true }),
+      ...(this.#hasStopped && { hasStopped: true }),
     };
     this.source.settle(message, cost);
   }

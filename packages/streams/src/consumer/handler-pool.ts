@@ -17,7 +17,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { itemCost } from "@mosaik/transport/internal";
-import { prefetchWaitMs, workWarningIntervalMs } from "../config.ts";
+import { abortedHandlerMs, prefetchWaitMs, workWarningIntervalMs } from "../config.ts";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
 import type { ReturnedParcel } from "../wire.ts";
@@ -74,6 +74,7 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #warnedAtMs = new Map<string, number>();
   /** Set while the member is leaving: called when no handler runs any more. */
   #onIdle: (() => void) | undefined;
+  #hasLeft = false;
 
   constructor(init: {
     readonly context: ServiceContext;
@@ -107,10 +108,16 @@ export class HandlerPool<Item> implements MemberListener {
     }
     if (this.#running.size > 0) {
       const text =
-        "a worker closed while handlers were still running, so their items go to other members: end handlers sooner, or increase timeoutMs of node.close() or tuning.closeTimeoutMs of the worker";
+        "a worker closed while handlers were still running, so they are aborted and their items go to other members: end handlers sooner, or increase timeoutMs of node.close() or tuning.closeTimeoutMs of the worker";
       this.#warn(text, { handlers: this.#running.size });
     }
-    for (const settlements of [...this.#sources.values()]) settlements.flush();
+    this.#hasLeft = true;
+    const running = [...this.#running];
+    for (const { run } of running) run?.overdue?.cancel(); // the warning above has reported them
+    for (const settlements of [...this.#sources.values()]) {
+      if (!running.some((parcel) => parcel.settlements === settlements)) settlements.stop();
+      settlements.flush();
+    }
   }
 
   onSubscribed(source: RawSource): void {
@@ -152,13 +159,24 @@ export class HandlerPool<Item> implements MemberListener {
     const settlements = this.#sources.get(source);
     if (settlements === undefined) return;
     this.#sources.delete(source);
-    // Other members now get these items, and then later items with the same keys, so none of them
+    // Other members will get these items, and then later items with the same keys, so none of them
     // may start here.
     settlements.isOver = true;
     this.#waiting = this.#takeWaiting().filter((parcel) => parcel.settlements !== settlements);
     for (const parcel of [...this.#running]) {
-      if (parcel.settlements === settlements) parcel.run?.abort();
+      if (parcel.settlements === settlements && parcel.run !== undefined) this.#abort(parcel.run);
     }
+  }
+
+  /** Aborts a handler, and reports it if it outlasts the time for which its key is sure to be held. */
+  #abort(run: Run): void {
+    if (this.#definition.partitionBy !== undefined && !this.#hasLeft) {
+      run.overdue = this.#context.clock.after(abortedHandlerMs, () => {
+        const text = `a handler is still running ${abortedHandlerMs / 1_000} seconds after it was aborted, so it may overlap with later items of its key and overwrite their results: end the handler when run.signal aborts`;
+        this.#warn(text, { producer: run.producer, sequence: run.sequence });
+      });
+    }
+    run.abort();
   }
 
   /** Starts waiting parcels while handlers are free. */
@@ -251,6 +269,7 @@ export class HandlerPool<Item> implements MemberListener {
 
   #settle(parcel: Parcel, outcome: Outcome): void {
     const { assignment, settlements, at } = parcel;
+    parcel.run?.overdue?.cancel();
     parcel.run = undefined;
     if (settlements.isOver) return;
     PLANTED: if (globalThis.plantedBug === "throw-acknowledges") outcome = "done";
@@ -321,6 +340,8 @@ class Run implements ItemRun {
   readonly incarnation: string;
   readonly sequence: number;
   readonly attempt: number;
+  /** Reports an aborted handler that does not return in time. */
+  overdue: Timer | undefined;
   /** Created on demand, because it costs more than everything else that is done for an item. */
   #controller: AbortController | undefined;
 

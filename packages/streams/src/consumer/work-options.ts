@@ -26,8 +26,9 @@ export interface ItemRun {
   readonly attempt: number;
   /**
    * Aborts when the handler's outcome no longer counts, because the connection was lost or
-   * `close()` has stopped waiting. Another member may then be working on the item, and on later
-   * items with the same key.
+   * `close()` has stopped waiting. The item then goes to another member. With `partitionBy`, the
+   * handler has four seconds to return before that can happen. If it takes longer, a warning is
+   * logged, and it may overlap with later items of its key.
    */
   readonly signal: AbortSignal;
 }

@@ -76,7 +76,8 @@ export class StreamWorker {
   /**
    * Leaves the group gracefully. The worker starts no more items, waits for its running handlers,
    * and acknowledges their items. After 30 seconds (`tuning.closeTimeoutMs`), it aborts the signals
-   * of the remaining handlers, and other members get their items.
+   * of the remaining handlers, and other members get their items: at once, or after 11 seconds if
+   * the stream has `partitionBy`.
    *
    * `node.close()` does the same within its own deadline. It is safe to call more than once.
    *

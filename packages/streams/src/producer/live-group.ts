@@ -4,12 +4,17 @@ import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import {
   failuresBeforeProblem,
   groupReviewMs,
+  lostKeysHoldMs,
   redeliveryPauseMs,
   stuckMemberMs,
 } from "../config.ts";
-import type { ReturnedParcel } from "../wire.ts";
-import { type JoiningMember, type MemberOwner, MemberStream } from "./member-stream.ts";
-import { type GroupItem, WorkQueue } from "./work-queue.ts";
+import {
+  type JoiningMember,
+  type MemberOwner,
+  MemberStream,
+  type ReturnReason,
+} from "./member-stream.ts";
+import { type GroupItem, type Lane, WorkQueue } from "./work-queue.ts";
 
 /** Consecutive items of a producer. */
 export interface GroupBatch {
@@ -40,6 +45,7 @@ export interface LiveGroupInit {
  * 1. An item leaves the queue only when a member acknowledges it, or as part of a gap. A gap is
  *    reported until a member has acknowledged it.
  * 2. At most one member has items with the same key.
+ * 3. After a member was lost, no member gets items of the keys that it had for `lostKeysHoldMs`.
  */
 export class LiveGroup implements MemberOwner {
   readonly name: string;
@@ -48,7 +54,7 @@ export class LiveGroup implements MemberOwner {
   /** True once the group assigns no more items. */
   isStopped = false;
   readonly #init: LiveGroupInit;
-  /** The timers that end the pause of failed items. */
+  /** The timers that end the pause of failed items and of the keys of lost members. */
   readonly #pauses = new Set<Timer>();
   /** The number of lost items that have not been reported to a member. */
   #missed = 0;
@@ -144,17 +150,30 @@ export class LiveGroup implements MemberOwner {
     this.#init.onProgress();
   }
 
-  onReturned(item: GroupItem, member: MemberStream, reason: ReturnedParcel["reason"]): void {
+  onReturned(item: GroupItem, member: MemberStream, reason: ReturnReason): void {
     if (reason === "unreadable") {
       item.unreadableFor ??= new WeakSet();
       item.unreadableFor.add(member);
     }
-    if (reason !== "failed" || this.#isClosed) return this.queue.release(item.lane, "first");
-    item.failures++;
-    const timer = this.#init.context.clock.after(redeliveryPauseMs, () => {
-      this.#pauses.delete(timer);
+    PLANTED: if (globalThis.plantedBug === "lost-keys-not-held" && reason === "lost")
+      reason = "not-begun";
+    const { lane } = item;
+    if (reason === "failed") {
+      item.failures++;
       // At the front, a few items that fail slowly could keep all handlers busy forever.
-      this.queue.release(item.lane, "last");
+      this.#releaseAfter(redeliveryPauseMs, lane, "last");
+    } else if (reason === "lost" && lane.key !== undefined) {
+      // A crash looks the same as a lost connection, behind which the handler goes on. The member
+      // may even begin any of its parcels until it notices.
+      this.#releaseAfter(lostKeysHoldMs, lane, "first");
+    } else this.queue.release(lane, "first");
+  }
+
+  #releaseAfter(ms: number, lane: Lane, place: "first" | "last"): void {
+    if (this.#isClosed) return;
+    const timer = this.#init.context.clock.after(ms, () => {
+      this.#pauses.delete(timer);
+      this.queue.release(lane, place);
       this.onProgress();
     });
     this.#pauses.add(timer);

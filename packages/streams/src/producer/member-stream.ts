@@ -12,12 +12,15 @@ import type { FramedItem, GroupItem, WorkQueue } from "./work-queue.ts";
 /** Adjacent frames are sent without copying if their average size is at least this many bytes. */
 const uncopiedBytesMin = 8 * 1024;
 
+/** Why a parcel was taken back. With `lost`, the member is gone, but its handler may still be running. */
+export type ReturnReason = ReturnedParcel["reason"] | "lost";
+
 /** The group that a {@link MemberStream} belongs to. */
 export interface MemberOwner {
   readonly name: string;
   readonly queue: WorkQueue;
   /** Called with the first item of a parcel that was taken back from the member. */
-  onReturned(item: GroupItem, member: MemberStream, reason: ReturnedParcel["reason"]): void;
+  onReturned(item: GroupItem, member: MemberStream, reason: ReturnReason): void;
   /** Called with the size of the gaps that the member has left without acknowledging. */
   onUnnoted(count: number): void;
   /** Called when the member can take more items, or has finished some. */
@@ -80,6 +83,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   #isPaced = false;
   /** True while the member wants no items. */
   #isBusy = false;
+  /** True once the member has said that none of its handlers runs or will start. */
+  #hasStopped = false;
   #parcels = 0;
   #cost = 0;
   #sent = 0;
@@ -231,9 +236,11 @@ export class MemberStream implements LinkListener<StreamMessage> {
   closed(): void {
     this.#egress?.close();
     const returned = this.#assigned.size;
+    // A member that has stopped still has the parcels that were on their way to it.
+    const reason = this.#hasStopped ? "not-begun" : "lost";
     // The latest parcel first, because each is put in front of the queue.
     for (const [id, { item }] of [...this.#assigned].reverse()) {
-      if (item === item.lane.first) this.#takeBack({ id, reason: "not-begun" });
+      if (item === item.lane.first) this.#takeBack(id, reason);
     }
     // These gaps may have been lost with the connection, so the next member is told.
     if (this.#unnoted > 0) this.#owner.onUnnoted(this.#unnoted);
@@ -248,16 +255,18 @@ export class MemberStream implements LinkListener<StreamMessage> {
   }
 
   /** Applies what the member reports. Returns false if it names an item that it cannot be working on. */
-  #settle({ done = [], returned = [], isBusy = false }: Settle): boolean {
+  #settle({ done = [], returned = [], isBusy = false, hasStopped = false }: Settle): boolean {
     const now = this.#clock.monotonic();
     for (let at = 0; at < done.length; at += 2) {
       const first = done[at] ?? 0;
       const end = first + (done[at + 1] ?? 0);
       for (let id = first; id < end; id++) if (!this.#finish(id, now)) return false;
     }
-    for (const parcel of returned.toReversed()) if (!this.#takeBack(parcel)) return false;
+    for (const { id, reason } of returned.toReversed())
+      if (!this.#takeBack(id, reason)) return false;
     if (isBusy) this.#pace = new MemberPace(); // it had more than it could begin
     this.#isBusy = isBusy;
+    this.#hasStopped ||= hasStopped;
     this.#pace.onTaken(this.#sent - this.#assigned.size, now);
     return true;
   }
@@ -274,7 +283,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     return true;
   }
 
-  #takeBack({ id, reason }: ReturnedParcel): boolean {
+  #takeBack(id: number, reason: ReturnReason): boolean {
     const item = this.#firstOfParcel(id);
     if (item === undefined) return false;
     const count = this.#owner.queue.takeBack(item.lane);

@@ -26,7 +26,8 @@ export interface Lane extends Linked<Lane> {
   readonly key: number | undefined;
   /**
    * An `unreadable` lane is ready, but only for some members. A `held` lane was taken back from a
-   * member and has not been released yet.
+   * member and has not been released yet. It stays held even if all of its items are dropped,
+   * because a handler may still be working on its key.
    */
   state: "ready" | "unreadable" | "assigned" | "held" | "empty";
   first: GroupItem | undefined;
@@ -156,7 +157,8 @@ export class WorkQueue {
 
   /** Makes a lane that was taken back available again, ahead of all other lanes or behind them. */
   release(lane: Lane, place: "first" | "last"): void {
-    if (lane.state === "held") this.#offer(lane, place); // otherwise its items were dropped meanwhile
+    invariant(lane.state === "held", "only a lane that was taken back is released");
+    this.#offer(lane, place);
   }
 
   /** Drops the oldest items that no member has, while `isTooMuch` says so. */
@@ -169,7 +171,7 @@ export class WorkQueue {
         if (lane.lastAssigned === undefined) lane.first = item.next;
         else lane.lastAssigned.next = item.next;
         if (lane.last === item) lane.last = lane.lastAssigned;
-        if (lane.first === undefined || lane.state === "unreadable") {
+        if (lane.state === "unreadable" || (lane.state === "ready" && lane.first === undefined)) {
           this.#withdraw(lane);
           this.#offer(lane, "first");
         }

@@ -46,6 +46,9 @@ export function poisonOf({ plan }: Run): number | undefined {
 /** The promised pause before a failed item comes again. */
 const pauseMsMin = 1_000;
 
+/** The promised time for which an aborted handler keeps its key. */
+export const abortedMsMax = 4_000;
+
 /** Where a consumer is in the items of one producer. */
 interface Place {
   run: Run | undefined;
@@ -135,16 +138,25 @@ export class ConsumerModel {
   }
 }
 
+/** The process of a member. The handlers of a dead process have no effects. */
+interface Member {
+  readonly isAlive: boolean;
+}
+
 /**
  * A consumer group handles each item at least once, and begins an item only when the earlier items
  * of its key are done. An item whose handler throws comes again after a pause, holds up only its own
- * key, and is not given up without a warning. All members share one model.
+ * key, and is not given up without a warning. An aborted handler that returns in time overlaps with
+ * no other handler of its key. All members share one model.
  */
 export class GroupModel {
   /** False once a member may have been cut off without knowing it. */
   isUndisturbed = true;
+  /** True once a process was paused, which can make a handler outlast the hold on its key. */
+  wasPaused = false;
   readonly #done = new Set<string>();
-  readonly #running = new Set<string>();
+  /** The member whose handler is running, for each key. */
+  readonly #running = new Map<string, Member>();
   /** The first item of each run that was begun. A group is not owed what was sent before it existed. */
   readonly #first = new Map<Run, number>();
   /** The latest item of each key that was begun. */
@@ -154,17 +166,23 @@ export class GroupModel {
   /** How often handlers have thrown on each item, and when they last did. */
   readonly #failures = new Map<string, { readonly count: number; readonly at: number }>();
 
-  begin(run: Run, { n, key }: Order, attempt: number, now: number): string | undefined {
+  begin(
+    run: Run,
+    { n, key }: Order,
+    member: Member,
+    attempt: number,
+    now: number,
+  ): string | undefined {
     const [name, lane] = [`${run.id}#${n}`, `${run.id}/${key}`];
-    const isTaken = this.#running.has(lane);
-    this.#running.add(lane);
+    const isTaken = this.#running.get(lane)?.isAlive === true && !this.wasPaused;
+    this.#running.set(lane, member);
     this.#first.set(run, Math.min(n, this.#first.get(run) ?? n));
     this.#latest.set(lane, Math.max(n, this.#latest.get(lane) ?? n));
     if (run.plan.lag.itemsMax === ample && this.#isFailing(run, n - keys)) {
       return `began ${name}, although #${n - keys} of its key has only failed`;
     }
-    if (!this.isUndisturbed) return undefined;
     if (isTaken) return `began ${name} while another item of its key was running`;
+    if (!this.isUndisturbed) return undefined;
     if (this.#done.has(name)) return `got ${name} again without a failure`;
     const { count, at } = this.#failures.get(name) ?? { count: 0, at: -Infinity };
     if (attempt !== count + 1) return `began attempt ${attempt} of ${name} after ${count} failures`;

@@ -9,6 +9,7 @@ import {
   type StreamStart,
 } from "@mosaik/streams";
 import {
+  abortedMsMax,
   ConsumerModel,
   GroupModel,
   type Order,
@@ -34,6 +35,8 @@ const activeMs = 8_000;
 const settleMs = 60_000;
 /** The time in which a producer must close, whatever its consumers do. */
 const closeMs = 3_000;
+/** The longest time that a handler takes unless it is aborted. It is enough to notice a lost connection. */
+const slowMsMax = 10_000;
 
 /** Live streams with their late consumers and a consumer group, through the public API. */
 export const streams: Workload<Plan> = {
@@ -76,6 +79,7 @@ class Story implements WorkloadRun {
     this.#dice = dice;
     sim.onFault(({ name }) => {
       if (name !== "restart-client") this.#group.isUndisturbed = false;
+      if (name.includes("pause")) this.#group.wasPaused = true;
     });
   }
 
@@ -245,10 +249,18 @@ class Story implements WorkloadRun {
     const judge = (problem: string | undefined): void => {
       if (problem !== undefined) this.#sim.violation(`${process.machine.name} ${problem}`);
     };
-    const handle = async (order: Order, { attempt }: ItemRun): Promise<void> => {
+    const handle = async (order: Order, { attempt, signal }: ItemRun): Promise<void> => {
+      if (!process.isAlive) return; // the promises of a dead process still settle
       const run = this.#runs[order.run] as Run; // every item names its run
-      judge(this.#group.begin(run, order, attempt, this.#sim.now));
-      await sleep(clock, dice.between(0, 30));
+      judge(this.#group.begin(run, order, process, attempt, this.#sim.now));
+      const isSlow = this.#phase === "active" && !this.#group.isUndisturbed && dice.chance(0.1);
+      const aborted = new Promise((resolve) => signal.addEventListener("abort", resolve));
+      await Promise.race([sleep(clock, dice.between(0, isSlow ? slowMsMax : 30)), aborted]);
+      if (signal.aborted) {
+        // It ignores the abort, for nearly as long as it may.
+        this.#sim.count("abortsIgnored");
+        await sleep(clock, abortedMsMax - 100);
+      }
       if (dice.chance(0.05) || order.n === poisonOf(run)) {
         this.#group.fail(run, order, this.#sim.now);
         throw new Error("the handler has failed");
