@@ -387,6 +387,19 @@ describe("managing a group", () => {
       expect([seen, gaps]).toEqual([[1, 2], [{ from: 0, to: 1 }]]);
     }));
 
+  it("keeps nothing of a move back once it has handled the events again", () =>
+    withLog({}, async (log, cluster, node) => {
+      const failing = log.work("g", () => Promise.reject(new PermanentError("refused")));
+      await append(log, range(0, 40));
+      while ((await log.group("g").status())?.deadLetters !== 40) await cluster.sleep(50);
+      await failing.close();
+      await log.group("g").move("first");
+      log.work("g", () => {});
+      await untilDone(log, cluster);
+      const group = (await node.data.list()).find(({ name }) => name === "events#g");
+      expect(group?.bytes).toBeLessThan(600);
+    }));
+
   it("says what skipping forward and deleting discard", () =>
     withLog({}, async (log, cluster) => {
       const worker = log.work("g", (value) => {

@@ -121,6 +121,8 @@ export class GroupFeed {
   #block: Block | undefined;
   /** The hashes of the keys that are lent. It may also have some that no longer are. */
   #keyHashes: Set<number> | undefined;
+  /** Whether the group has notes of events that a move has given back. A write looks only once. */
+  #hasNotes: boolean | undefined;
 
   constructor(queue: QueueWrite, record: FeedRecord) {
     this.#queue = queue;
@@ -191,6 +193,7 @@ export class GroupFeed {
   takeNext(worker: number): JobAssignment | undefined {
     const queue = this.#queue;
     const offset = this.#record.cursor++;
+    this.#dropPassedNotes();
     const { event, facts } = this.#eventAt(offset);
     const { key, value } = event;
     if (key !== undefined) {
@@ -281,6 +284,14 @@ export class GroupFeed {
     }
     queue.wakeBy(queue.context.now);
     return false;
+  }
+
+  /** The retention may never come to these notes. Two go with each event, so that those which were skipped go too. */
+  #dropPassedNotes(): void {
+    const { table } = this.#queue;
+    this.#hasNotes ??= take(table, givenBackBefore(this.#head.next), 1).length > 0;
+    if (!this.#hasNotes) return;
+    for (const [key] of take(table, givenBackBefore(this.#record.cursor), 2)) table.delete(key);
   }
 
   #addGap(gapEnd: number, atMs: number): void {

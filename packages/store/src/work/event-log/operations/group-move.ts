@@ -6,7 +6,8 @@
  * 2. The jobs before the position stay. Only a move forward discards those that are unfinished, and says how many.
  * 3. A group may have more jobs than one write can remove. The timer continues, and no job starts until it is done.
  * 4. The offsets of the removed jobs are noted. If the retention comes to such an event before the group does, the group
- *    copies it again. A log without a retention needs the notes too, because it can be given one at any time.
+ *    copies it again. A log without a retention needs the notes too, because it can be given one at any time. A note is
+ *    deleted once the group has passed its event.
  *
  * @module
  */
