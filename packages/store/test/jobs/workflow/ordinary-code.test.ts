@@ -702,6 +702,47 @@ describe("a step that ignores its timeout", () => {
     }),
   );
 
+  it.each([
+    ["is running", 1],
+    ["waits for its next attempt", 2],
+  ])(
+    "does not stall the job if its next attempt takes over a step inside it that %s",
+    (_, needed) =>
+      withQueue({}, async (queue, cluster) => {
+        let calls = 0;
+        const inner = async (step: Step) => {
+          if (needed === 2) failOnce(step);
+          else if (++calls === 1) await cluster.sleep(500);
+        };
+        const slowly = { retry: { backoffMs: 150 } };
+        const quickly = { timeoutMs: 50, retry: { attempts: 20, backoffMs: 1 } };
+        queue.work((_, run) => run.step("outer", () => run.step("inner", inner, slowly), quickly));
+        const job = await queue.add(1);
+        await cluster.within(5_000, queue.waitFor(job));
+        expect((await timeline(queue, job.id)).sort()).toEqual([
+          "inner completed",
+          "outer completed",
+        ]);
+      }),
+  );
+
+  it("keeps the key for a whole lease period, although the job has reported progress after an earlier timeout", () =>
+    withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
+      const seen: string[] = [];
+      const handler = async (n: number, run: JobRun) => {
+        if (n === 2) return void seen.push("next job");
+        await run.step("hang", hang, { timeoutMs: 100 }).catch(() => {});
+        run.progress(1);
+        await cluster.sleep(4_000);
+        const write = () => cluster.sleep(3_000).then(() => seen.push("written"));
+        await run.step("write", write, { timeoutMs: 100 }).catch(() => {});
+      };
+      queue.work(handler, { leaseMs: 5_000 });
+      await queue.add(1, { key: "ann" });
+      await queue.waitFor(await queue.add(2, { key: "ann" }));
+      expect(seen).toEqual(["written", "next job"]);
+    }));
+
   it("loses the key after a lease period, and is reported", () =>
     withQueue({ retry: { attempts: 1 } }, async (_, cluster) => {
       const { log, lines } = recordingLogger();

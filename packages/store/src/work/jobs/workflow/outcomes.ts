@@ -1,4 +1,5 @@
-import { equalBytes, invariant } from "@mosaik/primitives/internal";
+import { MosaikError } from "@mosaik/primitives";
+import { equalBytes, ignoreRejectionsWith, invariant } from "@mosaik/primitives/internal";
 import type { Key } from "../../../engine/table.ts";
 import type { StepRecord } from "./operations/step-layout.ts";
 
@@ -31,6 +32,14 @@ export class Outcomes {
 
   /** Returns a promise of a record, which {@link handOutNext} resolves. */
   ask(name: Key, asker: Asker): Promise<SeenRecord> {
+    // An earlier attempt of the step around it has begun this step too. If that call stayed open, the job could not end.
+    const earlier = this.#asked.step.get(name);
+    if (earlier !== undefined) {
+      const message = "a later attempt of the step around it has taken this step over";
+      const reason = new MosaikError("CLOSED", message);
+      ignoreRejectionsWith(reason);
+      earlier.reject(reason);
+    }
     const outcome = Promise.withResolvers<SeenRecord>();
     this.#asked[asker].set(name, outcome);
     this.#noteIfEnded(name);

@@ -118,7 +118,9 @@ export function applyReports(
     }
     const job = queue.job(id);
     const ownJob = job?.token === token && job.worker === worker ? job : undefined;
-    if (ownJob?.state === "running" && stopping.has(token)) holdKey(queue, ownJob);
+    // A run that goes on has its key anyway, and a hold from now would expire too early for whatever ends that run.
+    if (ownJob?.state === "running" && kind !== "progress" && stopping.has(token))
+      holdKey(queue, ownJob);
     if (applyReport(queue, worker, ownJob, report)) freed.push(token);
     if (ownJob === undefined && (kind === "completed" || kind === "suspended")) refused.push(token);
   }
