@@ -339,8 +339,9 @@ export class Steps {
     if (this.#leftBehind === undefined) return;
     const { key, failure } = this.#leftBehind;
     const message =
-      `${failure.message}; the handler had returned without waiting for it, as after Promise.race() or ` +
-      "forEach(async …), so the job has failed; await the step, or catch the error inside its function";
+      `${failure.message}; the handler had returned without waiting for it, as after Promise.race(), a caught ` +
+      "Promise.all() or forEach(async …), so the job has failed; await the step, as Promise.allSettled() does, or " +
+      "catch the error inside its function";
     const error = new MosaikError("STEP_FAILED", message, {
       cause: failure.cause,
       data: failure.data,
