@@ -90,6 +90,7 @@ function* checkEnd(workflow: Workflow, journal: Journal): Generator<string> {
   // The loser of a race fails the job if it fails after the handler has returned.
   const hasFailedLate =
     journal.endings.has(serial) &&
+    job.error?.includes("the handler had returned without waiting for it") &&
     workflow.instructions
       .flatMap((one) => (one.kind === "race" ? one.branches : []))
       .some(
