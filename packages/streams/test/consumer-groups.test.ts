@@ -584,6 +584,16 @@ describe("the key of an aborted handler", () => {
       expect(events).toEqual(["begun", 1, "returned", 10]);
     }));
 
+  it("passes on at once if its producer closes, so that no item is lost", () =>
+    inCluster(async (cluster) => {
+      const { producer, worker, events, lost } = await startLingering(cluster, 3_900);
+      await worker.close();
+      await lost();
+      await producer.send(10);
+      await cluster.within(500, producer.close());
+      expect(events).toEqual(["begun", 0, 10]);
+    }));
+
   it("passes on in the end, and a handler that has not returned is reported", () =>
     inCluster(async (cluster) => {
       const { node, producer, events, reports } = await startLingering(cluster, 1e9);

@@ -45,7 +45,8 @@ export interface LiveGroupInit {
  * 1. An item leaves the queue only when a member acknowledges it, or as part of a gap. A gap is
  *    reported until a member has acknowledged it.
  * 2. At most one member has items with the same key.
- * 3. After a member was lost, no member gets items of the keys that it had for `lostKeysHoldMs`.
+ * 3. After a member was lost, no member gets items of the keys that it had for `lostKeysHoldMs`,
+ *    unless the producer is closing.
  */
 export class LiveGroup implements MemberOwner {
   readonly name: string;
@@ -54,8 +55,11 @@ export class LiveGroup implements MemberOwner {
   /** True once the group assigns no more items. */
   isStopped = false;
   readonly #init: LiveGroupInit;
-  /** The timers that end the pause of failed items and of the keys of lost members. */
-  readonly #pauses = new Set<Timer>();
+  /** The timers that end the pause of failed items. */
+  readonly #pauses = new Map<Lane, Timer>();
+  /** The timers that end the holds on the keys of lost members. */
+  readonly #holds = new Map<Lane, Timer>();
+  #holdsKeys = true;
   /** The number of lost items that have not been reported to a member. */
   #missed = 0;
   /** The problems in the node's status: stuck members, a failing item, and unreadable items. */
@@ -136,12 +140,26 @@ export class LiveGroup implements MemberOwner {
     if (this.queue.oldest !== undefined) this.#reviewLater();
   }
 
+  /**
+   * Holds no key of a lost member any longer, because the producer will have closed before such a hold
+   * ends. Losing the items would be worse than an overlap with a handler that ignores its abort.
+   */
+  endHolds(): void {
+    this.#holdsKeys = false;
+    for (const [lane, timer] of this.#holds) {
+      timer.cancel();
+      this.queue.release(lane, "first");
+    }
+    this.#holds.clear();
+    this.share();
+  }
+
   /** Stops all timers. The members must be closed separately. */
   close(): void {
     this.#isClosed = true;
     this.isStopped = true;
     this.#review?.cancel();
-    for (const timer of this.#pauses) timer.cancel();
+    for (const timer of [...this.#pauses.values(), ...this.#holds.values()]) timer.cancel();
     for (const problem of this.#problems.values()) problem[Symbol.dispose]();
   }
 
@@ -161,22 +179,22 @@ export class LiveGroup implements MemberOwner {
     if (reason === "failed") {
       item.failures++;
       // At the front, a few items that fail slowly could keep all handlers busy forever.
-      this.#releaseAfter(redeliveryPauseMs, lane, "last");
-    } else if (reason === "lost" && lane.key !== undefined) {
+      this.#releaseAfter(redeliveryPauseMs, this.#pauses, lane, "last");
+    } else if (reason === "lost" && lane.key !== undefined && this.#holdsKeys) {
       // A crash looks the same as a lost connection, behind which the handler goes on. The member
       // may even begin any of its parcels until it notices.
-      this.#releaseAfter(lostKeysHoldMs, lane, "first");
+      this.#releaseAfter(lostKeysHoldMs, this.#holds, lane, "first");
     } else this.queue.release(lane, "first");
   }
 
-  #releaseAfter(ms: number, lane: Lane, place: "first" | "last"): void {
+  #releaseAfter(ms: number, timers: Map<Lane, Timer>, lane: Lane, place: "first" | "last"): void {
     if (this.#isClosed) return;
     const timer = this.#init.context.clock.after(ms, () => {
-      this.#pauses.delete(timer);
+      timers.delete(lane);
       this.queue.release(lane, place);
       this.onProgress();
     });
-    this.#pauses.add(timer);
+    timers.set(lane, timer);
   }
 
   onUnnoted(count: number): void {

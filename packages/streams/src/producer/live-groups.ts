@@ -187,7 +187,10 @@ export class LiveGroups {
   /** Ends the subscriptions of each group once it has finished everything. */
   finish(): void {
     this.#isFinishing = true;
-    for (const group of this.all) this.#progress(group);
+    for (const group of this.all) {
+      group.endHolds();
+      this.#progress(group);
+    }
   }
 
   /** Gives up all groups, and tells each how many items it has not finished. The members must be closed afterwards. */

@@ -31,6 +31,8 @@ export interface Run {
   readonly openedAt: number;
   sent: number;
   isOpen: boolean;
+  /** True once it or its node was told to close. */
+  isClosing: boolean;
   /** The number of the group's items that it has logged as lost. */
   reportedLost: number;
 }
@@ -147,7 +149,7 @@ interface Member {
  * A consumer group handles each item at least once, and begins an item only when the earlier items
  * of its key are done. An item whose handler throws comes again after a pause, holds up only its own
  * key, and is not given up without a warning. An aborted handler that returns in time overlaps with
- * no other handler of its key. All members share one model.
+ * no other handler of its key, unless the producer is closing. All members share one model.
  */
 export class GroupModel {
   /** False once a member may have been cut off without knowing it. */
@@ -174,7 +176,8 @@ export class GroupModel {
     now: number,
   ): string | undefined {
     const [name, lane] = [`${run.id}#${n}`, `${run.id}/${key}`];
-    const isTaken = this.#running.get(lane)?.isAlive === true && !this.wasPaused;
+    const mayOverlap = this.wasPaused || (run.isClosing && !this.isUndisturbed);
+    const isTaken = this.#running.get(lane)?.isAlive === true && !mayOverlap;
     this.#running.set(lane, member);
     this.#first.set(run, Math.min(n, this.#first.get(run) ?? n));
     this.#latest.set(lane, Math.max(n, this.#latest.get(lane) ?? n));

@@ -151,6 +151,7 @@ class Story implements WorkloadRun {
     return {
       close: async () => {
         life.isClosing = true;
+        for (const run of runs) run.isClosing = true;
       },
       logged: (_, { group, items } = {}) => {
         const run = runs.at(-1);
@@ -173,6 +174,7 @@ class Story implements WorkloadRun {
         openedAt: this.#sim.now,
         sent: 0,
         isOpen: true,
+        isClosing: false,
         reportedLost: 0,
       };
       this.#runs.push(run);
@@ -191,6 +193,7 @@ class Story implements WorkloadRun {
       };
       const close = async (): Promise<void> => {
         run.isOpen = false;
+        run.isClosing = true;
         await producer.close();
         const problem = this.#group.checkClosed(run);
         if (problem !== undefined && process.isAlive) this.#sim.violation(problem);
