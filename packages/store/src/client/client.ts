@@ -33,7 +33,7 @@ import {
 } from "./requests.ts";
 import { SpaceClient, type SpaceRead } from "./space-client.ts";
 import type { ChangeListener, SubscribeOptions } from "./subscriptions.ts";
-import { type EarlierWrites, UnfinishedWrites } from "./unfinished-writes.ts";
+import { type EarlierWrites, type StepsKind, UnfinishedWrites } from "./unfinished-writes.ts";
 import { Usage } from "./usage.ts";
 import { logWarnings } from "./write-warnings.ts";
 
@@ -55,9 +55,12 @@ export interface OrderOptions extends WaitOptions {
    * is for the requests of transactions, for the reads that are a part of a write, and for readers that follow changes.
    */
   readonly isUnordered?: boolean | undefined;
+  /** Set if the request is one step of a call that takes several. A read is then unordered. */
+  readonly turn?: Turn | undefined;
 }
 
-const unordered: OrderOptions = { isUnordered: true };
+/** The place of a call among the writes of its client, which all its requests share. */
+export type Turn = Pick<RoutedWrite, "position" | "isSeries" | "isHeld">;
 
 /** The check of a write whose collections seem to be in different spaces. */
 interface SpaceCheck {
@@ -92,8 +95,6 @@ export class KeyspaceClient implements Executor {
   /** Limits the writes that wait for those checks, which no space has counted yet. */
   readonly #waitingBytes = new ByteBudget();
   readonly #unfinished = new UnfinishedWrites();
-  /** The calls of {@link holdWrites} that are under way. */
-  readonly #holds = new Set<{ readonly name: string }>();
   #lastPosition = 0;
   #closing: Promise<void> | undefined;
 
@@ -214,48 +215,50 @@ export class KeyspaceClient implements Executor {
     take: (output: Output) => void,
     options?: WaitOptions,
   ): Promise<void> {
-    // A single write keeps its place anyway, and other writes need not wait for its answer.
-    const series = calls.length > 1 ? Symbol("series") : undefined;
-    this.#gatherer.flush();
-    const position = ++this.#lastPosition;
-    const writes = this.#unfinished.begin(calls);
-    const order = { series, position, isUnordered: true };
-    let done = 0;
-    try {
-      for (const call of calls) {
-        const { outputs } = await this.#write([call], options?.signal, order);
-        done++;
-        take(outputs[0] as Output); // the output of that call
+    const [first] = calls;
+    if (first === undefined) return;
+    const writeAll = async (turn?: Turn): Promise<void> => {
+      let done = 0;
+      try {
+        for (const call of calls) {
+          const output = await this.run(call, { signal: options?.signal, turn });
+          done++;
+          take(output);
+        }
+      } catch (error) {
+        const what = `the first ${done} of ${calls.length} batches were written to "${first.collection.name}"`;
+        throw done === 0 ? error : afterParts(error, what);
       }
-    } catch (error) {
-      if (done === 0) throw error;
-      const name = calls[0]?.collection.name;
-      throw afterParts(
-        error,
-        `the first ${done} of ${calls.length} batches were written to "${name}"`,
-      );
-    } finally {
-      this.#unfinished.end(writes);
-      if (series !== undefined) for (const client of this.#clients.values()) client.resume(series);
-    }
+    };
+    // A single write keeps its place anyway, and other writes need not wait for its answer.
+    if (calls.length === 1) return writeAll();
+    const keys = calls.map(({ operation, input }) => operation.keysOf?.(input));
+    const known = keys.every((some) => some !== undefined) ? keys.flat() : undefined;
+    return this.runSteps("series", first.collection, known, writeAll);
   }
 
   /**
-   * Carries out a plain write that takes several requests. Later reads of its keys wait for all of them, so its own
-   * reads must be unordered.
+   * Carries out a call that takes several requests, one at a time, each of which must be given the `turn`. Later writes
+   * to its keys wait until it has ended, and so do the writes behind those. A call waits only for earlier calls, and
+   * its requests pass those of later calls, so there is no deadlock.
    *
-   * @param keys - as in `keysOf` of an operation, or `undefined` if it can change any key.
+   * @param keys - as in `keysOf` of an operation, or `undefined` if it concerns any key.
    */
   async runSteps<Result>(
+    kind: StepsKind,
     collection: CollectionRef,
     keys: readonly Key[] | undefined,
-    steps: () => Promise<Result>,
+    steps: (turn: Turn) => Promise<Result>,
   ): Promise<Result> {
-    const writes = this.#unfinished.beginSteps(collection.name, keys);
+    this.#gatherer.flush();
+    const position = ++this.#lastPosition;
+    const isHeld = this.#unfinished.holdOn(collection.name, keys);
+    const writes = this.#unfinished.beginSteps(kind, collection.name, keys);
     try {
-      return await steps();
+      return await steps({ position, isSeries: kind === "series", isHeld });
     } finally {
       this.#unfinished.end(writes);
+      for (const client of this.#clients.values()) client.resume(position);
     }
   }
 
@@ -271,7 +274,7 @@ export class KeyspaceClient implements Executor {
   async runAfterCheck<Output>(
     call: Call<Output>,
     check: (signal: AbortSignal) => Promise<void>,
-    options?: WaitOptions,
+    options?: OrderOptions,
   ): Promise<Output> {
     const refusal = new AbortController();
     using _aborting = onAbort(options?.signal, (reason) => refusal.abort(reason));
@@ -282,25 +285,9 @@ export class KeyspaceClient implements Executor {
         isChecking = false;
         for (const client of this.#clients.values()) client.resume();
       });
-    const isHeld = (): boolean => isChecking;
-    const { outputs } = await this.#write([call], refusal.signal, { isHeld });
+    const order = { signal: refusal.signal, turn: options?.turn };
+    const { outputs } = await this.#write([call], order, () => isChecking);
     return outputs[0] as Output; // the output of that call
-  }
-
-  /**
-   * Runs `read`, and keeps later writes of this client to a collection from overtaking it. The writes behind those wait
-   * too, so it must make only unordered reads.
-   */
-  async holdWrites<Result>({ name }: CollectionRef, read: () => Promise<Result>): Promise<Result> {
-    this.#gatherer.flush();
-    const hold = { name };
-    this.#holds.add(hold);
-    try {
-      return await read();
-    } finally {
-      this.#holds.delete(hold);
-      for (const client of this.#clients.values()) client.resume();
-    }
   }
 
   /**
@@ -320,7 +307,7 @@ export class KeyspaceClient implements Executor {
         const next = this.at(call.collection);
         return [next, next.read(call, options)];
       });
-    if (options?.isUnordered) return client.read(call, options, refused);
+    if (options?.isUnordered || options?.turn) return client.read(call, options, refused);
     this.#gatherer.flushFor(call.collection);
     return client.read(call, options, refused, this.#unfinished.before(call));
   }
@@ -334,7 +321,7 @@ export class KeyspaceClient implements Executor {
    * `REJECTED` if their collections are in different spaces.
    */
   write(calls: readonly Call[], options?: OrderOptions): Promise<Written> {
-    return this.#write(calls, options?.signal, options?.isUnordered ? unordered : undefined);
+    return this.#write(calls, options);
   }
 
   /**
@@ -420,18 +407,20 @@ export class KeyspaceClient implements Executor {
 
   async #write(
     calls: readonly Call[],
-    signal: AbortSignal | undefined,
-    order?: Partial<Pick<RoutedWrite, "series" | "isHeld" | "position">> & OrderOptions,
+    options: OrderOptions | undefined,
+    isChecking?: () => boolean,
   ): Promise<Written> {
+    const { signal, turn, isUnordered } = options ?? {};
     this.#gatherer.flush();
     signal?.throwIfAborted();
     const bytes = encodeCheckedWrite(calls);
     const outcome = new Promise<Uint8Array>((answered, failed) => {
-      const { series, position = ++this.#lastPosition } = order ?? {};
-      const isHeld = this.#holds.size === 0 ? order?.isHeld : this.#heldBy(calls, order?.isHeld);
-      this.#submit({ calls, bytes, signal, series, isHeld, position, answered, failed });
+      const { isSeries = false, position = ++this.#lastPosition } = turn ?? {};
+      const isBehind = turn ? turn.isHeld : this.#unfinished.holdOnCalls(calls);
+      const isHeld = isChecking ? () => isChecking() || isBehind?.() === true : isBehind;
+      this.#submit({ calls, bytes, signal, isSeries, isHeld, position, answered, failed });
     });
-    const writes = order?.isUnordered ? [] : this.#unfinished.begin(calls);
+    const writes = isUnordered ? [] : this.#unfinished.begin(calls);
     try {
       const answer = await (signal === undefined ? outcome : abortable(outcome, signal));
       const written = decodeWriteOutcome(answer, calls);
@@ -441,14 +430,6 @@ export class KeyspaceClient implements Executor {
     } finally {
       this.#unfinished.end(writes);
     }
-  }
-
-  /** Only the holds that exist now count, or a stream of new ones could keep a write waiting for ever. */
-  #heldBy(calls: readonly Call[], isHeld: RoutedWrite["isHeld"]): () => boolean {
-    const holds = [...this.#holds].filter(({ name }) =>
-      calls.some(({ collection }) => collection.name === name),
-    );
-    return () => isHeld?.() || holds.some((hold) => this.#holds.has(hold));
   }
 
   #submit(write: RoutedWrite): void {

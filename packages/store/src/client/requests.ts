@@ -51,10 +51,10 @@ export interface PendingRequest {
 /** A write of the application, which is not bound to a space. */
 export interface RoutedWrite extends Omit<PendingRequest, "deadlineMs" | "routed"> {
   readonly calls: readonly Call[];
-  /** Its place in the order of the calls. The writes of a series share one. */
+  /** Its place in the order of the calls. The writes of one call share it. */
   readonly position: number;
-  /** Marks the writes of one series, between which no other write may come. */
-  readonly series: symbol | undefined;
+  /** If true, no write of a later call may follow it until its own call has ended. */
+  readonly isSeries: boolean;
   /** While this is true, neither this write nor a later write is sent. */
   readonly isHeld: (() => boolean) | undefined;
   /** When a move first held it up, on the monotonic clock. */
@@ -77,9 +77,9 @@ export function isOfOneCollection({ calls }: RoutedWrite): boolean {
 export class ByteBudget {
   #bytes = 0;
 
-  /** @throws `OVERLOADED` if the request does not fit. */
-  take({ bytes }: Pick<PendingRequest, "bytes">): void {
-    if (this.#bytes + bytes.byteLength > pendingBytesMax) {
+  /** @throws `OVERLOADED` if the request does not fit, unless it belongs to a call that was admitted before. */
+  take({ bytes }: Pick<PendingRequest, "bytes">, isAdmitted = false): void {
+    if (!isAdmitted && this.#bytes + bytes.byteLength > pendingBytesMax) {
       const message = `more than ${pendingBytesMax} bytes of requests wait for the data nodes; await some of them first`;
       throw new MosaikError("OVERLOADED", message);
     }

@@ -309,10 +309,9 @@ export class SpaceClient {
     }
   }
 
-  /** Sends the writes that have waited for a held write, or for a series that has now ended. */
-  resume(series?: symbol): void {
-    if (series === undefined) this.#writes.resume();
-    else this.#writes.endSeries(series);
+  /** Sends the writes that have waited for a held write, or for the call at this position, which has now ended. */
+  resume(position?: number): void {
+    this.#writes.resume(position);
   }
 
   /** Sends the calls for a subject to another space from now on, but not before the writes that were made already. */

@@ -7,6 +7,13 @@ import { afterAllKeys, type Key, type Range } from "../engine/table.ts";
 /** The part of a collection that a call is about: some keys, a range, or `undefined` for all of it. */
 type Scope = readonly Key[] | Range | undefined;
 
+/**
+ * What waits for a call that takes several requests, besides the later writes to its keys. For a `"write"`, the later
+ * reads of those keys do. For a `"series"`, so do all later writes to its space. For a `"start"`, which fixes where a
+ * reader of a log begins and may outlast an outage, nothing else does.
+ */
+export type StepsKind = "write" | "series" | "start";
+
 /** A write to one collection, from its call until it and all before it in its {@link Line} have ended. */
 interface Write {
   /** Its place in the order of the calls. */
@@ -39,6 +46,8 @@ export class UnfinishedWrites {
   readonly #single = new Map<string, Line>();
   /** The writes that take several requests, which must not keep the later single writes from passing. */
   readonly #stepwise = new Map<string, Line>();
+  /** The calls that later writes wait for, but no read does. */
+  readonly #starts = new Map<string, Line>();
   readonly #lanes = [this.#single, this.#stepwise];
   #lastPosition = 0;
   /** A transaction may still walk along the writes up to this position. */
@@ -55,9 +64,28 @@ export class UnfinishedWrites {
     return writes;
   }
 
-  /** Notes a write that takes several requests. Without `keys`, it can change any key. */
-  beginSteps(collection: string, keys: readonly Key[] | undefined): Write[] {
-    return [this.#append(this.#stepwise, collection, keys)];
+  /** Notes a call that takes several requests. Without `keys`, it concerns any key. */
+  beginSteps(kind: StepsKind, collection: string, keys: readonly Key[] | undefined): Write[] {
+    return [this.#append(kind === "start" ? this.#starts : this.#stepwise, collection, keys)];
+  }
+
+  /**
+   * Returns a function that is true while a write to these keys would overtake a call that takes several requests. Only
+   * the calls so far count, or a stream of new ones could keep the write waiting for ever.
+   */
+  holdOn(collection: string, scope: Scope): (() => boolean) | undefined {
+    const earlier = [this.#stepwise, this.#starts].flatMap((lane) => {
+      const line = lane.get(collection);
+      return (line && latestIn(line, scope)) ?? [];
+    });
+    return earlier.length === 0 ? undefined : () => earlier.some(({ state }) => state !== "passed");
+  }
+
+  /** Does {@link holdOn} for the calls of one request. */
+  holdOnCalls(calls: readonly Call[]): (() => boolean) | undefined {
+    if (this.#stepwise.size === 0 && this.#starts.size === 0) return undefined;
+    const holds = calls.flatMap((call) => this.holdOn(call.collection.name, scopeOf(call)) ?? []);
+    return () => holds.some((isHeld) => isHeld());
   }
 
   end(writes: readonly Write[]): void {

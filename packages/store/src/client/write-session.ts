@@ -59,8 +59,10 @@ export class WriteSession {
   #waiting: PendingRequest[] = [];
   /** In the order of their sequence numbers. */
   #frames: PendingFrame[] = [];
-  /** The series of writes that has begun and not ended. All other writes wait behind it. */
-  #series: symbol | undefined;
+  /** The positions of the series that have begun and not ended. The writes of later calls wait behind them. */
+  readonly #series = new Set<number>();
+  /** The highest position of a write that was added. */
+  #lastPosition = 0;
   /** The number of the last write that has entered a frame. */
   #sequence = 0;
   #failures = 0;
@@ -88,7 +90,7 @@ export class WriteSession {
   }
 
   get isBusy(): boolean {
-    return this.#waiting.length > 0 || this.#frames.length > 0 || this.#series !== undefined;
+    return this.#waiting.length > 0 || this.#frames.length > 0 || this.#series.size > 0;
   }
 
   /** When a write was last answered, in terms of {@link QueueHost.waitedMs}. */
@@ -98,22 +100,23 @@ export class WriteSession {
 
   /** @throws `OVERLOADED` if too many bytes are pending. */
   add(write: PendingRequest): void {
-    this.#budget.take(write);
-    if (this.#series !== undefined && write.routed?.series === this.#series)
-      this.#waiting.unshift(write);
-    else this.#waiting.push(write);
+    const position = write.routed?.position;
+    // Later writes may be waiting for the call that this write continues, so they must not take its place or its room.
+    const isContinued = position !== undefined && position <= this.#lastPosition;
+    this.#budget.take(write, isContinued);
+    if (isContinued) {
+      const before = this.#waiting.findLastIndex((other) => positionOf(other) <= position);
+      this.#waiting.splice(before + 1, 0, write);
+    } else {
+      this.#lastPosition = position ?? this.#lastPosition;
+      this.#waiting.push(write);
+    }
     this.#sending.schedule();
   }
 
-  /** No more writes of this series will come, so the writes behind it may be sent. */
-  endSeries(series: symbol): void {
-    if (this.#series !== series) return;
-    this.#series = undefined;
-    this.resume();
-  }
-
-  /** Sends the waiting writes, now that a data node is ready. */
-  resume(): void {
+  /** Sends the waiting writes, now that a data node is ready, or the call at the position `ended` is over. */
+  resume(ended?: number): void {
+    if (ended !== undefined) this.#series.delete(ended);
     if (this.isBusy) return this.#sending.schedule();
     this.#idle?.resolve();
     this.#idle = undefined;
@@ -240,7 +243,7 @@ export class WriteSession {
 
   #divert(write: RoutedWrite, notice?: MoveNotice): void {
     // The series goes on where this write goes, and the writes to other collections need not wait for that.
-    if (write.series === this.#series) this.#series = undefined;
+    this.#series.delete(write.position);
     this.#detour.add(write, notice);
   }
 
@@ -313,12 +316,12 @@ export class WriteSession {
       ) {
         // A large write travels alone, because only then is it sure to fit into an entry of the log.
         if (writes.length > 0 && bytes + write.bytes.byteLength > messageBytesTarget) break;
-        if (this.#series !== undefined && write.routed?.series !== this.#series) break;
+        if (this.#series.size > 0 && positionOf(write) > Math.min(...this.#series)) break;
         if (this.#divertIfHeldUp(write)) continue;
         if (write.routed?.isHeld?.()) break;
         if (write.signal?.aborted) this.#budget.give(write);
         else {
-          this.#series = write.routed?.series;
+          if (write.routed?.isSeries) this.#series.add(write.routed.position);
           writes.push(write);
           bytes += write.bytes.byteLength;
         }
@@ -361,6 +364,11 @@ export class WriteSession {
       frame: { session, sequence, settled, sentAfterVersion, placedAfter, epoch, writes },
     });
   }
+}
+
+/** A write that is bound to its space has no position, and counts as later than all others. */
+function positionOf({ routed }: PendingRequest): number {
+  return routed?.position ?? Number.POSITIVE_INFINITY;
 }
 
 function unknownOutcome(reason: string, cause?: MosaikError): MosaikError {

@@ -15,7 +15,7 @@ function writeTo(...names: string[]): RoutedWrite {
     bytes: new Uint8Array(),
     signal: undefined,
     position: ++lastPosition,
-    series: undefined,
+    isSeries: false,
     isHeld: undefined,
     answered: () => {},
     failed: () => {},

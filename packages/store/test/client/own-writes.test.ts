@@ -128,6 +128,129 @@ describe("a read sees a write that its node has not awaited", () => {
     }));
 });
 
+describe("a write does not overtake a call that takes several requests", () => {
+  const numbers = many.map(({ value }) => value);
+  const rankMany: Call = ({ ranks }) =>
+    ranks.setMany(numbers.map((value) => ({ priority: value, key: `${value}`, value })));
+  const pushMany: Call = ({ list }) => list.pushMany(numbers);
+  const addMany: Call = ({ set }) => set.addMany(numbers);
+  const getLast: Call = ({ stock }) => stock.get("1000");
+  const lastItem: Call = ({ list }) => list.at(-1);
+  const hasMember: Call = ({ set }) => set.has(1_000);
+  const rankLast: Call = ({ ranks }) => ranks.set(1_000, "1000", 7);
+  const lastRank: Call = async ({ ranks }) => (await ranks.get("1000"))?.value;
+  // The writes are made in one turn, and then the read gives the expected result.
+  const cases: Record<string, readonly [writes: Call[], read: Call, expected: unknown]> = {
+    "setMany of a map": [[setMany, ({ stock }) => stock.delete("1000")], getLast, undefined],
+    "deleteMany of a map": [
+      [({ stock }) => stock.deleteMany(numbers.map(String)), ({ stock }) => stock.set("1000", 7)],
+      getLast,
+      7,
+    ],
+    "compareAndSet of a map": [
+      [({ stock }) => stock.compareAndSet("1000", 7, 8), ({ stock }) => stock.set("1000", 7)],
+      getLast,
+      7,
+    ],
+    "compareAndSet between two batches": [
+      [setMany, ({ stock }) => stock.compareAndSet("1000", 1_000, 8), setMany],
+      getLast,
+      1_000,
+    ],
+    "addMany of a set": [[addMany, ({ set }) => set.delete(1_000)], hasMember, false],
+    "deleteMany of a set": [
+      [({ set }) => set.deleteMany(numbers), ({ set }) => set.add(1_000)],
+      hasMember,
+      true,
+    ],
+    pushMany: [[pushMany, ({ list }) => list.push(7)], lastItem, 7],
+    truncate: [[pushMany, ({ list }) => list.truncate(0), ({ list }) => list.push(7)], lastItem, 7],
+    "compareAndSet of a list": [
+      [
+        ({ list }) => list.push(1),
+        ({ list }) => list.compareAndSet(0, 7, 8),
+        ({ list }) => list.set(0, 7),
+      ],
+      lastItem,
+      7,
+    ],
+    "setMany of a priority queue": [[rankMany, rankLast], lastRank, 7],
+    "deleteMany of a priority queue": [
+      [({ ranks }) => ranks.deleteMany(numbers.map(String)), rankLast],
+      lastRank,
+      7,
+    ],
+    deleteRange: [
+      [rankMany, ({ ranks }) => ranks.deleteRange({ below: 2_000 }), rankLast],
+      lastRank,
+      7,
+    ],
+    "compareAndSet of a priority queue": [
+      [({ ranks }) => ranks.compareAndSet("1000", 7, 8), rankLast],
+      lastRank,
+      7,
+    ],
+    "addMany of a queue": [
+      [
+        ({ jobs }) => jobs.addMany(many.map(({ value }) => ({ value, id: `${value}` }))),
+        ({ jobs }) => jobs.remove("1000"),
+      ],
+      ({ jobs }) => jobs.get("1000"),
+      undefined,
+    ],
+    appendMany: [
+      [({ log }) => log.appendMany(many), ({ log }) => log.append(7)],
+      async ({ log }) => (await all(log.read({ follow: false }))).at(-1)?.value,
+      7,
+    ],
+  };
+  test.each(Object.entries(cases))("%s", (_, [writes, read, expected]) =>
+    withClients(async (node) => {
+      const handles = await openAll(node);
+      await Promise.all(writes.map((write) => write(handles)));
+      expect(await read(handles)).toEqual(expected);
+    }),
+  );
+
+  test("a write to another collection follows all parts of a batch", () =>
+    withClients(async (node, observer) => {
+      const [handles, seen] = [await openAll(node), await observer.open(Stock)];
+      const writing = setMany(handles);
+      await handles.other.set("done", 1);
+      expect(await seen.get("1000")).toBe(1_000);
+      await writing;
+    }));
+
+  test("a batch whose parts are checked for unknown fields", () =>
+    withClients(async (node) => {
+      const raw = await node.open(defineMap("points", { schema: z.unknown() }));
+      const points = await node.open(defineMap("points", { schema: z.object({ x: schema }) }));
+      await raw.set("newer", { x: 1, y: 2 });
+      await points.get("newer");
+      await Promise.all([
+        points.setMany(numbers.map((x) => [`${x}`, { x }])),
+        points.delete("1000"),
+      ]);
+      expect(await points.getMany(["999", "1000"])).toEqual([{ x: 999 }, undefined]);
+    }));
+
+  test("the second try of a compareAndSet passes a later batch that has begun", () =>
+    withClients(async (node) => {
+      const raw = await node.open(defineCell("point", { schema: z.unknown() }));
+      const point = await node.open(
+        defineCell("point", { schema: z.object({ x: schema, y: schema }) }),
+      );
+      const list = await node.open(defineList("list", { schema }));
+      await raw.set({ y: 2, x: 1 });
+      const swapping = point.compareAndSet({ x: 1, y: 2 }, { x: 3, y: 4 });
+      await Promise.all([
+        list.pushMany([...numbers, ...numbers, ...numbers]),
+        point.set({ x: 5, y: 6 }),
+      ]);
+      expect([await swapping, await point.get()]).toEqual([true, { x: 5, y: 6 }]);
+    }));
+});
+
 describe("a read does not wait for a write to another key", () => {
   const cases: Record<string, Case> = {
     get: [setA, ({ stock }) => stock.get("old"), 1],

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import { requestTimeoutMs } from "../../src/config.ts";
 import { call } from "../../src/engine/operation.ts";
 import { defineMap } from "../../src/index.ts";
 import { groupRef } from "../../src/work/event-log/group-names.ts";
@@ -280,6 +281,21 @@ describe("managing a group", () => {
       const seen: number[] = [];
       log.work("g", (value) => seen.push(value), { start: "latest" });
       await log.append(1);
+      await untilDone(log, cluster);
+      expect(seen).toEqual([1]);
+    }));
+
+  it("starts it before the next append of its node, even if the first try times out", () =>
+    withLog({}, async (log, cluster, _node, server) => {
+      await log.append(0);
+      cluster.kill(server);
+      await cluster.sleep(5_000);
+      const seen: number[] = [];
+      log.work("g", (value) => seen.push(value), { start: "latest" });
+      await cluster.sleep(requestTimeoutMs + 1_000);
+      const appending = log.append(1);
+      await cluster.restart(server);
+      await appending;
       await untilDone(log, cluster);
       expect(seen).toEqual([1]);
     }));

@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { concatBytes } from "@mosaik/primitives/internal";
-import { type Executor, KeyspaceClient, type WaitOptions } from "../../client/client.ts";
+import { type Executor, KeyspaceClient, type OrderOptions } from "../../client/client.ts";
 import { Attempt } from "../../client/transaction/attempt.ts";
 import { DraftTable } from "../../client/transaction/draft-table.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
@@ -34,7 +34,7 @@ export function runProtected<Output>(
   write: Call<Output>,
   kind: WriteKind,
   protection: Protection,
-  options: WaitOptions,
+  options: OrderOptions,
 ): Promise<Output> {
   const { unknownFields, headerBytes = 0, keyOf } = protection;
   const { operation } = write;

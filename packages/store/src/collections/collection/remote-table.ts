@@ -1,5 +1,5 @@
 import { inBatches } from "@mosaik/primitives/internal";
-import { type Executor, KeyspaceClient, type WaitOptions } from "../../client/client.ts";
+import { type Executor, KeyspaceClient, type Turn, type WaitOptions } from "../../client/client.ts";
 import { afterParts } from "../../client/requests.ts";
 import { pageBytesMax, pageEntriesMax } from "../../config.ts";
 import { type Page, type PageRequest, readPage } from "../../engine/common-operations.ts";
@@ -18,8 +18,15 @@ export class RemoteTable {
   readonly collection: CollectionRef;
   readonly #executor: Executor;
   readonly #protection: Protection;
+  readonly #turn: Turn | undefined;
 
-  constructor(executor: Executor, collection: CollectionRef, protection: Protection = {}) {
+  constructor(
+    executor: Executor,
+    collection: CollectionRef,
+    protection: Protection = {},
+    turn?: Turn,
+  ) {
+    this.#turn = turn;
     this.#protection = protection;
     this.#executor = executor;
     this.collection = collection;
@@ -31,7 +38,7 @@ export class RemoteTable {
     options: WaitOptions | undefined,
   ): Promise<Output> {
     const request = call(this.collection, operation, input);
-    const wait = { signal: options?.signal };
+    const wait = { signal: options?.signal, turn: this.#turn };
     if (operation.access === "read") return this.#executor.run(request, wait);
     return runProtected(this.#executor, request, "other", this.#protection, wait);
   }
@@ -45,6 +52,7 @@ export class RemoteTable {
     const write = call(this.collection, operation, input);
     return runProtected(this.#executor, write, "replaces", this.#protection, {
       signal: options?.signal,
+      turn: this.#turn,
     });
   }
 
@@ -83,23 +91,24 @@ export class RemoteTable {
   /**
    * Writes many items in atomic parts, one part after the other, and returns the sum of what `write` returns.
    *
+   * @param write - must use the table that it is given.
    * @param keyOf - the key that an item changes. Default: it can change any key.
    * @throws the error of the part that failed, with the number of items before that part in `data.written`.
    */
   async writeInParts<Item>(
     items: readonly Item[],
     bytesOf: (item: Item) => number,
-    write: (part: readonly Item[]) => Promise<number>,
+    write: (table: RemoteTable, part: readonly Item[]) => Promise<number>,
     keyOf?: (item: Item) => Key,
   ): Promise<number> {
     const limits = { itemsMax: pageEntriesMax, bytesMax: pageBytesMax, bytesOf };
     const parts = [...inBatches(items, limits)];
-    const writeAll = async (): Promise<number> => {
+    const writeAll = async (table: RemoteTable): Promise<number> => {
       let sum = 0;
       let written = 0;
       for (const part of parts) {
         try {
-          sum += await write(part);
+          sum += await write(table, part);
         } catch (error) {
           const what = `the first ${written} of ${items.length} items were written to "${this.collection.name}"`;
           throw written === 0 ? error : afterParts(error, what, { written });
@@ -108,7 +117,8 @@ export class RemoteTable {
       }
       return sum;
     };
-    return parts.length > 1 ? this.inSteps(keyOf && items.map(keyOf), writeAll) : writeAll();
+    if (parts.length <= 1) return writeAll(this);
+    return this.inSteps(keyOf && items.map(keyOf), writeAll, "series");
   }
 
   /**
@@ -116,10 +126,10 @@ export class RemoteTable {
    *
    * @throws the error of the step that failed, with the number of entries removed before it in `data.written`.
    */
-  removeInSteps(step: () => Promise<number>): Promise<number> {
-    return this.inSteps(undefined, async () => {
+  removeInSteps(step: (table: RemoteTable) => Promise<number>): Promise<number> {
+    return this.inSteps(undefined, async (table) => {
       for (let written = 0; ; ) {
-        const removed = await step().catch((error: unknown) => {
+        const removed = await step(table).catch((error: unknown) => {
           const what = `${written} entries were removed from "${this.collection.name}"`;
           throw written === 0 ? error : afterParts(error, what, { written });
         });
@@ -129,21 +139,20 @@ export class RemoteTable {
     });
   }
 
-  /** Carries out a write that may take several requests. See `KeyspaceClient.runSteps`. */
-  inSteps<Result>(keys: readonly Key[] | undefined, steps: () => Promise<Result>): Promise<Result> {
+  /**
+   * Carries out a write that may take several requests. They must use the table that `steps` is given, because those of
+   * this table would wait for them. A read must follow a write, which proves that all earlier writes have ended.
+   */
+  inSteps<Result>(
+    keys: readonly Key[] | undefined,
+    steps: (table: RemoteTable) => Promise<Result>,
+    kind: "write" | "series" = "write",
+  ): Promise<Result> {
     const executor = this.#executor;
-    if (!(executor instanceof KeyspaceClient)) return steps();
-    return executor.runSteps(this.collection, keys, steps);
-  }
-
-  /** Makes a read that is one of such steps. It must follow a write, which proves that all earlier writes have ended. */
-  readInSteps<Input, Output>(
-    operation: Operation<Input, Output>,
-    input: NoInfer<Input>,
-    options: WaitOptions | undefined,
-  ): Promise<Output> {
-    const unordered = { signal: options?.signal, isUnordered: true };
-    return this.#executor.run(call(this.collection, operation, input), unordered);
+    if (!(executor instanceof KeyspaceClient)) return steps(this);
+    return executor.runSteps(kind, this.collection, keys, (turn) =>
+      steps(new RemoteTable(executor, this.collection, this.#protection, turn)),
+    );
   }
 }
 

@@ -94,13 +94,14 @@ export class RemoteValues<Value> {
     checkOptions("compareAndSet()", options, ttlOptions);
     const lifetime = lifetimeOf(this.#name, options, "keep");
     const next = nextValue === undefined ? null : this.encode(slot, nextValue);
-    const swap = (expected: Comparison | null, next: Uint8Array | null): Promise<boolean> =>
-      this.#table.run(swapEntry, { key: slot.encoded, expected, next, lifetime }, options);
-    if (expectedValue === undefined) return swap(null, next);
-    const read = () => this.#table.readInSteps(getValue, slot.encoded, options);
+    const swapIn = (table: RemoteTable) => (expected: Comparison | null, next: Uint8Array | null) =>
+      table.run(swapEntry, { key: slot.encoded, expected, next, lifetime }, options);
+    if (expectedValue === undefined) return swapIn(this.#table)(null, next);
     const change = { key: slot.key, expected: expectedValue, next };
-    return this.#table.inSteps([slot.encoded], () =>
-      swapIfEqual<typeof next>(this.#values, change, swap, read),
+    return this.#table.inSteps([slot.encoded], (table) =>
+      swapIfEqual<typeof next>(this.#values, change, swapIn(table), () =>
+        table.run(getValue, slot.encoded, options),
+      ),
     );
   }
 

@@ -214,8 +214,8 @@ export class ListHandle<Value = unknown, Input = Value> {
     await this.#table.writeInParts(
       arrayFrom("the values of pushMany()", values).map((value) => this.#encode(value)),
       (bytes) => bytes.byteLength,
-      async (part) => {
-        await this.#table.run(insertListItems, { index: null, values: part, lifetime }, options);
+      async (table, part) => {
+        await table.run(insertListItems, { index: null, values: part, lifetime }, options);
         return part.length;
       },
     );
@@ -299,13 +299,12 @@ export class ListHandle<Value = unknown, Input = Value> {
     checkOptions("compareAndSet()", options, ttlOptions);
     const lifetime = lifetimeOf(this.name, options, "keep");
     const input = { index: this.#index(index), lifetime };
-    return this.#table.inSteps(undefined, () =>
+    return this.#table.inSteps(undefined, (table) =>
       swapIfEqual(
         this.#values,
         { expected, next: this.#encode(next) },
-        (bytes, value) =>
-          this.#table.run(changeListItem, { ...input, expected: bytes, value }, options),
-        async () => (await this.#table.readInSteps(readListItem, index, options))?.value,
+        (bytes, value) => table.run(changeListItem, { ...input, expected: bytes, value }, options),
+        async () => (await table.run(readListItem, index, options))?.value,
       ),
     );
   }
@@ -386,7 +385,7 @@ export class ListHandle<Value = unknown, Input = Value> {
   async truncate(length: number, options?: WaitOptions): Promise<number> {
     checkOptions("truncate()", options, waitOptions);
     checkInteger(`the length for "${this.name}"`, length, 0);
-    return this.#table.removeInSteps(() => this.#table.run(truncateList, length, options));
+    return this.#table.removeInSteps((table) => table.run(truncateList, length, options));
   }
 
   /**

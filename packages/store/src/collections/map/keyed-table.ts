@@ -32,7 +32,7 @@ export class KeyedTable extends RemoteTable {
     return this.writeInParts(
       keys,
       keyBytes,
-      (part) => this.run(deleteEntries, part, options),
+      (table, part) => table.run(deleteEntries, part, options),
       (key) => key,
     );
   }

@@ -420,8 +420,8 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
     await this.#table.writeInParts(
       encoded,
       ([key, value]) => keyBytes(key) + value.byteLength,
-      async (part) => {
-        await this.#table.overwrite(setEntries, { entries: part, lifetime }, options);
+      async (table, part) => {
+        await table.overwrite(setEntries, { entries: part, lifetime }, options);
         return part.length;
       },
       ([key]) => key,

@@ -161,9 +161,9 @@ export class SetHandle<Value extends CollectionKey> {
     return this.#table.writeInParts(
       keys,
       keyBytes,
-      (part) => {
+      (table, part) => {
         const entries = part.map((key) => [key, noValue] as const);
-        return this.#table.run(addEntries, { entries, lifetime }, options);
+        return table.run(addEntries, { entries, lifetime }, options);
       },
       (key) => key,
     );

@@ -352,7 +352,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     await this.#table.writeInParts(
       items,
       ([, key, value]) => keyBytes(key) + value.byteLength,
-      (part) => this.#put(part, false, options),
+      (table, part) => this.#put(part, false, options, table),
       ([, key]) => itemPrefix + key,
     );
   }
@@ -419,14 +419,14 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     const nextBytes =
       next === undefined ? null : encodeToFit(this.name, this.#values, { encoded, key }, next);
     const change = { key: encoded, lifetime: lifetimeOf(this.name, options, "keep") };
-    return this.#table.inSteps([itemPrefix + encoded], () =>
+    return this.#table.inSteps([itemPrefix + encoded], (table) =>
       swapIfEqual(
         this.#values,
         { key, expected, next: nextBytes },
         (bytes, value) =>
-          this.#table.run(changeRankedItem, { ...change, expected: bytes, value }, options),
+          table.run(changeRankedItem, { ...change, expected: bytes, value }, options),
         async () => {
-          const item = await this.#table.readInSteps(getEntry, itemPrefix + encoded, options);
+          const item = await table.run(getEntry, itemPrefix + encoded, options);
           return item && decodeRankedItem(item).value;
         },
       ),
@@ -498,7 +498,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     return this.#table.writeInParts(
       encoded,
       keyBytes,
-      (part) => this.#table.run(deleteRankedItems, part, options),
+      (table, part) => table.run(deleteRankedItems, part, options),
       (key) => itemPrefix + key,
     );
   }
@@ -524,7 +524,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
       );
     }
     const limits = checkLimits(this.name, range);
-    return this.#table.removeInSteps(() => this.#table.run(deleteRankedRange, limits, options));
+    return this.#table.removeInSteps((table) => table.run(deleteRankedRange, limits, options));
   }
 
   /**
@@ -587,9 +587,10 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     items: readonly EncodedItem[],
     ifAbsent: boolean,
     options: SetOptions | undefined,
+    table: RemoteTable = this.#table,
   ): Promise<number> {
     const lifetime = lifetimeOf(this.name, options);
-    return this.#table.overwrite(putRankedItems, { items, lifetime, ifAbsent }, options);
+    return table.overwrite(putRankedItems, { items, lifetime, ifAbsent }, options);
   }
 
   async #peek(

@@ -98,7 +98,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
    */
   async #findLatest(): Promise<Start> {
     const read = () => this.#read({ kind: "latest" }, true);
-    const { output, point } = await this.#client.holdWrites(this.#log, read);
+    const { output, point } = await this.#client.runSteps("start", this.#log, undefined, read);
     return { kind: "resume", offset: output.offset, version: point.version };
   }
 

@@ -1,3 +1,4 @@
+import { isMosaikError } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
@@ -5,10 +6,12 @@ import {
   invariant,
   messagingSpan,
   type OptionNames,
+  sleep,
 } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { runTransaction } from "../../client/transaction/transaction.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
+import { workerBackoff } from "../jobs/config.ts";
 import { PermanentError } from "../jobs/failure.ts";
 import { idempotencyKeyOf } from "../jobs/idempotency-key.ts";
 import { encodeJobId } from "../jobs/queue/job-format.ts";
@@ -60,8 +63,9 @@ export function startEventWorker<Value>(
   checkType("onGap", "a function", onGap, onGap === undefined || typeof onGap === "function");
   const settings = readSettings(options) ?? {};
   const start = readStart(options.start ?? "first");
-  // The registration takes several steps, which the next append of this node would overtake. It reports any failure.
-  if (start.kind === "latest") client.run(call(names.queue, createGroup, start)).catch(() => {});
+  const ended = new AbortController();
+  // The registration of the worker reports any failure that lasts.
+  if (start.kind === "latest") createAtLatest(client, names, ended.signal).catch(() => {});
   return new Worker<EventJob<Value>>({
     client,
     queue: names.queue,
@@ -78,8 +82,32 @@ export function startEventWorker<Value>(
     concurrency,
     leaseMs,
     start,
+    onEnd: () => ended.abort(),
     replaysEveryStep: false,
     threads: undefined,
+  });
+}
+
+/**
+ * Creates a group at the end of its log, and keeps the later appends of this node waiting until it exists, also through
+ * an outage. They would overtake the registration of the worker, and the group would skip them.
+ */
+function createAtLatest(
+  client: KeyspaceClient,
+  { log, queue }: GroupNames,
+  ended: AbortSignal,
+): Promise<void> {
+  return client.runSteps("start", { ...queue, name: log }, undefined, async (turn) => {
+    for (;;) {
+      try {
+        return await client.run(call(queue, createGroup, { kind: "latest" }), { turn });
+      } catch (error) {
+        const mayPass =
+          isMosaikError(error) && (error.retryable || error.code === "UNKNOWN_OUTCOME");
+        if (!mayPass) throw error;
+        await sleep(client.context.clock, workerBackoff.longestMs, ended);
+      }
+    }
   });
 }
 

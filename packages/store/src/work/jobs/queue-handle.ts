@@ -8,7 +8,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { decodeKey, encodeKey } from "../../engine/encoding/key-format.ts";
-import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
+import { type Call, type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { threadHeapBytesMin } from "./config.ts";
 import { BaseQueue } from "./queue/base-queue.ts";
@@ -277,12 +277,17 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     const fromStep = options?.fromStep === undefined ? undefined : encodeKey(options.fromStep);
     const job = { id: encodeJobId(id), fromStep, capacity: this.#format.capacity };
     const discarded: RestartPage["discarded"][number][] = [];
-    for (let start: Key | undefined = ""; start !== undefined; ) {
-      const page: RestartPage | null = await this.#run(restartJob, { ...job, start }, options);
-      if (page === null) return undefined;
-      discarded.push(...page.discarded);
-      start = page.next;
-    }
+    const exists = await this.#client.runSteps("write", this.#queue, [job.id], async (turn) => {
+      for (let start: Key | undefined = ""; start !== undefined; ) {
+        const step: Call<RestartPage | null> = call(this.#queue, restartJob, { ...job, start });
+        const page = await this.#client.run(step, { signal: options?.signal, turn });
+        if (page === null) return false;
+        discarded.push(...page.discarded);
+        start = page.next;
+      }
+      return true;
+    });
+    if (!exists) return undefined;
     discarded.sort(([a], [b]) => a - b);
     return { discarded: discarded.map(([, name]) => String(decodeKey(name))) };
   }

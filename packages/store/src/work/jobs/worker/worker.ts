@@ -64,6 +64,8 @@ export interface WorkerInit<Value> extends RunInit<Value> {
   readonly threads: ThreadPool | undefined;
   /** Set if the queue is a consumer group: where that begins if it is new. Such a worker prefetches events. */
   readonly start?: Start;
+  /** Is called when the worker has closed. */
+  readonly onEnd?: () => void;
 }
 
 /** Checks the options that all workers have, and fills in their defaults. @throws `RangeError`. */
@@ -303,6 +305,7 @@ export class Worker<Value> implements JobWorker {
   #end(): void {
     this.#state = "closed";
     this.#work[Symbol.dispose]();
+    this.#init.onEnd?.();
     this.#pause?.cancel();
     void this.#init.threads?.close();
     for (const { timer } of this.#stuck.values()) timer.cancel();
