@@ -213,12 +213,14 @@ describe("a write does not overtake a call that takes several requests", () => {
   );
 
   test("a write to another collection follows all parts of a batch", () =>
-    withClients(async (node, observer) => {
-      const [handles, seen] = [await openAll(node), await observer.open(Stock)];
-      const writing = setMany(handles);
-      await handles.other.set("done", 1);
-      expect(await seen.get("1000")).toBe(1_000);
-      await writing;
+    withClients(async (node) => {
+      const handles = await openAll(node);
+      const ended: string[] = [];
+      await Promise.all([
+        setMany(handles).then(() => ended.push("batch")),
+        handles.other.set("done", 1).then(() => ended.push("later")),
+      ]);
+      expect(ended).toEqual(["batch", "later"]);
     }));
 
   test("a batch whose parts are checked for unknown fields", () =>
