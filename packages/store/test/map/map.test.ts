@@ -1,7 +1,9 @@
 import { jsonCodec, rawCodec } from "@mosaik/primitives";
 import * as v from "valibot";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { z } from "zod";
+import { closedError } from "../../src/client/requests.ts";
+import { SpaceClient } from "../../src/client/space-client.ts";
 import type { MapHandle } from "../../src/collections/map/map.ts";
 import { defineCell, defineMap, defineOnce, defineSet } from "../../src/index.ts";
 import { all, withClients } from "../clients.ts";
@@ -151,11 +153,14 @@ test("setMany says how far it came if a later part fails", () =>
   withClients(async (node) => {
     const prices = await node.open(Prices);
     const entries = Array.from({ length: 2_001 }, (_, number) => [`${number}`, 1] as const);
-    const writing = prices.setMany(entries);
-    await Promise.all([
-      node.data.client.write([]).then(() => node.close()),
-      expect(writing).rejects.toMatchObject({ code: "CLOSED", data: { written: 2_000 } }),
-    ]);
+    vi.spyOn(node.data.client.inSpace(), "submit")
+      .mockImplementationOnce(SpaceClient.prototype.submit)
+      .mockImplementationOnce(SpaceClient.prototype.submit)
+      .mockImplementationOnce(({ failed }) => failed(closedError()));
+    await expect(prices.setMany(entries)).rejects.toMatchObject({
+      code: "CLOSED",
+      data: { written: 2_000 },
+    });
   }));
 
 test("the same methods work in a transaction, and keep their TTLs", () =>
