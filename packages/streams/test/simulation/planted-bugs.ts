@@ -31,9 +31,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "lost-keys-not-held",
     bug: "the keys of a lost member pass on while its aborted handlers still run",
     needs: ({ processes, faults }) =>
-      processes.some(({ concurrency }) => concurrency > 0) &&
-      faults.includes("lossy") &&
-      !faults.includes("pause-client"),
+      processes.some(({ concurrency }) => concurrency > 0) && !faults.includes("pause-client"),
     seed: 14,
   },
 ];

@@ -7,6 +7,7 @@ import {
   defineStream,
   type ItemRun,
   type StreamStart,
+  type StreamWorker,
 } from "@mosaik/streams";
 import {
   abortedMsMax,
@@ -147,7 +148,7 @@ class Story implements WorkloadRun {
     for (const [index, plan] of consumers.entries()) {
       void this.#consume(process, plan, `consumer ${index} of ${process.machine.name}`, life);
     }
-    if (concurrency > 0) this.#work(process, concurrency);
+    if (concurrency > 0) this.#work(process, concurrency, life);
     return {
       close: async () => {
         life.isClosing = true;
@@ -247,7 +248,7 @@ class Story implements WorkloadRun {
     }
   }
 
-  #work(process: Process, concurrency: number): void {
+  #work(process: Process, concurrency: number, life: Life): void {
     const { node, dice, clock } = process;
     const judge = (problem: string | undefined): void => {
       if (problem !== undefined) this.#sim.violation(`${process.machine.name} ${problem}`);
@@ -257,6 +258,7 @@ class Story implements WorkloadRun {
       const run = this.#runs[order.run] as Run; // every item names its run
       judge(this.#group.begin(run, order, process, attempt, this.#sim.now));
       const isSlow = this.#phase === "active" && !this.#group.isUndisturbed && dice.chance(0.1);
+      if (isSlow && dice.chance(0.3)) void replaceWorker();
       const aborted = new Promise((resolve) => signal.addEventListener("abort", resolve));
       await Promise.race([sleep(clock, dice.between(0, isSlow ? slowMsMax : 30)), aborted]);
       if (signal.aborted) {
@@ -271,11 +273,22 @@ class Story implements WorkloadRun {
       judge(this.#group.finish(run, order));
       this.#sim.count("handled");
     };
-    node.streams.work(Orders, handle, {
-      group: "shipping",
-      concurrency,
-      onGap: ({ producer, count = 0 }) => this.#group.countGap(producer, count),
-    });
+    const startWorker = () =>
+      node.streams.work(Orders, handle, {
+        group: "shipping",
+        concurrency,
+        onGap: ({ producer, count = 0 }) => this.#group.countGap(producer, count),
+        tuning: { closeTimeoutMs: 200 },
+      });
+    let worker: StreamWorker | undefined = startWorker();
+    /** Closes the worker under a slow handler, which aborts that handler in a process that lives on. */
+    const replaceWorker = async (): Promise<void> => {
+      const closing = worker;
+      if (closing === undefined) return;
+      worker = undefined;
+      await closing.close();
+      if (process.isAlive && !life.isClosing) worker = startWorker();
+    };
   }
 }
 
