@@ -11,7 +11,7 @@ import { logLimits } from "./operations/limits.ts";
 import { checkIds, findIds } from "./operations/log-operations.ts";
 
 /** An event log inside a transaction that has to know before its commit which events are duplicates. */
-export interface PredictingLog<Input> {
+interface PredictingLog<Input> {
   /** Appends events, and returns for each whether it is new. A transaction may call it only once for a log. */
   appendMany(
     events: readonly (EventOptions & { readonly value: Input })[],
