@@ -621,59 +621,69 @@ it("a parent is not replayed for each child that ends", { tags: "slow" }, () =>
   }),
 );
 
+it("a job that completes without the step of a function that it has not awaited says how that step has failed", () =>
+  withQueue({}, async (_, cluster) => {
+    const { log, lines } = recordingLogger();
+    const queue = await (await cluster.client({ log })).open(numbers());
+    queue.work((_, run) => {
+      const send = async (ms: number) => {
+        await run.step(`after ${ms}`, () => cluster.sleep(ms).then(refuse));
+      };
+      // The test runner would report the rejections that nobody handles.
+      for (const ms of [0, 1_000]) send(ms).catch(() => {});
+    });
+    await queue.waitFor(await queue.add(1, { id: "ann" }));
+    expect(lines.filter(([message]) => message.includes("has completed"))).toEqual([
+      [
+        expect.stringContaining("have failed for good"),
+        { queue: "jobs", id: "ann", names: ["after 0", "after 1000"] },
+      ],
+    ]);
+  }));
+
 describe("a step that the handler has left behind", () => {
-  it.each([false, true])(
-    "fails the job, and a retry runs it again (replayEveryStep: %s)",
-    (replayEveryStep) =>
-      withQueue({}, async (queue, cluster) => {
-        let isDown = true;
-        const send = (ms: number) => cluster.sleep(ms).then(() => isDown && refuse());
-        queue.work(
-          (_, run) => {
-            const helper = async (ms: number) => await run.step(`after ${ms}`, () => send(ms));
-            // The test runner would report the rejections that nobody handles.
-            for (const ms of [0, 1_000]) helper(ms).catch(() => {});
-          },
-          { replayEveryStep },
-        );
-        const job = await queue.add(1);
-        await expect(queue.waitFor(job)).rejects.toThrow(/"after 0" has failed.*without waiting/);
-        isDown = false;
-        await queue.retry(job.id);
-        await queue.waitFor(job.id);
-        expect(await timeline(queue, job.id)).toEqual([
-          "after 0 completed",
-          "after 1000 completed",
+  it.each([
+    [
+      "a caught Promise.all",
+      refuse,
+      (steps: Promise<unknown>[]) => Promise.all(steps).catch(() => {}),
+    ],
+    ["Promise.any", () => {}, (steps: Promise<unknown>[]) => Promise.any(steps)],
+  ])("neither fails the job nor undoes anything if it fails after %s", (_, mail, combine) =>
+    withQueue({}, async (queue, cluster) => {
+      let refunds = 0;
+      queue.work(async (_, run) => {
+        await run.step("charge", () => {}, { compensate: () => void refunds++ });
+        await combine([
+          run.step("mail", mail),
+          run.step("text", () => cluster.sleep(1_000).then(refuse)),
         ]);
-      }),
+        return "shipped";
+      });
+      const job = await queue.add(1);
+      expect(await queue.waitFor(job)).toBe("shipped");
+      expect(await timeline(queue, job.id)).toEqual([
+        "charge completed",
+        mail === refuse ? "mail failed" : "mail completed",
+        "text failed",
+      ]);
+      expect(refunds).toBe(0);
+    }),
   );
 
-  it("fails the job although a replay gets its failure before the handler returns", () =>
-    withQueue({ retry: { backoffMs: 60_000 } }, async (queue, cluster) => {
-      const handler = async (_: number, run: JobRun) => {
-        run.step("mail", () => cluster.sleep(500).then(refuse)).catch(() => {});
-        run.step("audit", failOnce).catch(() => {});
-        await cluster.sleep(100);
-      };
-      const old = queue.work(handler);
-      const job = await queue.add(1);
-      await untilState(queue, cluster, job.id, "sleeping");
-      await old.close();
-      queue.work(handler);
-      await expect(queue.waitFor(job)).rejects.toThrow('"mail" has failed');
-    }));
-
-  it("may catch the failure of a step inside it, but no step can follow it", () =>
+  it("is refused with a warning if it begins after the handler has returned", () =>
     withQueue({}, async (_, cluster) => {
       const { log, lines } = recordingLogger();
       const queue = await (await cluster.client({ log })).open(numbers());
-      queue.work((_, run) => {
-        run
-          .step("outer", () => run.step("inner", refuse).catch(() => {}))
+      queue.work(async (_, run) => {
+        await run.step("first", () => {});
+        cluster
+          .sleep(100)
           .then(() => run.step("next", () => {}))
           .catch(() => {});
       });
       await queue.waitFor(await queue.add(1));
+      await cluster.sleep(100);
       expect(lines.at(-1)).toMatchObject([
         expect.stringContaining("not started"),
         { name: "next" },

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineQueue, type JobRun, type Queue } from "../../../src/work/jobs/index.ts";
-import { hang, numbers, withQueue } from "../setup.ts";
+import { hang, numbers, recordingLogger, withQueue } from "../setup.ts";
 import { Approval, createLimiter, failOnce, refuse, untilState } from "./handlers.ts";
 
 const Unworked = defineQueue("unworked", { schema: z.number() });
@@ -252,18 +252,18 @@ describe("waits", () => {
     }),
   );
 
-  it("a step that a helper function has left in its backoff gets its next attempt", () =>
-    withQueue({}, async (queue) => {
-      queue.work(async (_, run) => {
+  it("a step that a helper function has left in its backoff is reported", () =>
+    withQueue({}, async (queue, cluster) => {
+      const { log, lines } = recordingLogger();
+      (await (await cluster.client({ log })).open(numbers())).work(async (_, run) => {
         const charge = async () => await run.step("charge", failOnce);
         charge().catch(() => {});
         await run.step("ship", () => {});
       });
-      const job = await queue.add(1);
-      await queue.waitFor(job);
-      expect(await queue.steps(job.id)).toMatchObject([
-        { name: "charge", state: "completed", attempts: 2 },
-        { name: "ship", state: "completed" },
+      await queue.waitFor(await queue.add(1));
+      expect(lines.at(-1)).toMatchObject([
+        expect.stringContaining("another attempt"),
+        { names: ["charge"] },
       ]);
     }));
 });

@@ -12,7 +12,7 @@ import {
   recordingLogger,
   withQueue,
 } from "../setup.ts";
-import { failOnce, refuse, timeline, untilState } from "./handlers.ts";
+import { refuse, timeline, untilState } from "./handlers.ts";
 
 const Vote = defineSignal("vote", { schema: z.number() });
 const Stop = defineSignal("stop", { schema: z.number() });
@@ -213,12 +213,12 @@ describe("a step", () => {
       expect((await queue.counts()).delayed).toBe(1);
     }));
 
-  it("that has lost a race gets all its attempts before the job ends", () =>
+  it("that has lost a race is waited for and recorded, but gets no further attempt", () =>
     withQueue({}, async (queue, cluster) => {
       queue.work((_, run) =>
         Promise.race([
           run.step("slow", () => cluster.sleep(5_000)),
-          run.step("flaky", (step) => cluster.sleep(1_500).then(() => failOnce(step))),
+          run.step("flaky", () => cluster.sleep(2_000).then(() => Promise.reject("down"))),
           run.sleep("limit", 1_000).then(() => "too slow"),
         ]),
       );
@@ -226,7 +226,7 @@ describe("a step", () => {
       expect(await queue.waitFor(job)).toBe("too slow");
       expect(await queue.steps(job.id)).toMatchObject([
         { name: "limit", state: "completed" },
-        { name: "flaky", state: "completed", attempts: 2 },
+        { name: "flaky", state: "abandoned", attempts: 1 },
         { name: "slow", state: "completed" },
       ]);
     }));

@@ -506,9 +506,25 @@ export class Run<Value> {
       const message = "the handler has succeeded, but its result cannot be stored";
       return this.#fail(new Error(message, { cause }), true);
     }
+    if (this.#workflow !== undefined) this.#warnOfLeftovers(this.#workflow);
     this.#end();
     // The worker emits the event, once it knows whether the outcome was stored.
     this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
+  }
+
+  #warnOfLeftovers({ steps }: Workflow): void {
+    const { client, queue } = this.#init;
+    for (const [how, what] of [
+      ["retried", "were waiting for another attempt"],
+      ["final", "have failed for good"],
+    ] as const) {
+      const names = steps.leftBehind(how);
+      if (names.length === 0) continue;
+      client.context.log.warn(
+        `a job has completed without its steps that ${what}, because they lost a race or their function was not awaited, as in forEach(async …)`,
+        { queue: queue.name, id: this.#id, names },
+      );
+    }
   }
 
   #timedOut(timeoutMs: number): void {

@@ -32,7 +32,7 @@ export class Outcomes {
 
   /** Returns a promise of a record, which {@link handOutNext} resolves. */
   ask(name: Key, asker: Asker): Promise<SeenRecord> {
-    // An earlier attempt of the step around it has begun this step too. If that call stayed open, the job could not end.
+    // An earlier attempt of the step around it has begun this step too. That call would otherwise never settle.
     const earlier = this.#asked.step.get(name);
     if (earlier !== undefined) {
       const message = "a later attempt of the step around it has taken this step over";

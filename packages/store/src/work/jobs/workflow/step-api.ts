@@ -182,8 +182,7 @@ export interface JobSteps {
    * the function. The function runs **at least once**, because its worker may crash before the
    * result is stored. If the function throws, only this step is retried. The handler stays
    * where it is during the backoff, and another job uses its slot. Steps may run in parallel, and the
-   * job does not end while one of them is running. A step that is still open when the handler returns,
-   * such as the loser of a race, gets all its attempts, and fails the job if it fails.
+   * job does not end while one of them is running.
    *
    * @returns A copy of the result, as superjson decodes it. A result that cannot be encoded or
    * exceeds 256 KiB makes the job a dead letter.

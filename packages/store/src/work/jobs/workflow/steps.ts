@@ -99,13 +99,13 @@ interface OpenStep<Value = unknown> {
   readonly hasCompensation: boolean;
   /** The sequence of the latest outcome that the handler had got when it began the step. */
   readonly after: number;
-  /** The name of the step whose function has begun it, if there is one. */
-  readonly outer: string | undefined;
   isListenedTo: boolean;
   /** Whether an attempt is under way, or its outcome is being stored. */
   isAttempting: boolean;
   /** Whether an attempt may have had an effect that has to be undone. */
   isInDoubt: boolean;
+  /** Set if its latest attempt in this run has failed: `final` if no attempt is left. */
+  failure: "retried" | "final" | undefined;
 }
 
 /** An attempt of a step that is under way. */
@@ -134,8 +134,8 @@ export class Steps {
   readonly #begun = new Set<Beginning>();
   /** The steps whose outcomes the handler has not got. */
   readonly #open = new Set<OpenStep>();
-  /** The first step that has failed for good after the handler had returned, with its error. */
-  #leftBehind: { readonly key: Key; readonly failure: MosaikError } | undefined;
+  /** The steps that were open when the handler ended. */
+  #leftOpen: readonly OpenStep[] = [];
   /** The attempts whose functions have neither returned nor timed out. */
   readonly #running = new Set<Attempt>();
   /** The errors that this run has made for its failed steps and children, with their names. */
@@ -208,10 +208,10 @@ export class Steps {
       timeoutMs: own?.timeoutMs,
       hasCompensation,
       after: this.#stepLog.handedSequence,
-      outer: this.callingStep,
       isListenedTo: false,
       isAttempting: false,
       isInDoubt: false,
+      failure: undefined,
     };
     const onListen = (): void => {
       step.isListenedTo = true;
@@ -310,8 +310,8 @@ export class Steps {
   /**
    * Is called when the handler has returned or thrown. Begins nothing more, and resolves when the job may end.
    *
-   * @throws `STEP_FAILED` if a step has failed that nobody has listened to or that the handler has left behind, and the
-   * reason for which it has ended the run if the handler has returned from an open wait for a signal.
+   * @throws `STEP_FAILED` if a step has failed that nobody has listened to, and the reason for which it has ended the
+   * run if the handler has returned from an open wait for a signal.
    */
   async finish(handlerEnd: "returned" | "threw"): Promise<void> {
     const stepLog = this.#stepLog;
@@ -321,6 +321,7 @@ export class Steps {
     // The steps that the handler has begun while the run was suspended start first.
     const waking = stepLog.awake()?.catch(() => {});
     if (waking !== undefined) await waking;
+    if (this.#handlerEnd === undefined) this.#leftOpen = [...this.#open];
     this.#handlerEnd ??= handlerEnd;
     ignoreRejectionsWith(handlerEnded);
     // A run that has ended has lost its job already, and only keeps its slot for its steps.
@@ -333,21 +334,7 @@ export class Steps {
       });
     }
     const [unheard] = this.#unheard.values();
-    if (handlerEnd === "threw") return;
-    if (unheard !== undefined) throw unheard;
-    PLANTED: if (globalThis.plantedBug === "left-step-forgotten") return;
-    if (this.#leftBehind === undefined) return;
-    const { key, failure } = this.#leftBehind;
-    const message =
-      `${failure.message}; the handler had returned without waiting for it, as after Promise.race(), a caught ` +
-      "Promise.all() or forEach(async …), so the job has failed; await the step, as Promise.allSettled() does, or " +
-      "catch the error inside its function";
-    const error = new MosaikError("STEP_FAILED", message, {
-      cause: failure.cause,
-      data: failure.data,
-    });
-    this.noteFailure(error, key);
-    throw error;
+    if (unheard !== undefined && handlerEnd === "returned") throw unheard;
   }
 
   /** Tells the functions of the steps that the run has ended. */
@@ -409,6 +396,14 @@ export class Steps {
     });
   }
 
+  /**
+   * The names of the steps that the handler has returned from, and whose last attempt has failed in a certain way. They
+   * cannot fail the job, because a function that was not awaited listens to its step just as a race does to its loser.
+   */
+  leftBehind(how: "retried" | "final"): string[] {
+    return this.#leftOpen.flatMap(({ name, failure }) => (failure === how ? [name] : []));
+  }
+
   #start<Value>(
     { name, kind }: Beginning & { readonly kind: StepKind },
     work: (key: Key) => Promise<Value>,
@@ -448,30 +443,30 @@ export class Steps {
     this.#storingRefusals = storing;
   }
 
-  /**
-   * After the handler has returned, every open step gets all its attempts. The loser of a race is no exception, because
-   * nothing tells it from a step in a function that the handler has forgotten to await.
-   */
   #hasStepsToWaitFor(): boolean {
-    if (this.#handlerEnd === "returned") return this.#open.size > 0;
-    return [...this.#open].some(({ isAttempting }) => isAttempting);
+    for (const step of this.#open) if (step.isAttempting || this.#mustEnd(step)) return true;
+    return false;
   }
 
-  /** Whether neither the handler nor a step around it is left to handle a failure of a step, whoever listens to it. */
-  #isLeftBehind({ outer }: OpenStep): boolean {
-    return this.#handlerEnd === "returned" && ![...this.#open].some(({ name }) => name === outer);
+  /**
+   * Whether a step gets further attempts although the handler has returned. Nobody wants the result of a step that has
+   * lost a race, unless the step may have had an effect. A step that nobody listens to was in no race.
+   */
+  #mustEnd({ isListenedTo, isInDoubt }: OpenStep): boolean {
+    return this.#handlerEnd === "returned" && (!isListenedTo || isInDoubt);
   }
 
   async #runStep<Value>(step: OpenStep<Value>, key: Key): Promise<Value> {
     const stepLog = this.#stepLog;
-    const isNested = step.outer !== undefined;
+    const isNested = this.callingStep !== undefined;
     let record = stepLog.get(key);
     step.isInDoubt = step.hasCompensation && record !== undefined && isInDoubt(record);
     this.#open.add(step);
     try {
       if (record !== undefined && !hasOnlyBegun(record)) record = await stepLog.stepOutcome(key);
       while (record === undefined || record.state === "waiting") {
-        if (!isNested && this.#handlerEnd === "threw") await stepLog.untilEnded();
+        if (!isNested && this.#handlerEnd !== undefined && !this.#mustEnd(step))
+          await stepLog.untilEnded();
         if (!isNested && stepLog.mustHandOver) await stepLog.handOver();
         stepLog.forget(key);
         // It is asked for now, so that no later outcome can be handed out before it.
@@ -511,18 +506,15 @@ export class Steps {
     );
     this.noteFailure(failure, key);
     if (!step.isListenedTo) this.#unheard.set(step, failure);
-    // A replay may get the failure before its handler returns, so it goes by the record.
-    const isFatal =
-      this.#stepLog.ending === undefined && (record.wasThrown || this.#isLeftBehind(step));
-    if (isFatal) this.#leftBehind ??= { key, failure };
     // A helper function that the handler has left behind would pass it on to nobody, and crash the process.
-    if (isFatal || this.#handlerEnd !== undefined) ignoreRejectionsWith(failure);
+    if (this.#handlerEnd !== undefined) ignoreRejectionsWith(failure);
     throw failure;
   }
 
   /** Calls the function of a step, and stores the outcome. */
   async #attempt(step: OpenStep, key: Key, before: SeenRecord | undefined): Promise<void> {
     step.isAttempting = true;
+    step.failure = undefined;
     this.#unclaimInside(step.name);
     try {
       if (step.hasCompensation && (before === undefined || !hasOnlyBegun(before))) {
@@ -650,6 +642,7 @@ export class Steps {
     const isFree = later !== undefined && postponements < postponementsMax;
     const backoffMs = isPermanent(thrown) ? undefined : retryDelayMs(step.settings, number, random);
     const dueInMs = isFree || backoffMs !== undefined ? (later?.delayMs ?? backoffMs) : undefined;
+    step.failure = dueInMs === undefined ? "final" : "retried";
     const facts = {
       queue: queue.name,
       id,
@@ -660,7 +653,7 @@ export class Steps {
     if (dueInMs === undefined) log.warn("a step has failed for good", facts);
     else if (isFree) log.info("a step was postponed", { ...facts, retryInMs: dueInMs });
     else log.warn("a step has failed, and will be retried", { ...facts, retryInMs: dueInMs });
-    const stored = this.#stepLog.store({
+    await this.#stepLog.store({
       ...this.#ended(attempt),
       ...(isFree && { attempts: number - 1, postponements: postponements + 1 }),
       error: describeFailure(thrown),
@@ -670,11 +663,6 @@ export class Steps {
         ? { state: "failed", output: encodeStepError(thrown) }
         : { state: "waiting", dueInMs }),
     });
-    // The job may be handed over while its other steps go on, and the next run has to fail it too.
-    const isFatal = dueInMs === undefined && this.#isLeftBehind(step);
-    await (isFatal
-      ? Promise.all([stored, this.#stepLog.store({ action: "throw", name: attempt.key })])
-      : stored);
   }
 
   #ended({ step, key, before, number, startedMs }: Attempt) {

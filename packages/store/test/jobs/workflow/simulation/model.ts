@@ -87,22 +87,9 @@ function* checkEnd(workflow: Workflow, journal: Journal): Generator<string> {
     mayBeInterrupted &&
     stepsOf(workflow).some(({ name, work }) => work === "fails" && reportsDoubt(job.error, name));
   const isPlanned = ending !== "returns" && ending !== "hangs" && journal.endings.has(serial);
-  // The loser of a race fails the job if it fails after the handler has returned.
-  const hasFailedLate =
-    journal.endings.has(serial) &&
-    job.error?.includes("the handler had returned without waiting for it") &&
-    workflow.instructions
-      .flatMap((one) => (one.kind === "race" ? one.branches : []))
-      .some(
-        (one) =>
-          one.kind === "step" &&
-          one.work === "fails" &&
-          job.error?.includes(`"${one.name}" has failed`),
-      );
   if (
     job.state === "failed" &&
     !isPlanned &&
-    !hasFailedLate &&
     !hasFailedToUndo &&
     !isInDoubt &&
     job.losses < lossesMax

@@ -36,9 +36,4 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "the next job of a key starts beside a step that has timed out",
     seed: 1,
   },
-  {
-    name: "left-step-forgotten",
-    bug: "a job completes although a step that it has left behind has failed",
-    seed: 1,
-  },
 ];

@@ -1,4 +1,4 @@
-// Workflows whose steps go on after their timeouts or after their handlers, and the model of what that must not cost.
+// Workflows whose steps go on after their timeouts, and the model of what that must not cost.
 import { sleep } from "@mosaik/primitives/internal";
 import type { Dice, Process, Simulation } from "@mosaik/simulator";
 import { z } from "zod";
@@ -13,11 +13,8 @@ import { insist } from "../../simulation/expectations.ts";
 import type { Journal } from "./journal.ts";
 import { lossesMax } from "./model.ts";
 
-/**
- * What a job does with its only step. The first attempt of a `caught` or `retried` step ignores its timeout. The handler
- * returns without the other steps: a `flaky` one needs two attempts, and a `failing` one never succeeds.
- */
-const Kind = z.enum(["caught", "retried", "flaky", "failing"]);
+/** What a job does about its only step, whose first attempt ignores its timeout. */
+const Kind = z.enum(["caught", "retried"]);
 type Kind = z.infer<typeof Kind>;
 
 /** All its jobs have the same key. */
@@ -53,24 +50,19 @@ export class StragglerJobs {
 
   /** Starts a worker. No function runs for as long as its lease. */
   work({ node, clock }: Process, leaseMs: number): JobWorker {
-    const perform = async (id: string, kind: Kind, { attempt }: Step): Promise<void> => {
+    const perform = async (id: string, { attempt }: Step): Promise<void> => {
       // After a fault, a function may be paused for longer than any lease, or have died with its process.
       if (this.#running.size > 0 && !this.#journal.hasFaults)
         this.#overlaps.push(`a step of ${id} has started beside that of ${[...this.#running]}`);
-      const isLeftBehind = kind === "flaky" || kind === "failing";
       this.#running.add(id);
-      await sleep(clock, isLeftBehind || attempt > 1 ? 5 : this.#dice.between(2 * timeoutMs, 300));
+      await sleep(clock, attempt > 1 ? 5 : this.#dice.between(2 * timeoutMs, 300));
       this.#running.delete(id);
-      if (kind === "failing" || (kind === "flaky" && attempt === 1)) throw new Error("planned");
     };
     return Stragglers.createHandle(node.data.client).work(
       async (kind, run) => {
         const options = { timeoutMs, retry: { attempts: kind === "caught" ? 1 : 2 } };
-        const work = async () =>
-          await run.step("work", (step) => perform(run.id, kind, step), options);
-        if (kind === "retried") await work();
-        else if (kind === "caught") await work().catch(() => {});
-        else work().catch(() => {});
+        const work = run.step("work", (step) => perform(run.id, step), options);
+        await (kind === "caught" ? work.catch(() => {}) : work);
       },
       { concurrency: 2, leaseMs },
     );
@@ -80,7 +72,7 @@ export class StragglerJobs {
   async act({ data }: Process["node"], isOver: () => boolean): Promise<void> {
     const sim = this.#sim;
     const queue = Stragglers.createHandle(data.client);
-    const kinds = this.#dice.sample(Kind.options, 3);
+    const kinds = this.#dice.sample(Kind.options, 2);
     for (const kind of kinds) await insist(sim, () => queue.add(kind, { id: kind, key: "ann" }));
     for (const kind of kinds) {
       const end: End = { kind, job: undefined, timeline: [] };
@@ -93,7 +85,7 @@ export class StragglerJobs {
     }
   }
 
-  /** The functions of a key never overlap, and no job completes without a step that it has left behind. */
+  /** The functions of a key never overlap, and each job ends as its step has. */
   *check(): Generator<string> {
     yield* this.#overlaps;
     for (const { kind, job, timeline } of this.#ends) {

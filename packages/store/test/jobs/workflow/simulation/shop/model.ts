@@ -40,8 +40,10 @@ function* checkOutcome(order: Order, books: Books, { job, timeline }: End): Gene
   if (!isGood) yield "is completed, although it had to be refused";
   // The handler waits neither for the slower quote nor for the audit.
   for (const name of ["quote:air", "quote:sea", "mail", "audit"]) {
-    const { state = "missing" } = timeline.find((step) => step.name === name) ?? {};
-    if (state !== "completed") yield `is completed, but its step ${name} is ${state}`;
+    const { state = "missing", attempts = 0 } = timeline.find((step) => step.name === name) ?? {};
+    // A step that has lost a race and thrown gets no further attempt once the handler has returned.
+    const isGivenUp = name === "quote:sea" && state === "abandoned" && attempts > 0;
+    if (state !== "completed" && !isGivenUp) yield `is completed, but its step ${name} is ${state}`;
   }
 }
 
