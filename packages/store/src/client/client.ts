@@ -45,7 +45,7 @@ export interface Executor {
    * Carries out one call and resolves with its output. Rejects with a `MosaikError` if the call is
    * refused or fails.
    */
-  run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output>;
+  run<Output>(call: Call<Output>, options?: OrderOptions): Promise<Output>;
 }
 
 /** Options of a read or a write of a client. */

@@ -212,6 +212,25 @@ describe("a write does not overtake a call that takes several requests", () => {
     }),
   );
 
+  const inTransaction = Object.entries(cases).filter(([name]) => !/of a queue|append/.test(name));
+  test.each(inTransaction)("%s, in a transaction", (_, [writes, read, expected]) =>
+    withClients(async (node) => {
+      const handles = await openAll(node);
+      await node.transaction(async (tx) => {
+        // These cases use only the methods that both kinds of handles have.
+        const drafts = {
+          stock: tx.open(Stock),
+          set: tx.open(defineSet("set", { schema })),
+          list: tx.open(defineList("list", { schema })),
+          ranks: tx.open(definePriorityQueue("ranks", { schema })),
+        } as unknown as typeof handles;
+        for (const write of writes) void write(drafts);
+        expect(await read(drafts)).toEqual(expected);
+      });
+      expect(await read(handles)).toEqual(expected);
+    }),
+  );
+
   test("a write to another collection follows all parts of a batch", () =>
     withClients(async (node) => {
       const handles = await openAll(node);

@@ -5,7 +5,7 @@ import type { CollectionKeys } from "../../engine/head.ts";
 import { type Call, type CollectionRef, checkInput, inCollection } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { spanOf } from "../../engine/transaction/range-set.ts";
-import type { KeyspaceClient, WaitOptions } from "../client.ts";
+import type { KeyspaceClient, OrderOptions, Turn } from "../client.ts";
 import type { TransactionExecutor } from "../definition.ts";
 import type { EarlierWrites, MissedWrites } from "../unfinished-writes.ts";
 import { DraftContext } from "./draft-context.ts";
@@ -15,6 +15,8 @@ import { type Need, Snapshot } from "./snapshot.ts";
 /** A call that waits for its turn, or for the entries that it needs. */
 interface PendingCall {
   readonly call: Call;
+  /** Its place in the order of the calls. The steps of one call share it. */
+  readonly position: number;
   readonly signal: AbortSignal | undefined;
   /** Set if the call is left to the commit, unless the attempt has written its key. */
   readonly postponed?: PostponedCall;
@@ -55,6 +57,9 @@ export class Attempt implements TransactionExecutor {
   #missed: MissedWrites | undefined;
   #accessLog = new AccessLog();
   #pending: PendingCall[] = [];
+  #lastPosition = 0;
+  /** The positions of the calls of {@link runSteps} that have not ended, in ascending order. */
+  readonly #stepwise: number[] = [];
   #working: Promise<void> | undefined;
   #conflict: MosaikError | undefined;
   /** The errors of the calls that have failed after the callback returned, so that it could not handle them. */
@@ -93,7 +98,7 @@ export class Attempt implements TransactionExecutor {
     this.#table(collection);
   }
 
-  async run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output> {
+  async run<Output>(call: Call<Output>, options?: OrderOptions): Promise<Output> {
     const signal = options?.signal;
     signal?.throwIfAborted();
     const accepted = this.#accept(call);
@@ -101,9 +106,22 @@ export class Attempt implements TransactionExecutor {
     if (operation.access === "write" && operation.incrementedKey !== undefined)
       this.#increments.push({ name: collection.name, key: operation.incrementedKey(input) });
     const output = new Promise((resolve, reject) => {
-      this.#enqueue({ call: accepted, signal, resolve, reject });
+      const position = options?.turn?.position ?? ++this.#lastPosition;
+      this.#enqueue({ call: accepted, position, signal, resolve, reject });
     });
     return (await (signal === undefined ? output : abortable(output, signal))) as Output; // the output of that call
+  }
+
+  /** Carries out a call that takes several steps, each of which must be given the `turn`. All later calls wait for it. */
+  async runSteps<Result>(steps: (turn: Turn) => Promise<Result>): Promise<Result> {
+    const position = ++this.#lastPosition;
+    this.#stepwise.push(position);
+    try {
+      return await steps({ position, isSeries: true, isHeld: undefined });
+    } finally {
+      this.#stepwise.splice(this.#stepwise.indexOf(position), 1);
+      this.#wake();
+    }
   }
 
   defer(call: Call, itemsMax = 0): void {
@@ -112,7 +130,7 @@ export class Attempt implements TransactionExecutor {
 
   postpone<Output>(key: Key, call: Call<Output>, check: (output: Output) => void): void {
     const postponed = { key, call: this.#accept(call), check };
-    this.#enqueue({ ...this.#asPending(postponed), postponed });
+    this.#enqueue({ ...this.#asPending(postponed), position: ++this.#lastPosition, postponed });
   }
 
   require(call: Call, itemsMax = 0): void {
@@ -191,7 +209,12 @@ export class Attempt implements TransactionExecutor {
   }
 
   #enqueue(pending: PendingCall): void {
-    this.#pending.push(pending);
+    const before = this.#pending.findLastIndex(({ position }) => position <= pending.position);
+    this.#pending.splice(before + 1, 0, pending);
+    this.#wake();
+  }
+
+  #wake(): void {
     // The work begins in a microtask, so that the calls of a `Promise.all` share their fetches.
     this.#working ??= Promise.resolve().then(() => this.#work());
   }
@@ -209,7 +232,7 @@ export class Attempt implements TransactionExecutor {
         reject(error);
       }
     };
-    return { call, signal: undefined, resolve, reject };
+    return { call, position: 0, signal: undefined, resolve, reject };
   }
 
   /** Makes the postponed writes due whose keys a run has touched, and returns whether there are any. */
@@ -256,10 +279,12 @@ export class Attempt implements TransactionExecutor {
   }
 
   async #work(): Promise<void> {
-    while (this.#pending.length > 0) {
-      const blocked = this.#pending.findIndex((pending) => !this.#settle(pending));
+    const mayRun = (pending: PendingCall | undefined): boolean =>
+      pending !== undefined && pending.position <= (this.#stepwise[0] ?? pending.position);
+    while (mayRun(this.#pending[0])) {
+      const blocked = this.#pending.findIndex((one) => !mayRun(one) || !this.#settle(one));
       this.#pending = blocked < 0 ? [] : [...this.#due.splice(0), ...this.#pending.slice(blocked)];
-      if (blocked >= 0) await this.#fetch();
+      if (mayRun(this.#pending[0])) await this.#fetch();
     }
     this.#working = undefined;
   }

@@ -1,6 +1,7 @@
 import { inBatches } from "@mosaik/primitives/internal";
 import { type Executor, KeyspaceClient, type Turn, type WaitOptions } from "../../client/client.ts";
 import { afterParts } from "../../client/requests.ts";
+import { Attempt } from "../../client/transaction/attempt.ts";
 import { pageBytesMax, pageEntriesMax } from "../../config.ts";
 import { type Page, type PageRequest, readPage } from "../../engine/common-operations.ts";
 import {
@@ -149,10 +150,11 @@ export class RemoteTable {
     kind: "write" | "series" = "write",
   ): Promise<Result> {
     const executor = this.#executor;
-    if (!(executor instanceof KeyspaceClient)) return steps(this);
-    return executor.runSteps(kind, this.collection, keys, (turn) =>
-      steps(new RemoteTable(executor, this.collection, this.#protection, turn)),
-    );
+    const run = (turn?: Turn) =>
+      steps(new RemoteTable(executor, this.collection, this.#protection, turn));
+    if (executor instanceof KeyspaceClient)
+      return executor.runSteps(kind, this.collection, keys, run);
+    return executor instanceof Attempt ? executor.runSteps(run) : run();
   }
 }
 
