@@ -252,10 +252,10 @@ export class WriteSession {
       const cause = explain();
       this.#fail(frame, frame.uncertain > 0 ? unknownOutcome(cause.message, cause) : cause);
     }
-    // Deadlines increase along the queue, so the expired writes are at its front.
-    const kept = this.#waiting.findIndex((write) => !isOver(write));
-    const over = this.#waiting.splice(0, kept < 0 ? this.#waiting.length : kept);
+    // A write that continues a call stands before writes with earlier deadlines.
+    const over = this.#waiting.filter(isOver);
     if (over.length === 0) return;
+    this.#waiting = this.#waiting.filter((write) => !isOver(write));
     const cause = explain();
     for (const write of over) {
       this.#budget.give(write);
@@ -318,8 +318,8 @@ export class WriteSession {
         if (writes.length > 0 && bytes + write.bytes.byteLength > messageBytesTarget) break;
         if (this.#series.size > 0 && positionOf(write) > Math.min(...this.#series)) break;
         if (this.#divertIfHeldUp(write)) continue;
-        if (write.routed?.isHeld?.()) break;
         if (write.signal?.aborted) this.#budget.give(write);
+        else if (write.routed?.isHeld?.()) break;
         else {
           if (write.routed?.isSeries) this.#series.add(write.routed.position);
           writes.push(write);

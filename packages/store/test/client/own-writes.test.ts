@@ -231,6 +231,42 @@ describe("a write does not overtake a call that takes several requests", () => {
     }),
   );
 
+  test("a write that was given up does not keep the writes behind it waiting", () =>
+    withClients(async (node) => {
+      const { stock, other } = await openAll(node);
+      const { promise, resolve } = Promise.withResolvers<void>();
+      const steps = node.data.client.runSteps("start", Stock, undefined, () => promise);
+      const haste = new AbortController();
+      const held = stock.set("a", 1, { signal: haste.signal });
+      haste.abort(new Error("given up"));
+      await expect(held).rejects.toThrow("given up");
+      await other.set("b", 2);
+      resolve();
+      await steps;
+      expect([await stock.get("a"), await other.get("b")]).toEqual([undefined, 2]);
+    }));
+
+  test("a write times out on time behind a later request of an earlier call", () =>
+    inCluster(async (cluster) => {
+      const [server] = await cluster.dataNodes(1);
+      const node = await cluster.client();
+      const { stock } = await openAll(node);
+      const { client } = node.data;
+      if (server !== undefined) cluster.kill(server);
+      await cluster.sleep(5_000);
+      const steps = client.runSteps("start", Stock, undefined, async (turn) => {
+        await cluster.sleep(requestTimeoutMs - 1_000);
+        await client.run(call(Stock, createCollection, null), { turn }).catch(() => {});
+      });
+      let failure: unknown;
+      stock.set("a", 1).catch((error: unknown) => {
+        failure = error;
+      });
+      await cluster.sleep(requestTimeoutMs + 2_000);
+      expect(failure).toMatchObject({ retryable: true });
+      await steps;
+    }));
+
   test("a write to another collection follows all parts of a batch", () =>
     withClients(async (node) => {
       const handles = await openAll(node);
