@@ -291,6 +291,19 @@ describe("a write does not overtake a call that takes several requests", () => {
       expect(await points.getMany(["999", "1000"])).toEqual([{ x: 999 }, undefined]);
     }));
 
+  test("calls of compareAndSet for different indexes do not wait for each other", () =>
+    withClients(async (node) => {
+      const { list } = await openAll(node);
+      const { clock } = node.data.client.context;
+      const indexes = numbers.slice(0, 50);
+      const startMs = clock.monotonic();
+      await list.pushMany(indexes);
+      const pushedMs = clock.monotonic();
+      await Promise.all(indexes.map((index) => list.compareAndSet(index, index, -1)));
+      expect(clock.monotonic() - pushedMs).toBeLessThan(5 * (pushedMs - startMs));
+      expect(await all(list)).toEqual(indexes.map(() => -1));
+    }));
+
   test("the second try of a compareAndSet passes a later batch that has begun", () =>
     withClients(async (node) => {
       const raw = await node.open(defineCell("point", { schema: z.unknown() }));

@@ -299,7 +299,8 @@ export class ListHandle<Value = unknown, Input = Value> {
     checkOptions("compareAndSet()", options, ttlOptions);
     const lifetime = lifetimeOf(this.name, options, "keep");
     const input = { index: this.#index(index), lifetime };
-    return this.#table.inSteps(undefined, (table) =>
+    // Calls for different indexes need not wait for each other. Other calls on a list concern any key, so they do wait.
+    return this.#table.inSteps(index < 0 ? undefined : [`${index}`], (table) =>
       swapIfEqual(
         this.#values,
         { expected, next: this.#encode(next) },
