@@ -27,8 +27,8 @@ const busySecondsMax = 4;
  *
  * A write has its place in the log. A read may take any place whose state it matches. Each operation, in the order of the
  * calls, gets the earliest place that is not before the place of anything that had returned by then; an earlier place
- * never harms a later operation, so if this fails, every assignment does. A read also comes after the writes to its
- * key that its process has not awaited.
+ * never harms a later operation, so if this fails, every assignment does. An operation also comes after the writes
+ * to its key that its process has not awaited.
  */
 export function* checkOrder(journal: Journal, steps: readonly Step[]): Generator<string> {
   const operations = [...journal.operations.values()].sort((a, b) => a.calledAt - b.calledAt);
@@ -65,7 +65,7 @@ export function* checkOrder(journal: Journal, steps: readonly Step[]): Generator
       explained.add(place);
       if (outcome === "failed") yield `applied although it had failed: ${show(operation)}`;
       if (place <= earliest)
-        yield `applied before something that had returned earlier: ${show(operation)}`;
+        yield `applied before something that it had to follow: ${show(operation)}`;
       if (!matches(operation, steps[place - 1]?.state ?? {}))
         yield `committed on outdated reads: ${show(operation)}`;
     }

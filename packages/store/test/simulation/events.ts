@@ -28,7 +28,7 @@ export interface Operation {
   readonly excluded?: Values;
   /** What it wrote or tried to write. One of the values is a text that no other operation writes. */
   readonly writes: Values;
-  /** The ids of the writes that its process had begun before it, and not awaited. It must see those that succeed. */
+  /** The ids of the writes that its process had begun before it, and not awaited. It must come after those that succeed. */
   readonly follows?: readonly string[];
   /** The TTL of what it wrote. */
   readonly ttlMs?: number;

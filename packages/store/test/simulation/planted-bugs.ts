@@ -41,6 +41,12 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 2,
   },
   {
+    name: "write-overtakes-batch",
+    bug: "a write does not wait for the later parts of an earlier batch of its node",
+    needs: seedsWith(["registers"]),
+    seed: 2,
+  },
+  {
     name: "timeouts-are-retryable",
     bug: "every timeout is retryable, even if it ends a write that is under way",
     needs: seedsWith(["registers"]),

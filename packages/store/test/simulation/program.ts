@@ -192,6 +192,7 @@ export class Program {
       draft.reads = { [name]: seen ?? null };
     });
     const value = this.#tag();
+    if (this.#chance(0.05)) return this.#setAfterBatch(book, key, value);
     if (this.#chance(0.5)) {
       // Writes that are not awaited one by one share frames, and are in flight together.
       const values = [value, ...(this.#chance(0.3) ? [this.#tag(), this.#tag()] : [])];
@@ -208,6 +209,28 @@ export class Program {
       if (await book.compareAndSet(key, seen, value)) draft.reads = expected;
       else Object.assign(draft, { excluded: expected, outcome: "failed" });
     });
+  }
+
+  /** Sets a register without awaiting a batch of two parts, each of which sets it too. */
+  async #setAfterBatch(
+    book: SharedMap<string, string | number>,
+    key: string,
+    value: string,
+  ): Promise<void> {
+    const [name, first, last] = [`book/${key}`, this.#tag(), this.#tag()];
+    const entries = Array.from({ length: 1_000 }, () => [key, first] as const);
+    const batch = book.setMany([...entries, [key, last]]);
+    const firstPart = batch.catch((error: unknown) => {
+      if (!isMosaikError(error) || error.data["written"] !== entries.length) throw error;
+    });
+    await Promise.all([
+      this.#record("set", { [name]: first }, () => firstPart, first),
+      this.#record("set", { [name]: last }, () => batch, last),
+      this.#record("set", { [name]: value }, (draft) => {
+        draft.follows = [first, last];
+        return book.set(key, value);
+      }),
+    ]);
   }
 
   /** Reads a register whose writes are still under way. */
