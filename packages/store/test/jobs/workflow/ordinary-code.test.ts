@@ -671,24 +671,31 @@ describe("a step that the handler has left behind", () => {
     }),
   );
 
-  it("is refused with a warning if it begins after the handler has returned", () =>
-    withQueue({}, async (_, cluster) => {
-      const { log, lines } = recordingLogger();
-      const queue = await (await cluster.client({ log })).open(numbers());
-      queue.work(async (_, run) => {
-        await run.step("first", () => {});
-        cluster
-          .sleep(100)
-          .then(() => run.step("next", () => {}))
-          .catch(() => {});
-      });
-      await queue.waitFor(await queue.add(1));
-      await cluster.sleep(100);
-      expect(lines.at(-1)).toMatchObject([
-        expect.stringContaining("not started"),
-        { name: "next" },
-      ]);
-    }));
+  it.each(["an awaited step", "a step that was left behind", "no step"])(
+    "is refused with a warning if it begins after the handler has returned, and after %s",
+    (before) =>
+      withQueue({}, async (_, cluster) => {
+        const { log, lines } = recordingLogger();
+        const queue = await (await cluster.client({ log })).open(numbers());
+        let hasRun = false;
+        queue.work(async (_, run) => {
+          if (before === "an awaited step") await run.step("first", () => {});
+          const pause = () => cluster.sleep(100);
+          const forgotten = async () => {
+            await (before === "a step that was left behind" ? run.step("first", pause) : pause());
+            await run.step("next", () => (hasRun = true));
+          };
+          forgotten().catch(() => {});
+        });
+        await queue.waitFor(await queue.add(1));
+        await cluster.sleep(100);
+        expect(hasRun).toBe(false);
+        expect(lines).toContainEqual([
+          expect.stringContaining("not started"),
+          expect.objectContaining({ name: "next" }),
+        ]);
+      }),
+  );
 });
 
 describe("a step that ignores its timeout", () => {

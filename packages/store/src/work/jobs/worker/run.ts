@@ -129,6 +129,7 @@ export class Run<Value> {
   /** The span ends with the run, even if the handler continues. */
   #span: Span | undefined;
   #hasEnded = false;
+  #hasHandlerReturned = false;
   /** Why the run has ended, unless it was completed. */
   #failure: { readonly error: unknown } | undefined;
   /** It is created when it is first needed, because most jobs have no steps. */
@@ -188,6 +189,7 @@ export class Run<Value> {
     try {
       if (this.#assignment.hasRecords) await this.#openWorkflow().stepLog.load();
       const result = await detached(span === undefined ? handle : () => span.run(handle));
+      this.#hasHandlerReturned = true;
       this.#writes?.handlerEnded();
       // A step that is under way would otherwise run again, or have an effect that is never recorded.
       if (this.#workflow !== undefined) await this.#workflow.steps.finish("returned");
@@ -316,6 +318,8 @@ export class Run<Value> {
     // The job must not sleep during a transaction that has begun before its first step or wait.
     if (this.#writes?.isBusy) void stepLog.busy(this.#writes.settled());
     if (this.#isLeaving) stepLog.leave();
+    // The first step of a function that was not awaited may come this late. No step is open, so nothing can throw.
+    if (this.#hasHandlerReturned) void steps.finish("returned");
     if (this.#hasEnded) this.#closeWorkflow();
     return this.#workflow;
   }

@@ -102,6 +102,8 @@ interface OpenStep<Value = unknown> {
   isListenedTo: boolean;
   /** Whether an attempt is under way, or its outcome is being stored. */
   isAttempting: boolean;
+  /** Whether its function has returned a result in this run. */
+  hasSucceeded: boolean;
   /** Whether an attempt may have had an effect that has to be undone. */
   isInDoubt: boolean;
   /** Set if its latest attempt in this run has failed: `final` if no attempt is left. */
@@ -210,6 +212,7 @@ export class Steps {
       after: this.#stepLog.handedSequence,
       isListenedTo: false,
       isAttempting: false,
+      hasSucceeded: false,
       isInDoubt: false,
       failure: undefined,
     };
@@ -444,7 +447,11 @@ export class Steps {
   }
 
   #hasStepsToWaitFor(): boolean {
-    for (const step of this.#open) if (step.isAttempting || this.#mustEnd(step)) return true;
+    for (const step of this.#open) {
+      if (step.isAttempting || this.#mustEnd(step)) return true;
+      // A function that the handler has not awaited gets its result, so that its next step is refused aloud.
+      if (step.hasSucceeded && this.#handlerEnd === "returned") return true;
+    }
     return false;
   }
 
@@ -539,7 +546,10 @@ export class Steps {
         writes: undefined,
       };
       await this.#call(attempt).then(
-        (result) => this.#storeResult(attempt, result),
+        (result) => {
+          step.hasSucceeded = true;
+          return this.#storeResult(attempt, result);
+        },
         (thrown) => this.#storeFailure(attempt, thrown),
       );
     } finally {
