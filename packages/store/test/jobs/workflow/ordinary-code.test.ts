@@ -815,3 +815,38 @@ it("the next round keeps the key of its job, and waits for the jobs before it", 
     await cluster.sleep(5_000);
     expect(seen.join(" ")).toBe("+1 -1 +2 -2 +3 -3");
   }));
+
+describe("a step that is not awaited inside another step", () => {
+  it("ends before the outer step is recorded, so that a hand-over cannot lose it", () =>
+    withQueue({}, async (queue, cluster) => {
+      const handler = async (_: number, run: JobRun) => {
+        await run.step("outer", () => void run.step("inner", failOnce));
+        await run.sleep("pause", 60_000);
+      };
+      const first = queue.work(handler);
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      await first.close();
+      queue.work(handler);
+      await queue.waitFor(job);
+      expect(await timeline(queue, job.id)).toContain("inner completed");
+    }));
+
+  it("fails the outer step, where the handler can catch it", () =>
+    withQueue({ retry: { attempts: 2 } }, async (queue) => {
+      queue.work((_, run) => run.step("outer", () => void run.step("inner", refuse)).catch(String));
+      expect(await queue.waitFor(await queue.add(1))).toMatch(/"outer" has failed.*"inner"/);
+    }));
+
+  it("keeps a transaction from recording the outer step", () =>
+    withQueue({}, async (queue) => {
+      queue.work((_, run) =>
+        run.step("outer", (step) => {
+          void run.step("inner", failOnce);
+          return step.transaction(() => {});
+        }),
+      );
+      const job = await queue.add(1);
+      await expect(queue.waitFor(job)).rejects.toThrow('await "inner" before');
+    }));
+});

@@ -99,6 +99,8 @@ interface OpenStep<Value = unknown> {
   readonly hasCompensation: boolean;
   /** The sequence of the latest outcome that the handler had got when it began the step. */
   readonly after: number;
+  /** The attempt whose function has begun it, unless the handler has. */
+  readonly outer: Attempt | undefined;
   isListenedTo: boolean;
   /** Whether an attempt is under way, or its outcome is being stored. */
   isAttempting: boolean;
@@ -121,7 +123,7 @@ interface Attempt {
   controller: AbortController | undefined;
   /** The encoded result with which a transaction has completed the step. */
   committed: Uint8Array | undefined;
-  /** It is created with the first transaction, and is `ended` once the attempt accepts no more. */
+  /** It is created with the first transaction or inner step, and is `ended` once the attempt accepts no more. */
   writes: RunWrites | "ended" | undefined;
 }
 
@@ -183,6 +185,12 @@ export class Steps {
     return caller?.scope === this.#init.scope && this.isInStep ? caller.step : undefined;
   }
 
+  get #callingAttempt(): Attempt | undefined {
+    const name = this.callingStep;
+    if (name === undefined) return undefined;
+    return [...this.#running].find(({ step }) => step.name === name);
+  }
+
   /** `run.step()`. */
   step<Value>(
     name: string,
@@ -210,6 +218,7 @@ export class Steps {
       timeoutMs: own?.timeoutMs,
       hasCompensation,
       after: this.#stepLog.handedSequence,
+      outer: this.#callingAttempt,
       isListenedTo: false,
       isAttempting: false,
       hasSucceeded: false,
@@ -264,7 +273,7 @@ export class Steps {
       close();
       throw error;
     }
-    outcome.then(close, close);
+    this.#keepOuterStepOpen(outcome.then(close, close));
     return StepPromise.of(outcome, () => {
       stepLog.wentOn();
       listening.resolve();
@@ -273,6 +282,15 @@ export class Steps {
       if (kind === "signal") this.#signalWait = beginning;
       stepLog.listened();
     });
+  }
+
+  /** A recorded step never runs again, so no later run would finish what its function has begun. */
+  #keepOuterStepOpen(innerEnd: Promise<void>): void {
+    PLANTED: if (globalThis.plantedBug === "inner-step-outlives-outer") return;
+    const outer = this.#callingAttempt;
+    if (outer === undefined || outer.writes === "ended") return;
+    outer.writes ??= new RunWrites(this.#init.client.context.clock);
+    void outer.writes.add(innerEnd);
   }
 
   /** False once the run gives no signal to a wait any more. What it has left open will then never end. */
@@ -586,14 +604,18 @@ export class Steps {
     }
   }
 
-  /** Calls the function of a step, and waits for the transactions that it has not awaited. */
+  /** Calls the function of a step, and waits for the transactions and inner steps that it has not awaited. */
   async #runFunction(attempt: Attempt): Promise<unknown> {
     try {
       const result = await attempt.step.run(this.#forFunction(attempt));
       if (attempt.writes instanceof RunWrites) await attempt.writes.finish();
+      for (const [inner, failure] of this.#unheard) if (inner.outer === attempt) throw failure;
       return result;
     } catch (thrown) {
       if (attempt.writes instanceof RunWrites) await attempt.writes.settled();
+      // The failure of this attempt stands for those inside it.
+      for (const inner of this.#unheard.keys())
+        if (inner.outer === attempt) this.#unheard.delete(inner);
       throw thrown;
     } finally {
       attempt.writes = "ended";
@@ -708,6 +730,15 @@ export class Steps {
     this.#stepLog.fail(message, cause);
   }
 
+  #refuseCommitBeforeInnerSteps(attempt: Attempt): void {
+    const inner = [...this.#open, ...this.#unheard.keys()].find(({ outer }) => outer === attempt);
+    if (inner === undefined) return;
+    throw new PermanentError(
+      `the transaction would complete the step "${attempt.step.name}" without the step "${inner.name}" inside it, so ` +
+        `nothing was written; await "${inner.name}" before step.transaction()`,
+    );
+  }
+
   /** If this throws, the transaction is not committed, so the step has had no effect. */
   #encodeForCommit({ name }: OpenStep, result: unknown): Uint8Array {
     try {
@@ -747,6 +778,7 @@ export class Steps {
       const value = await runTransaction(client, callback, options, (value) => {
         // After a timeout the fence still passes, until the data nodes have heard of the failure.
         throwIfOver();
+        this.#refuseCommitBeforeInnerSteps(attempt);
         output = this.#encodeForCommit(attempt.step, value);
         const change = this.#completion(attempt, output);
         return [call(queue, commitStep, { id, token: this.#init.token(), change })];

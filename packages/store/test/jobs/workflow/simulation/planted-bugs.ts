@@ -36,4 +36,9 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "the next job of a key starts beside a step that has timed out",
     seed: 1,
   },
+  {
+    name: "inner-step-outlives-outer",
+    bug: "a step is recorded while a step inside it waits for its next attempt",
+    seed: 1,
+  },
 ];

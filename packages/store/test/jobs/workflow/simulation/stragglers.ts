@@ -13,8 +13,8 @@ import { insist } from "../../simulation/expectations.ts";
 import type { Journal } from "./journal.ts";
 import { lossesMax } from "./model.ts";
 
-/** What a job does about its only step, whose first attempt ignores its timeout. */
-const Kind = z.enum(["caught", "retried"]);
+/** What a job does about a step whose first attempt ignores its timeout. It is `nested` if another step begins it. */
+const Kind = z.enum(["caught", "retried", "nested"]);
 type Kind = z.infer<typeof Kind>;
 
 /** All its jobs have the same key. */
@@ -60,9 +60,12 @@ export class StragglerJobs {
     };
     return Stragglers.createHandle(node.data.client).work(
       async (kind, run) => {
-        const options = { timeoutMs, retry: { attempts: kind === "caught" ? 1 : 2 } };
-        const work = run.step("work", (step) => perform(run.id, step), options);
-        await (kind === "caught" ? work.catch(() => {}) : work);
+        // While another step is running, only the backoff keeps two attempts apart.
+        const backoffMs = kind === "nested" ? 1_000 : 20;
+        const options = { timeoutMs, retry: { attempts: kind === "caught" ? 1 : 2, backoffMs } };
+        const work = () => run.step("work", (step) => perform(run.id, step), options);
+        if (kind === "nested") await run.step("outer", () => void work().catch(() => {}));
+        else await (kind === "caught" ? work().catch(() => {}) : work());
       },
       { concurrency: 2, leaseMs },
     );
@@ -89,12 +92,12 @@ export class StragglerJobs {
   *check(): Generator<string> {
     yield* this.#overlaps;
     for (const { kind, job, timeline } of this.#ends) {
-      const step = timeline[0]?.state;
+      const step = timeline.find(({ name }) => name === "work")?.state;
       const isSound =
         job?.state === "completed"
-          ? step === "completed" || (kind === "caught" && step === "failed")
+          ? step === "completed" || (kind !== "retried" && step === "failed")
           : job?.state === "failed" &&
-            ((kind !== "caught" && step === "failed") || job.losses >= lossesMax);
+            ((kind === "retried" && step === "failed") || job.losses >= lossesMax);
       if (!isSound) yield `the job with a ${kind} step is ${job?.state}, and that step is ${step}`;
     }
   }
