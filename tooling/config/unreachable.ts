@@ -2,11 +2,23 @@
 type Unreachable = Readonly<Record<string, { readonly names: readonly string[]; why: string }>>;
 
 const everywhere: Unreachable = {
+  // parts of @libp2p/crypto, as it imports them
+  "./secp256k1/utils.js": {
+    names: [
+      "generateSecp256k1KeyPair",
+      "unmarshalSecp256k1PrivateKey",
+      "unmarshalSecp256k1PublicKey",
+    ],
+    why: "keys of peers are of the type Ed25519, not secp256k1",
+  },
   "@noble/curves/secp256k1.js": {
     names: ["secp256k1"],
     why: "keys of peers are of the type Ed25519, not secp256k1",
   },
-  // two parts of @libp2p/crypto, as it imports them
+  "./rsa/der.js": {
+    names: ["decodeDer"],
+    why: "keys of peers are of the type Ed25519, not RSA or ECDSA",
+  },
   "./ecdsa/utils.js": {
     names: [
       "generateECDSAKeyPair",
@@ -35,6 +47,10 @@ const inPages: Unreachable = {
   "@multiformats/dns": {
     names: ["dns", "RecordType"],
     why: "the browser resolves names: /dnsaddr is not supported",
+  },
+  "./connection-monitor.js": {
+    names: ["ConnectionMonitor"],
+    why: "the control link pings peers, so the monitor of libp2p is switched off",
   },
   "@libp2p/peer-record": {
     names: ["PeerRecord", "RecordEnvelope"],
@@ -79,7 +95,7 @@ function leaveOut(modules: Unreachable, importers: RegExp) {
 
 /**
  * The plugins for each platform, shared by the transport's build, the inspector's build and the
- * browser tests. Pages save 17 kB compressed, and processes start sooner.
+ * browser tests. Pages save 18 kB compressed, and processes start sooner.
  */
 export const unreachable = {
   browser: leaveOut(inPages, /\/node_modules\/(@libp2p|libp2p)\//),
