@@ -27,6 +27,10 @@ interface Members {
   readonly session?: { readonly client?: Members };
   /** The connection of an entity manager of TypeORM. */
   readonly queryRunner?: object;
+  /** How a transaction of knex commits, how it has ended, and the transaction around a savepoint. */
+  commit?: (value?: unknown) => Promise<unknown>;
+  readonly executionPromise?: Promise<unknown>;
+  readonly parentTransaction?: Members;
   /** Prisma's engine, which begins and ends the transactions of all its clients. */
   readonly _engine?: object;
   readonly [prismaScope]?: { readonly txId?: string };
@@ -89,7 +93,11 @@ export function senderOf(owner: string, queryable: Queryable): Sender {
     if (typeof below === "function") return { send: eagerly(client, below), keepsOrder: true };
     return { send: eagerly(db, execute), keepsOrder: false };
   }
-  if (typeof raw === "function") return holdingBack(db, ["commit", "rollback"], eagerly(db, raw));
+  if (typeof raw === "function") {
+    const sender = holdingBack(db, ["commit", "rollback"], eagerly(db, raw));
+    rejectFailedCommit(db);
+    return sender;
+  }
   // This comes last, because the objects of Postgres.js and knex are functions too. The caller awaits such a call.
   if (typeof queryable === "function")
     return { send: eagerly(undefined, queryable), keepsOrder: true };
@@ -102,6 +110,23 @@ export function senderOf(owner: string, queryable: Queryable): Sender {
 /** Most libraries start a query when its `then` is called, which `await` would put off. */
 function eagerly(db: unknown, run: RunQuery): (sql: string) => Promise<unknown> {
   return (sql) => new Promise((resolve, reject) => run.call(db, sql).then(resolve, reject));
+}
+
+/** The transactions of knex whose `commit` has been replaced. */
+const rejecting = new WeakSet<Members>();
+
+/** The `commit()` of knex resolves even if PostgreSQL refuses to commit, as it does after a failed call of the outbox. */
+function rejectFailedCommit(trx: Members): void {
+  const { commit, executionPromise, parentTransaction } = trx;
+  if (parentTransaction !== undefined) return rejectFailedCommit(parentTransaction);
+  if (commit === undefined || rejecting.has(trx)) return;
+  rejecting.add(trx);
+  trx.commit = (value) => {
+    const committed = Promise.all([commit(value), executionPromise]).then(([result]) => result);
+    // A caller who awaits the transaction instead gets the error there.
+    committed.catch(() => {});
+    return committed;
+  };
 }
 
 /** The statements that have not been answered, by the object that ends their transaction, each with Prisma's id of it. */

@@ -169,6 +169,22 @@ export const libraries: Record<string, (url: string) => Library | Promise<Librar
     );
     return { wrongHandles: [db], transaction, close: () => db.destroy() };
   },
+  "knex with an explicit commit"(url) {
+    const db = load("knex")({ client: "pg", connection: url });
+    const query = (tx: Runs<"raw">, sql: string) => tx.raw(sql);
+    async function transaction(work: Work): Promise<void> {
+      const trx = await db.transaction();
+      const nested = nesting<"transaction", Runs<"raw">>("transaction", trx, query);
+      try {
+        await work({ handle: trx, query: (sql) => query(trx, sql), nested });
+        await trx.commit();
+      } catch (error) {
+        await trx.rollback();
+        throw error;
+      }
+    }
+    return { wrongHandles: [db], transaction, close: () => db.destroy() };
+  },
   async TypeORM(url) {
     const { DataSource } = load("typeorm");
     const db = await new DataSource({ type: "postgres", url }).initialize();
