@@ -184,3 +184,24 @@ it("the path of a converted field stands for every index", () => {
   const schema = z.object({ lines: z.array(z.object({})) });
   expect(find(schema, stored, ["lines[].euros"])).toEqual(["lines[1].isGift"]);
 });
+
+describe("an object with unknown fields", () => {
+  const Address = z.object({ street: z.string() });
+  const schema = z.record(z.string(), z.union([Address, z.array(Address)]));
+  const [elm, oak] = [{ street: "Elm" }, { street: "Oak" }];
+  const stored = { home: { ...elm, flat: 1 }, work: oak, former: [{ ...oak, flat: 2 }] };
+  const restore = (next: unknown) => restoreUnknownFields(readingOf(schema, stored), next);
+
+  it.each([
+    ["swapped with another", { home: oak, work: elm, former: [oak] }, "home.flat"],
+    ["given another name", { office: elm, work: oak, former: [oak] }, "home.flat"],
+    ["moved to another list", { home: elm, work: oak, former: [], next: [oak] }, "former[0].flat"],
+  ])("cannot be %s", (_, next, field) => {
+    expect(restore(next)).toEqual({ ok: false, error: [field] });
+  });
+
+  it("can be removed although its like stays elsewhere", () => {
+    const value = { home: stored.home, work: oak };
+    expect(restore({ home: elm, work: oak })).toEqual({ ok: true, value });
+  });
+});

@@ -34,9 +34,8 @@ export interface UnknownField {
  * ```
  */
 export function findUnknownFields(reading: Reading, path = ""): UnknownField[] {
-  const { stored, read, converted } = reading;
-  if (stored === read || stored === undefined) return [];
-  if (converted.length > 0 && converted.includes(path.replace(/\[\d+\]/g, "[]"))) return [];
+  const { stored, read } = reading;
+  if (stored === read || stored === undefined || isConverted(reading, path)) return [];
   const parts = partsOf(reading, path);
   if (parts !== undefined) return parts.flatMap((part) => findUnknownFields(part, part.path));
   return looksTheSame(stored, read) ? [] : [{ path, isReplaced: read !== undefined }];
@@ -94,7 +93,51 @@ export function restoreUnknownFields(reading: Reading, next: unknown): Result<un
     return written;
   };
   const value = restore(reading, "", next);
-  return refused.length > 0 ? fail(refused) : ok(value);
+  const paths = refused.length > 0 ? refused : findMovedFields(reading, next);
+  return paths.length > 0 ? fail(paths) : ok(value);
+}
+
+/**
+ * Returns the unknown fields of the objects that have left their place while their like has appeared elsewhere. Such an
+ * object may have been moved, and its fields would then be lost or go to another object.
+ */
+function findMovedFields(reading: Reading, next: unknown): string[] {
+  const arrivals = Map.groupBy(changedObjects(next, reading.read), outlineOf);
+  const departures = new Set<unknown>(changedObjects(reading.read, next));
+  const find = (part: Reading, path: string): string[] => {
+    const { read } = part;
+    const hasMoved =
+      isPlainObject(read) &&
+      departures.has(read) &&
+      arrivals.get(outlineOf(read))?.some((other) => looksTheSame(other, read));
+    if (hasMoved) return findUnknownFields(part, path).map((field) => field.path);
+    if (isConverted(part, path)) return [];
+    return partsOf(part, path)?.flatMap((inner) => find(inner, inner.path)) ?? [];
+  };
+  return find(reading, "");
+}
+
+/** The plain objects in a value that differ from what another value has in their place. */
+function changedObjects(value: unknown, other: unknown): Record<string, unknown>[] {
+  if (looksTheSame(value, other)) return [];
+  if (!isPlainObject(value)) {
+    const others = containedItems(other);
+    return containedItems(value)?.flatMap((item, at) => changedObjects(item, others?.[at])) ?? [];
+  }
+  const inner = Object.entries(value).flatMap(([name, field]) =>
+    changedObjects(field, fieldOf(Object(other), name)),
+  );
+  return [value, ...inner];
+}
+
+/** Equal objects have the same outline, which spares comparing each object with all others. */
+function outlineOf(value: unknown): string {
+  if (isPlainObject(value)) return Object.values(value).map(outlineOf).sort().join();
+  return typeof value === "object" ? "" : String(value);
+}
+
+function isConverted({ converted }: Reading, path: string): boolean {
+  return converted.length > 0 && converted.includes(path.replace(/\[\d+\]/g, "[]"));
 }
 
 /** Pairs the fields of two objects, or the items of two lists of one length. Other values have no matching parts. */
