@@ -77,3 +77,27 @@ test("an event keeps its idempotency key through retries and a restore, and shar
     expect(new Set(runs.map(({ event, key }) => `${event} ${key}`)).size).toBe(6);
     expect(runs[0]?.key).toMatch(/^[0-9a-f]{32}$/);
   }));
+
+test("a group from the latest event that a restore takes away gets all that is appended afterwards", () =>
+  inCluster(async (cluster) => {
+    const server = await cluster.start({
+      discovery: discovery(),
+      groups: groups(),
+      diagnostics: diagnostics(),
+      dataNode: dataNode({ founders: 1 }),
+    });
+    const log = await (await cluster.client()).open(numbers());
+    await log.append(10);
+    await using tool = await server.diagnostics.inspect(server.peer);
+    const backup = await all(downloadSnapshot(tool, server.dataNode.group.id));
+    const handled: number[] = [];
+    log.work("g", (value) => handled.push(value), { start: "latest" });
+    await log.append(11);
+    await untilDone(log, cluster);
+
+    await uploadSnapshot(tool, server.dataNode.group.id, backup);
+    expect((await log.status()).groups).toEqual([]);
+    await append(log, [12, 13]);
+    await untilDone(log, cluster);
+    expect(handled).toEqual([11, 12, 13]);
+  }));

@@ -170,6 +170,9 @@ export function offsetOf(table: ReadonlyTable, head: LogHead, start: Start): num
     case "time":
       if (head.first > 0 && head.trimmedAtMs >= start.sinceMs) return 0;
       return search(table, head, (block) => timeOfBlock(block) >= start.sinceMs);
+    case "version":
+      if (head.trimmedVersion > start.version) return 0;
+      return search(table, head, (block) => block.version > start.version);
     case "offset": {
       if (start.offset <= head.next) return start.offset;
       const message = `there is no offset ${start.offset}: the next event gets the offset ${head.next}`;

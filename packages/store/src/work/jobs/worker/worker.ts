@@ -174,6 +174,8 @@ export class Worker<Value> implements JobWorker {
   /** Defined while the worker has too many parked handlers to take new jobs. */
   #fullProblem: Disposable | undefined;
   #hasJoined = false;
+  /** Where its consumer group begins if that does not exist when the worker registers. */
+  #groupStart: Start | undefined;
   #isBusy = false;
   #isTurnOfSteps = false;
   #failures = 0;
@@ -184,6 +186,7 @@ export class Worker<Value> implements JobWorker {
   constructor(init: WorkerInit<Value>) {
     const { clock, lifecycle } = init.client.context;
     this.#init = init;
+    this.#groupStart = init.start;
     this.#startDeadline = new StartDeadline(clock, init.leaseMs);
     this.#prefetch =
       init.start &&
@@ -432,7 +435,8 @@ export class Worker<Value> implements JobWorker {
   }
 
   async #join(): Promise<void> {
-    const { client, queue, leaseMs, rules, start, concurrency } = this.#init;
+    const { client, queue, leaseMs, rules, concurrency } = this.#init;
+    const start = this.#groupStart;
     const { names, peer } = client.context;
     const name = names.of(peer).slice(0, queueLimits.workerNameLength).toWellFormed();
     const profile = { name, concurrency };
@@ -449,6 +453,8 @@ export class Worker<Value> implements JobWorker {
     );
     answered(output.now);
     this.#hasJoined = true;
+    // A restore can take the group away. It must then not skip what is appended until this worker is back.
+    if (start?.kind === "latest") this.#groupStart = { kind: "version", version: output.worker };
     if (this.#state === "closed") return granted.release();
     const lease = new WorkerLease(client, queue, granted, leaseMs);
     const listener = this.#runListener(output.worker);

@@ -93,6 +93,8 @@ export type Start =
   | { readonly kind: "first" | "latest" }
   | { readonly kind: "offset"; readonly offset: number }
   | { readonly kind: "time"; readonly sinceMs: number }
+  /** The first event that was appended after this version of the key space. */
+  | { readonly kind: "version"; readonly version: number }
   /** This offset, provided that the events before it are still those that the log had at this version. */
   | { readonly kind: "resume"; readonly offset: number; readonly version: number };
 
@@ -103,4 +105,5 @@ export const startLayout: Layout<Start> = layout.variant("kind", {
   offset: { offset: counterLayout },
   time: { sinceMs: counterLayout },
   resume: { offset: counterLayout, version: counterLayout },
+  version: { version: counterLayout },
 });
