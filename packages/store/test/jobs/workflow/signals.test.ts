@@ -463,3 +463,27 @@ describe("a signal with an id", () => {
       await expect(queue.signal("ann", Deposit, 7, { id: "" })).rejects.toThrow(RangeError);
     }));
 });
+
+describe("the next round of a workflow", () => {
+  it.each([
+    ["nothing", []],
+    ["a replacement", [expect.stringContaining("has discarded a replacement")]],
+    ["a dead letter", [expect.stringContaining("a dead letter was deleted")]],
+  ])("logs what it takes the place of: %s", (what, warnings) =>
+    inCluster(async (cluster) => {
+      const { log, lines } = recordingLogger();
+      await cluster.dataNode({ founders: "this-node" }, { log });
+      const queue = await (await cluster.client()).open(numbers());
+      const same = { id: "ann", replace: true };
+      queue.work(async (round, run) => {
+        if (round > 0) return;
+        if (what === "a replacement") await queue.add(7, same);
+        await run.step("next", (step) => step.transaction((tx) => tx.open(numbers()).add(1, same)));
+        if (what === "a dead letter") refuse();
+      });
+      await queue.add(0, same);
+      await untilState(queue, cluster, "ann", "completed");
+      expect(lines.map(([message]) => message)).toEqual(warnings);
+    }),
+  );
+});

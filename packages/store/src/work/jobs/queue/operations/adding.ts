@@ -36,7 +36,7 @@ import {
 import { queueLimits } from "./limits.ts";
 import { type JobContent, type JobPlace, newRecord } from "./new-record.ts";
 import { readLink } from "./parent-link.ts";
-import { valueKey } from "./queue-keys.ts";
+import { queueKeys, valueKey } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { readJob, type StoredJob, storedJobLayout } from "./reading.ts";
 import { deleteSuccessor, isUnderWay, readSuccessor, storeSuccessor } from "./successors.ts";
@@ -291,12 +291,25 @@ function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): J
   refuseIfChild(queue, predecessor);
   const earlier = predecessor.successorIn > 0 ? readSuccessor(table, id) : undefined;
   if (earlier === undefined) queue.change(id, { ...predecessor, successorIn: context.version });
-  else deleteSuccessor(table, id);
+  else {
+    warnIfNextRound(queue, id, predecessor);
+    deleteSuccessor(table, id);
+  }
   const place = placeOf(queue, job, earlier);
   // Those who wait for an earlier successor get the result of this one.
   const successor = newRecord(job, { ...place, addedIn: earlier?.addedIn ?? place.addedIn });
   storeSuccessor(table, id, successor);
   return successor;
+}
+
+/** The last value wins, but a handler that adds its next round cannot know that somebody has replaced its job. */
+function warnIfNextRound({ table, context }: QueueWrite, id: Key, job: JobRecord): void {
+  // The transaction of a step records that step first, which writes the job.
+  const isByStep = job.flow !== null && table.get(queueKeys.job + id)?.version === context.version;
+  if (!isByStep || job.successorIn === context.version) return;
+  const message =
+    "the next round of a workflow has discarded a replacement that was waiting; send such a job a signal, or cancel it before you replace it";
+  context.warn(table, { message, facts: { id: decodeKey(id) } });
 }
 
 /** A parent would take the end of a round for the end of its child, and could not cancel the later rounds. */

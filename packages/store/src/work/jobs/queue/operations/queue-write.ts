@@ -1,4 +1,5 @@
 import { invariant, layout } from "@mosaik/primitives/internal";
+import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import type { CollectionRef, Kind, WriteContext } from "../../../../engine/operation.ts";
 import {
   counterKey,
@@ -242,6 +243,11 @@ export class QueueWrite {
   /** Replaces a job with its successor. */
   startSuccessor(id: Key, job: JobRecord): void {
     PLANTED: if (globalThis.plantedBug === "successor-lost") return this.dropSuccessor(id, job);
+    if (job.state === "failed") {
+      const message =
+        "a dead letter was deleted, because its replacement or next round was waiting for its id";
+      this.context.warn(this.table, { message, facts: { id: decodeKey(id), error: job.error } });
+    }
     const successor = readSuccessor(this.table, id);
     this.table.delete(queueKeys.successor + id);
     const due = this.dueIn(successor.atMs - this.context.now);
