@@ -838,6 +838,35 @@ describe("a step that is not awaited inside another step", () => {
       expect(await queue.waitFor(await queue.add(1))).toMatch(/"outer" has failed.*"inner"/);
     }));
 
+  it.each([failOnce, refuse])(
+    "is left behind with a warning if it may have lost a race: %o",
+    (fail) =>
+      withQueue({}, async (_, cluster) => {
+        const { log, lines } = recordingLogger();
+        const queue = await (await cluster.client({ log })).open(numbers());
+        queue.work((_, run) => {
+          const helper = async () =>
+            await run.step("inner", fail, { retry: { backoffMs: 60_000 } });
+          return run.step("outer", () => Promise.race([helper(), "cached"]));
+        });
+        await cluster.within(1_000, queue.waitFor(await queue.add(1)));
+        expect(
+          lines.filter(([message]) => message.startsWith("a step ends without")),
+        ).toMatchObject([[expect.any(String), { step: "outer", name: "inner" }]]);
+      }),
+  );
+
+  it("cannot begin once a transaction has recorded the outer step", () =>
+    withQueue({}, async (queue) => {
+      queue.work((_, run) =>
+        run.step("outer", async (step) => {
+          await step.transaction(() => {});
+          void run.step("inner", () => {});
+        }),
+      );
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("after its transaction");
+    }));
+
   it("keeps a transaction from recording the outer step", () =>
     withQueue({}, async (queue) => {
       queue.work((_, run) =>

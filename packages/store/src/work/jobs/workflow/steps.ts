@@ -77,6 +77,8 @@ interface Beginning {
   readonly kind: StepKind | "result";
   /** Is called whenever the handler listens to it. */
   readonly onListen?: () => void;
+  /** Resolves if the step around it may end without it. */
+  readonly released?: Promise<void> | undefined;
 }
 
 /** What errors call the things that a handler begins. */
@@ -101,6 +103,8 @@ interface OpenStep<Value = unknown> {
   readonly after: number;
   /** The attempt whose function has begun it, unless the handler has. */
   readonly outer: Attempt | undefined;
+  /** Lets that attempt end without it. It is `undefined` once it has been called. */
+  release: (() => void) | undefined;
   isListenedTo: boolean;
   /** Whether an attempt is under way, or its outcome is being stored. */
   isAttempting: boolean;
@@ -119,6 +123,8 @@ interface Attempt {
   readonly before: SeenRecord | undefined;
   readonly number: number;
   readonly startedMs: number;
+  /** Whether its function has returned or thrown. */
+  hasReturned: boolean;
   /** It is created when it is first needed, because few steps use their signal. */
   controller: AbortController | undefined;
   /** The encoded result with which a transaction has completed the step. */
@@ -210,6 +216,8 @@ export class Steps {
       compensate,
       !hasCompensation || typeof compensate === "function",
     );
+    const outer = this.#callingAttempt;
+    const released = outer && Promise.withResolvers<void>();
     const step: OpenStep<Value> = {
       name,
       kind,
@@ -218,7 +226,8 @@ export class Steps {
       timeoutMs: own?.timeoutMs,
       hasCompensation,
       after: this.#stepLog.handedSequence,
-      outer: this.#callingAttempt,
+      outer,
+      release: released?.resolve,
       isListenedTo: false,
       isAttempting: false,
       hasSucceeded: false,
@@ -229,7 +238,9 @@ export class Steps {
       step.isListenedTo = true;
       this.#unheard.delete(step);
     };
-    return this.begin({ name, kind, onListen }, (key) => this.#runStep(step, key));
+    return this.begin({ name, kind, onListen, released: released?.promise }, (key) =>
+      this.#runStep(step, key),
+    );
   }
 
   /** Fails the job if the function of a step begins a wait. The step would keep the slot that a child may need. */
@@ -273,7 +284,7 @@ export class Steps {
       close();
       throw error;
     }
-    this.#keepOuterStepOpen(outcome.then(close, close));
+    this.#keepOuterStepOpen(beginning, outcome.then(close, close));
     return StepPromise.of(outcome, () => {
       stepLog.wentOn();
       listening.resolve();
@@ -285,12 +296,25 @@ export class Steps {
   }
 
   /** A recorded step never runs again, so no later run would finish what its function has begun. */
-  #keepOuterStepOpen(innerEnd: Promise<void>): void {
+  #keepOuterStepOpen({ released }: Beginning, ended: Promise<void>): void {
     PLANTED: if (globalThis.plantedBug === "inner-step-outlives-outer") return;
     const outer = this.#callingAttempt;
     if (outer === undefined || outer.writes === "ended") return;
     outer.writes ??= new RunWrites(this.#init.client.context.clock);
-    void outer.writes.add(innerEnd);
+    void outer.writes.add(Promise.race([ended, released ?? ended]));
+  }
+
+  /** A step treats the loser of a race as the handler does: it waits for a running attempt, but not for the next. */
+  #releaseIfLeftBehind(step: OpenStep): void {
+    const { outer, release, name } = step;
+    if (!outer?.hasReturned || release === undefined || !mayHaveLostRace(step)) return;
+    const { client, queue, id } = this.#init;
+    client.context.log.warn(
+      "a step ends without a failed step inside it, because that lost a race or its function was not awaited, as in forEach(async …)",
+      { queue: queue.name, id, step: outer.step.name, name },
+    );
+    step.release = undefined;
+    release();
   }
 
   /** False once the run gives no signal to a wait any more. What it has left open will then never end. */
@@ -444,6 +468,11 @@ export class Steps {
       (outer === undefined && (this.#handlerEnd !== undefined || stepLog.isAtBoundary))
     )
       return stepLog.afterEnd(isWait(kind) ? "wait" : "step");
+    if (this.#callingAttempt?.committed !== undefined) {
+      stepLog.fail(
+        `"${name}" was begun inside the step "${outer}" after its transaction had completed it; begin it in the handler, after that step`,
+      );
+    }
     const key = stepLog.claim(name, kind);
     for (const failed of this.#latestFailures.splice(0)) this.#openChildren.delete(failed);
     if (kind === "child") this.#openChildren.add(key);
@@ -532,7 +561,7 @@ export class Steps {
     this.noteFailure(failure, key);
     if (!step.isListenedTo) this.#unheard.set(step, failure);
     // A helper function that the handler has left behind would pass it on to nobody, and crash the process.
-    if (this.#handlerEnd !== undefined) ignoreRejectionsWith(failure);
+    if (this.#handlerEnd !== undefined || step.outer?.hasReturned) ignoreRejectionsWith(failure);
     throw failure;
   }
 
@@ -559,6 +588,7 @@ export class Steps {
         before,
         number: (before?.attempts ?? 0) + 1,
         startedMs: this.#init.client.context.clock.monotonic(),
+        hasReturned: false,
         controller: undefined,
         committed: undefined,
         writes: undefined,
@@ -572,6 +602,7 @@ export class Steps {
       );
     } finally {
       step.isAttempting = false;
+      this.#releaseIfLeftBehind(step);
       this.#onProgress?.();
     }
   }
@@ -608,10 +639,12 @@ export class Steps {
   async #runFunction(attempt: Attempt): Promise<unknown> {
     try {
       const result = await attempt.step.run(this.#forFunction(attempt));
+      this.#noteReturn(attempt);
       if (attempt.writes instanceof RunWrites) await attempt.writes.finish();
       for (const [inner, failure] of this.#unheard) if (inner.outer === attempt) throw failure;
       return result;
     } catch (thrown) {
+      this.#noteReturn(attempt);
       if (attempt.writes instanceof RunWrites) await attempt.writes.settled();
       // The failure of this attempt stands for those inside it.
       for (const inner of this.#unheard.keys())
@@ -620,6 +653,12 @@ export class Steps {
     } finally {
       attempt.writes = "ended";
     }
+  }
+
+  #noteReturn(attempt: Attempt): void {
+    attempt.hasReturned = true;
+    if (attempt.writes === undefined) return; // it has begun no step
+    for (const step of this.#open) this.#releaseIfLeftBehind(step);
   }
 
   /** A function that ignores its signal goes on, but its attempt has failed. Its worker keeps the key of the job for it. */
@@ -731,7 +770,9 @@ export class Steps {
   }
 
   #refuseCommitBeforeInnerSteps(attempt: Attempt): void {
-    const inner = [...this.#open, ...this.#unheard.keys()].find(({ outer }) => outer === attempt);
+    const inner = [...this.#open, ...this.#unheard.keys()].find(
+      (step) => step.outer === attempt && !mayHaveLostRace(step),
+    );
     if (inner === undefined) return;
     throw new PermanentError(
       `the transaction would complete the step "${attempt.step.name}" without the step "${inner.name}" inside it, so ` +
@@ -832,6 +873,11 @@ class StepContext implements Step {
 
 function isWait(kind: Beginning["kind"]): boolean {
   return kind === "sleep" || kind === "signal" || kind === "result";
+}
+
+/** Whether somebody has listened to a step whose latest attempt has failed without an effect. */
+function mayHaveLostRace({ isListenedTo, isInDoubt, failure }: OpenStep): boolean {
+  return isListenedTo && !isInDoubt && failure !== undefined;
 }
 
 function controllerOf(attempt: Attempt): AbortController {

@@ -64,8 +64,10 @@ export class StragglerJobs {
         const backoffMs = kind === "nested" ? 1_000 : 20;
         const options = { timeoutMs, retry: { attempts: kind === "caught" ? 1 : 2, backoffMs } };
         const work = () => run.step("work", (step) => perform(run.id, step), options);
-        if (kind === "nested") await run.step("outer", () => void work().catch(() => {}));
-        else await (kind === "caught" ? work().catch(() => {}) : work());
+        if (kind !== "nested") return kind === "caught" ? work().catch(() => {}) : work();
+        await run.step("outer", () => void work());
+        // The next run skips the outer step.
+        if (run.attempt === 1) throw new Error("planned");
       },
       { concurrency: 2, leaseMs },
     );
@@ -95,9 +97,9 @@ export class StragglerJobs {
       const step = timeline.find(({ name }) => name === "work")?.state;
       const isSound =
         job?.state === "completed"
-          ? step === "completed" || (kind !== "retried" && step === "failed")
+          ? step === "completed" || (kind === "caught" && step === "failed")
           : job?.state === "failed" &&
-            ((kind === "retried" && step === "failed") || job.losses >= lossesMax);
+            ((kind !== "caught" && step === "failed") || job.losses >= lossesMax);
       if (!isSound) yield `the job with a ${kind} step is ${job?.state}, and that step is ${step}`;
     }
   }
