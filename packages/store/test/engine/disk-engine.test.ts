@@ -1,6 +1,8 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { digest, isMosaikError, seededRandom } from "@mosaik/primitives";
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -105,6 +107,25 @@ describe("the disk engine", () => {
     using snapshot = engine.snapshot();
     await overwrite();
     expect([read?.value[0], ...Array.from(snapshot, ([, { value }]) => value[0])]).toEqual([1, 2]);
+  });
+
+  it("takes no more memory with each checkpoint while its cache has room", async () => {
+    setFlagsFromString("--expose-gc");
+    const rows = await modelRows(new MemoryDisk());
+    // The cache holds everything, so no row is ever read again.
+    rows.commit = async (changes) => void Array.from(changes);
+    const engine = await open(rows, { ...tiny, cacheBytes: diskLimits.cacheBytes });
+    const entry = { value: new Uint8Array(60), version: 1, expiresAt: 0 };
+    const heapBytesAfter = async (checkpoints: number): Promise<number> => {
+      for (let count = 0; count < checkpoints; count++) {
+        for (let key = 0; key < 200; key++) engine.set(`key ${key}`, entry);
+        await engine.checkpoint([]);
+      }
+      runInNewContext("gc")();
+      return process.memoryUsage().heapUsed;
+    };
+    const before = await heapBytesAfter(100);
+    expect((await heapBytesAfter(400)) - before).toBeLessThan(1_000_000);
   });
 
   it("never gives a wrong answer, whichever byte of its file is changed", async () => {

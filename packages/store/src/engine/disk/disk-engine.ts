@@ -543,6 +543,9 @@ export class DiskEngine implements Engine {
       block.unseal(row);
       if (block.checksum !== undefined) this.#clean.add(block);
     }
+    // An iterator that stands still keeps every hash table alive that its set has had since, and
+    // the hand stands still for as long as the cache has room.
+    this.#evictionHand = this.#clean.values();
     this.#evict();
   }
 
