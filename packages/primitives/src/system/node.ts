@@ -34,7 +34,8 @@ export { countRead } from "./reads.ts";
 // The DER envelopes of RFC 8410 around the 32 bytes of a key.
 const secretEnvelope = decodeHex("302e020100300506032b657004220420");
 const publicEnvelope = decodeHex("302a300506032b6570032100");
-const cachedKeysMax = 4096;
+/** Every peer that comes and goes leaves a key here. A full cache is emptied, since a miss is cheap. */
+const cachedKeysMax = 1_024;
 const cachedKeys = new Map<PeerId, KeyObject>();
 
 /** Ed25519 signatures, implemented with `node:crypto`. */
