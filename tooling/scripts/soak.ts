@@ -6,6 +6,7 @@ import { join } from "node:path";
 const runs: Readonly<Record<string, string>> = {
   all: "../../packages/mosaik/test/soak/main.ts",
   operations: "../../packages/mosaik/test/soak/main.ts",
+  memory: "../../packages/mosaik/test/soak/memory/main.ts",
   groups: "../../packages/groups/test/processes/main.ts",
 };
 

@@ -1,0 +1,27 @@
+/** The memory of a process, in megabytes. */
+export interface Sample {
+  /** The heap after a full collection. */
+  readonly heap: number;
+  /** Buffers after a full collection. */
+  readonly external: number;
+  readonly resident: number;
+  /** The part of the resident memory that V8 has taken for its young generation. */
+  readonly young: number;
+}
+
+/**
+ * The growth that still counts as a plateau, in megabytes an hour. At the default pace, a leak of
+ * 600 bytes for each client exceeds the limit of the heap.
+ */
+export const growthMax = { heap: 1, external: 1, resident: 10 } as const;
+
+/**
+ * Returns the growth per hour in the second half of a series with one value a minute. It compares
+ * the lowest values of the last two quarters, because memory rises and falls between snapshots.
+ */
+export function growthPerHour(values: readonly number[]): number {
+  const quarter = Math.floor(values.length / 4);
+  const before = Math.min(...values.slice(-2 * quarter, -quarter));
+  const after = Math.min(...values.slice(-quarter));
+  return ((after - before) * 60) / quarter;
+}
