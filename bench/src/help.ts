@@ -25,7 +25,7 @@ Options:
   --profile FOLDER  Write a CPU profile of each process to this folder.
   --page            Run three times, store the figures in bench/results, and update the report
                     in docs/benchmarks and the tables in docs/compare.md and the README.
-                    With --case, the other published cases are kept.
+                    With --case, the other published cases are kept. failover runs only once.
 
 If the server of another side is not installed, that side is skipped with a note on stderr.
 Figures differ between machines and between runs, so only compare figures from the same run.

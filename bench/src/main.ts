@@ -70,7 +70,7 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
   const options = { quick, cases, sides, profile, baseline, met };
   const found: Record<string, (Figures | null)[]> = {};
   let hasPassed = true;
-  for (let run = 0; run < (page ? publishedRuns : 1); run++) {
+  for (let run = 0; run < (page ? (subject.publishedRuns ?? publishedRuns) : 1); run++) {
     const measured = new Map<string, Figures>();
     const hasRunPassed = await subject.run(options, ({ case: one, figures }) => {
       measured.set(one, figures);

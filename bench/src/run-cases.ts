@@ -45,6 +45,15 @@ export class Seats {
     return this.#start({ program, role, isBuilt: true });
   }
 
+  /** Starts a process through another command, such as `unshare`. */
+  startUnder<Table extends CallTable<Table>>(
+    launcher: readonly string[],
+    program: URL,
+    role: string,
+  ): Child<Table> {
+    return this.#start({ program, role, launcher });
+  }
+
   #start<Table extends CallTable<Table>>(init: Omit<ChildInit, "side">): Child<Table> {
     const child = new Child<Table>({ ...init, side: "ours", profile: this.#profile });
     this.#started.push(child);

@@ -1,5 +1,6 @@
 import { benchCases as dataCases } from "./data/bench.ts";
 import { benchCases as discoveryCases } from "./discovery/bench.ts";
+import { benchCases as failoverCases } from "./failover/bench.ts";
 import { benchCases as functionCases } from "./functions/bench.ts";
 import { benchCases as greedyCases } from "./greedy/bench.ts";
 import type { BenchOptions } from "./options.ts";
@@ -29,6 +30,8 @@ export interface Subject {
   readonly sides: Readonly<Record<string, string>>;
   /** The npm packages of the other sides, whose versions the report states. */
   readonly packages: readonly string[];
+  /** How often `--page` runs each case. Default: three times. */
+  readonly publishedRuns?: number;
 }
 
 function eachOf(cases: readonly BenchCase[]): Pick<Subject, "cases" | "run"> {
@@ -102,6 +105,20 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: { etcd: "etcd", bareEtcd: "etcd, minimal client" },
     packages: ["etcd3"],
+  },
+  failover: {
+    summary: "The gap between writes when the leader fails, compared with etcd (Linux only)",
+    ...eachOf(failoverCases),
+    quick: failoverCases.map(({ name }) => name),
+    titles: {
+      killed: "The leader is killed",
+      starved: "The leader is starved",
+      "cut-off": "The leader is cut off",
+      "hanging-disk": "The leader's disk hangs",
+    },
+    sides: { etcd: "etcd" },
+    packages: [],
+    publishedRuns: 1, // its trials are independent of each other already
   },
   size: {
     summary: "One data node with a lot of data, compared with Redis (Linux only)",

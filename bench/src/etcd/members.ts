@@ -27,10 +27,12 @@ interface EtcdMember {
   readonly flags: readonly string[];
 }
 
-/** Chooses free ports on loopback for a cluster that keeps its data below `directory`. It starts nothing. */
-async function planEtcdMembers(count: number, directory: string): Promise<EtcdMember[]> {
-  const urls = (await freePorts(2 * count)).map((port) => `http://127.0.0.1:${port}`);
-  const [clientUrls, peerUrls] = [urls.slice(0, count), urls.slice(count)];
+/** Plans a cluster that keeps its data below `directory`. It starts nothing. */
+export function planEtcdMembers(
+  clientUrls: readonly string[],
+  peerUrls: readonly string[],
+  directory: string,
+): EtcdMember[] {
   const cluster = peerUrls.map((url, number) => `n${number}=${url}`).join();
   return clientUrls.map((clientUrl, number) => ({
     clientUrl,
@@ -52,7 +54,8 @@ export async function startEtcd(
   directory: string,
   reaper: ProcessReaper,
 ): Promise<{ pids: number[]; leaderUrl: string }> {
-  const members = await planEtcdMembers(count, directory);
+  const urls = (await freePorts(2 * count)).map((port) => `http://127.0.0.1:${port}`);
+  const members = planEtcdMembers(urls.slice(0, count), urls.slice(count), directory);
   const pids = members.map(({ flags }) => spawn("etcd", flags, { stdio: "ignore" }).pid ?? 0);
   for (const pid of pids) reaper.add(pid);
   for (const endMs = Date.now() + startTimeoutMs; Date.now() < endMs; await sleep(50)) {

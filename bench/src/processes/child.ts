@@ -42,6 +42,8 @@ export interface ChildInit {
   readonly flags?: readonly string[];
   /** Runs it as users run a program: on the built packages, without the flags of this process or a compile cache. */
   readonly isBuilt?: boolean;
+  /** A command that runs Node.js, such as `unshare` with its arguments. */
+  readonly launcher?: readonly string[];
   /** Where it writes a CPU profile when it ends. */
   readonly profile?: string | undefined;
 }
@@ -54,12 +56,22 @@ export class Child<Table extends CallTable<Table>> {
   readonly #alive: NodeJS.Timeout;
   #lastId = 0;
 
-  constructor({ program, side, role, flags = [], isBuilt = false, profile }: ChildInit) {
+  constructor({
+    program,
+    side,
+    role,
+    flags = [],
+    isBuilt = false,
+    launcher = [],
+    profile,
+  }: ChildInit) {
+    const [execPath, ...before] = [...launcher, process.execPath];
     this.#name = `${side} ${role}`;
     const profilePath = profile === undefined ? [] : [join(profile, `${side}-${role}.cpuprofile`)];
     this.#process = fork(fileURLToPath(program), [side, ...profilePath], {
       env: isBuilt ? process.env : { ...process.env, NODE_COMPILE_CACHE: compileCache },
-      execArgv: [...(isBuilt ? [] : process.execArgv), ...flags],
+      execPath,
+      execArgv: [...before, ...(isBuilt ? [] : process.execArgv), ...flags],
     });
     running.add(this.#process);
     this.#alive = setInterval(() => this.#tell({ kind: "alive" }), aliveIntervalMs);

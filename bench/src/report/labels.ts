@@ -41,6 +41,12 @@ export const labels: Readonly<Record<string, string>> = {
   emptyMegabytes: "Peak memory with an empty map (MB)",
   fullMegabytes: "Peak memory with the full map (MB)",
 
+  // failover
+  gapMs: "Longest gap between writes, median of the trials (ms)",
+  bestGapMs: "In the best trial (ms)",
+  worstGapMs: "In the worst trial (ms)",
+  cappedTrials: "Trials that did not recover, counted as 10,000 ms",
+
   // size
   writes: "Writes",
   firstHalfMegabytes: "Peak memory in the first half (MB)",
