@@ -29,6 +29,7 @@ export {
   LogNamespacesAction,
   LogsSection,
   MetricsSection,
+  ProblemsSection,
   ReachabilitySection,
   RefusalsSection,
   RelaySection,

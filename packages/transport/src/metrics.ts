@@ -2,6 +2,12 @@ import { defineMetric } from "@mosaik/primitives";
 
 /** The metrics of `@mosaik/transport`. */
 export const transportMetrics = {
+  problems: defineMetric("mosaik_node_problems", {
+    kind: "gauge",
+    help: "Problems in the status of this node, by name.",
+    unit: "problems",
+    label: "name",
+  }),
   connections: defineMetric("mosaik_connections", {
     kind: "gauge",
     help: "Peers with an admitted connection.",

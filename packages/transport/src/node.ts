@@ -39,7 +39,12 @@ import { ConnectionManager } from "./connections/connection-manager.ts";
 import { joinWithin } from "./connections/joining.ts";
 import { detachedLogger } from "./detached-ports.ts";
 import type { Diagnostics, NodeStatus } from "./diagnostics/diagnostics.ts";
-import { addLogDiagnostics, createNodeMeter, DiagnosticsRegistry } from "./diagnostics/registry.ts";
+import {
+  addLogDiagnostics,
+  createNodeMeter,
+  DiagnosticsRegistry,
+  publishProblems,
+} from "./diagnostics/registry.ts";
 import { NodeSection } from "./diagnostics/sections.ts";
 import { guardedTelemetry } from "./guarded-telemetry.ts";
 import { formatInvite, resolveSeeds } from "./invite.ts";
@@ -510,6 +515,7 @@ async function startNode<const M extends ServiceFactories>(
   const telemetry = givenTelemetry && guardedTelemetry(givenTelemetry, log.child("telemetry"));
   cleanup.add(() => telemetry?.close?.());
   const meter = createNodeMeter(diagnostics, telemetry?.meter);
+  publishProblems(diagnostics, meter);
   const transport = await init.transport({
     ...context,
     isProtected: secrets.length > 0 || init.admit !== undefined,

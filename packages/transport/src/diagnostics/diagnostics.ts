@@ -80,6 +80,10 @@ export interface Diagnostics {
   /**
    * Shows a problem in `node.status` until you dispose of the result. Add a problem once per cause
    * rather than once per attempt, and log it as well.
+   *
+   * The problem also reaches `mosaik status`, the alerts and the inspector, but fails no probe. Every
+   * reader of the diagnostics sees its message and the facts that are strings, each cut to 512
+   * characters, so keep secrets and application data out of them.
    */
   addProblem(name: string, message: string, facts?: LogFacts): Disposable;
 }

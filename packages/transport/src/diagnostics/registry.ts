@@ -16,6 +16,7 @@ import {
   validate,
 } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
+import { transportMetrics } from "../metrics.ts";
 import type { Plain } from "./delta.ts";
 import type {
   Action,
@@ -25,7 +26,7 @@ import type {
   NodeStatus,
   Section,
 } from "./diagnostics.ts";
-import { LogNamespacesAction, LogsSection, MetricsSection } from "./sections.ts";
+import { LogNamespacesAction, LogsSection, MetricsSection, ProblemsSection } from "./sections.ts";
 import type { failures } from "./wire.ts";
 
 /** The outcome of a request. */
@@ -288,6 +289,28 @@ export function createNodeMeter(diagnostics: Diagnostics, other: Meter | undefin
     Object.fromEntries(meter.snapshots.map((one) => [one.metric.name, metricValue(one)])),
   );
   return other === undefined ? meter : teeMeter(meter, other);
+}
+
+/** Publishes the problems of a node's status as a section, from which the verdict takes them, and as a gauge. */
+export function publishProblems(registry: DiagnosticsRegistry, meter: Meter): void {
+  const cut = (text: string): string =>
+    text.slice(0, diagnosticsLimits.factLengthMax).toWellFormed();
+  registry.addSection(ProblemsSection, () =>
+    registry.status.value.problems.map(({ name, message, facts, since }) => {
+      const texts = Object.entries(facts).flatMap(([key, fact]) =>
+        typeof fact === "string" ? [[key, cut(fact)]] : [],
+      );
+      return { name, message: cut(message), facts: Object.fromEntries(texts), since };
+    }),
+  );
+  let before: readonly NodeProblem[] = [];
+  registry.status.subscribe(({ problems }) => {
+    for (const { name } of [...before, ...problems]) {
+      const count = problems.filter((problem) => problem.name === name).length;
+      meter.gauge(transportMetrics.problems, name).set(count);
+    }
+    before = problems;
+  });
 }
 
 function metricValue({

@@ -27,6 +27,14 @@ export const NodeSection = defineSection("node", {
   }),
 });
 
+/** The problems of `node.status`, with those of their facts that are texts. */
+export const ProblemsSection = defineSection("problems", {
+  version: 1,
+  value: v.array(
+    v.object({ name: text, message: text, facts: v.record(text, text), since: v.number() }),
+  ),
+});
+
 const traffic = {
   /** The number of open links. */
   links: count,

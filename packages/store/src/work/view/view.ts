@@ -304,7 +304,9 @@ export abstract class View<Value> implements ViewEntries<Value> {
     const message = `the view "${view}" has stopped, and gives no answers: ${reason.message}`;
     const error = new MosaikError(code, message, { detail, data: { ...data, view }, cause });
     this.#context.log.error(message, { view, error });
-    const problem = this.#context.diagnostics.addProblem("view.stopped", message, { view });
+    // The reason may quote an event, which the readers of the diagnostics must not see.
+    const shown = `the view "${view}" has stopped with ${code}, and gives no answers`;
+    const problem = this.#context.diagnostics.addProblem("view.stopped", shown, { view, error });
     this.#stopped = { error, problem };
     this.#ended.abort();
     this.#changed();
