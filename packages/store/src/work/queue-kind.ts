@@ -5,6 +5,7 @@ import { GroupExtension } from "./event-log/operations/group-extension.ts";
 import { continueMove } from "./event-log/operations/group-move.ts";
 import {
   detachGroup,
+  findBlockingEvent,
   groupOperations,
   lastStatus,
 } from "./event-log/operations/group-operations.ts";
@@ -38,6 +39,7 @@ import {
 import { changeWorkerLease, registerWorker } from "./jobs/queue/operations/registering.ts";
 import { rescueJobs } from "./jobs/queue/operations/rescuing.ts";
 import { expireEndedJobs } from "./jobs/queue/operations/retention.ts";
+import { findBlockingJob } from "./jobs/queue/operations/stalls.ts";
 import { dropSchedulesOf } from "./jobs/schedule/firing-operations.ts";
 import { reportRuns } from "./jobs/worker/operations.ts";
 import { startChild, tellRelatives } from "./jobs/workflow/operations/family-operations.ts";
@@ -93,6 +95,8 @@ export const queueKind: QueueKind = {
     startChild,
     ...groupOperations,
     ...boundWrites,
+    findBlockingJob,
+    findBlockingEvent,
   ],
   // A worker follows its mailbox. It may see those of other workers too, whose jobs it could have been given.
   needToRead: (range, queue) =>

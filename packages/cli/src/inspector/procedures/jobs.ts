@@ -46,7 +46,7 @@ export const jobProcedures = {
     const waits = signals.filter(({ state }) => state !== "kept" && state !== "dropped");
     const discardable = steps.filter(isDiscardable).map(({ name }) => name);
     const failing = steps.findLast(isFailing);
-    // A step is retried within its run, so its job has no error until the step gives up.
+    // A job does not show the error of a compensation, and has room for only one of its parallel steps.
     const lastError = failing?.state === "waiting" ? failing.error : error;
     return {
       ...facts,

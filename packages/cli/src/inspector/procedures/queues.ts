@@ -61,7 +61,10 @@ export const queueProcedures = {
   /** The commonest failures of the queues and consumer groups that have the most. */
   "queues.failures": defineQuery(v.object({}), async (_, context) => {
     const troubled = (await listQueues(context)).all
-      .filter(({ counts }) => counts.failed + counts.delayed > 0)
+      .filter(
+        ({ counts, totals }) =>
+          counts.failed + counts.delayed > 0 || (counts.sleeping > 0 && totals.failedAttempts > 0),
+      )
       .sort((a, b) => b.counts.failed - a.counts.failed);
     const found = await readEach(context, troubled, (queue) => readFailures(queue, context.signal));
     return [...found].map(([queue, { groups, retrying }]) => ({
@@ -224,12 +227,16 @@ async function readFailures(queue: NamedQueue, signal: AbortSignal) {
 }
 
 /**
- * A job that waits for its next attempt. With the default backoff, an outage makes no dead letter for an hour, and
- * until then only such a job says what is wrong.
+ * A job that waits for its next attempt, or for that of a step. With the default backoff, an outage makes no dead
+ * letter for an hour, and until then only such a job says what is wrong.
  */
 async function findRetrying(queue: NamedQueue, signal: AbortSignal) {
-  const { jobs } = await queue.page({ state: "delayed" }, { limit: delayedSampleSize, signal });
-  const job = jobs.find(({ failures }) => failures > 0);
+  const sample = async (state: "delayed" | "sleeping") =>
+    (await queue.page({ state }, { limit: delayedSampleSize, signal })).jobs;
+  // After a first attempt, the error of a sleeping job may be that of an earlier attempt, which it has got over.
+  const job =
+    (await sample("delayed")).find(({ failures }) => failures > 0) ??
+    (await sample("sleeping")).find(({ attempt, error }) => attempt === 1 && error !== undefined);
   return job?.error === undefined ? undefined : { id: job.id, cause: summarizeError(job.error) };
 }
 

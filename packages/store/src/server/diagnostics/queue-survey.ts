@@ -11,11 +11,12 @@ import { Budget } from "../../engine/budget.ts";
 import { isEngineFailure, unlessEngineFails } from "../../engine/engine.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
-import { needsRoom } from "../../work/event-log/operations/feed.ts";
+import { hasEventsToTake, needsRoom } from "../../work/event-log/operations/feed.ts";
 import { queueMetrics } from "../../work/jobs/metrics.ts";
 import { readDeclinedAge } from "../../work/jobs/queue/operations/declining.ts";
 import { jobStates } from "../../work/jobs/queue/operations/job-record.ts";
 import { readQueueHead } from "../../work/jobs/queue/operations/queue-head.ts";
+import { readStall } from "../../work/jobs/queue/operations/stalls.ts";
 import { type CollectionReport, reportOf, reportOfRecord } from "../tools/operations.ts";
 import { reportLimits } from "./limits.ts";
 import { logMetrics } from "./metrics.ts";
@@ -34,7 +35,7 @@ type Reading = readonly [gauge: Gauge, value: number];
 /** What one pass over all queues has noted, by name. Both are bounded. */
 class Round {
   readonly measured = new Map<string, readonly Reading[]>();
-  readonly troubled = new Set<string>();
+  troubled: readonly Trouble[] = [];
 }
 
 /**
@@ -60,12 +61,13 @@ export class QueueSurvey implements Disposable {
 
   /** The queues that need attention now. A queue beyond the first page is included once a round has noticed it. */
   troubled(): Trouble[] {
-    const noticed = new Set([...this.#previous.troubled, ...this.#current.troubled]);
+    const noticed = new Set(
+      [...this.#previous.troubled, ...this.#current.troubled].map(({ name }) => name),
+    );
     const pages = [this.#page(""), ...Array.from(noticed, (name) => this.#page(name, 1))];
     const queues = pages.flatMap((page) => page.collections);
-    return [...new Map(queues.map((queue) => [queue.name, queue])).values()]
-      .flatMap((queue) => this.#troubleOf(queue) ?? [])
-      .slice(0, reportLimits.troubledQueues);
+    const distinct = [...new Map(queues.map((queue) => [queue.name, queue])).values()];
+    return worstOf(distinct.flatMap((queue) => this.#troubleOf(queue) ?? []));
   }
 
   #step(start: string): void {
@@ -78,9 +80,9 @@ export class QueueSurvey implements Disposable {
   #examine(start: string): string | undefined {
     const { collections, next } = this.#page(start);
     const { measured, troubled } = this.#current;
+    const found = collections.flatMap((report) => this.#troubleOf(report) ?? []);
+    this.#current.troubled = worstOf([...troubled, ...found]);
     for (const report of collections) {
-      if (troubled.size < reportLimits.troubledQueues && this.#troubleOf(report))
-        troubled.add(report.name);
       if (measured.size >= reportLimits.measuredQueues) continue;
       // The name may have had another kind, with other gauges.
       reset(this.#previous.measured.get(report.name));
@@ -141,20 +143,19 @@ export class QueueSurvey implements Disposable {
       group.lag > group.pending &&
       needsRoom(head) &&
       usedBytes + (head.feed?.heldBytes ?? 0) > limitBytes;
-    const isTroubled =
-      deadLetters + stuck + unserved + declined > 0 ||
-      isAtRisk ||
-      isOutOfRoom ||
-      group?.isOvertaken;
-    if (!isTroubled) return undefined;
-    return {
+    const hasSupply =
+      !isOutOfRoom && hasEventsToTake(head, { table: (ref) => this.#node.machine.view(ref) });
+    const stall = readStall(table, this.#node.status().now, { waitedMs, hasSupply });
+    const trouble = {
       name,
       deadLetters,
       stuck,
       unserved,
       declined,
+      ...(stall && { stall }),
       ...(group && { isAtRisk, isOutOfRoom, group }),
     };
+    return deadLetters > 0 || isUrgent(trouble) ? trouble : undefined;
   }
 
   #readingsOf({ name, size, bytes, queue, log, group }: CollectionReport): Reading[] {
@@ -184,6 +185,21 @@ export class QueueSurvey implements Disposable {
       [gauge(queueMetrics.oldestWaiting), queue.oldestWaitingMs / 1_000],
     ];
   }
+}
+
+/** Whether more is wrong than that there are dead letters. */
+function isUrgent(trouble: Trouble): boolean {
+  const { stuck, unserved, declined, stall, isAtRisk, isOutOfRoom, group } = trouble;
+  return Boolean(
+    stuck + unserved + declined > 0 || stall || isAtRisk || isOutOfRoom || group?.isOvertaken,
+  );
+}
+
+/** As many troubles as a report holds. Dead letters raise no alarm, so they must not crowd out what does. */
+function worstOf(troubles: readonly Trouble[]): Trouble[] {
+  return troubles
+    .toSorted((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)))
+    .slice(0, reportLimits.troubledQueues);
 }
 
 /** A gauge cannot be removed, so the gauges of what was dropped are set to zero. */

@@ -104,6 +104,8 @@ const dataNode = v.object({
         unserved: count,
         /** The number of declined jobs. It is reported once a job has been declined for a minute. */
         declined: count,
+        /** Set if for five minutes its attempts have only failed, or its workers have started nothing of its backlog. */
+        stall: v.optional(v.picklist(["failing", "idle"])),
         /** Whether it is a consumer group whose backlog takes up half of the retention. */
         isAtRisk: v.optional(v.boolean()),
         /** Whether it is a consumer group that takes no further event until the key space has room. */

@@ -24,7 +24,7 @@ import { readWorkOptions, Worker } from "../jobs/worker/worker.ts";
 import type { JobRun, JobWorker } from "../jobs/worker/worker-api.ts";
 import type { EventHandler, EventRun, WorkEventsOptions } from "./event-api.ts";
 import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
-import { acknowledgeEvent, createGroup } from "./operations/group-operations.ts";
+import { acknowledgeEvent, createGroup, findBlockingEvent } from "./operations/group-operations.ts";
 
 /** The names of a log and of one of its groups, and the queue of that group. */
 interface GroupNames {
@@ -84,6 +84,7 @@ export function startEventWorker<Value>(
     start,
     onEnd: () => ended.abort(),
     replaysEveryStep: false,
+    findBlocking: findBlockingEvent,
     threads: undefined,
   });
 }

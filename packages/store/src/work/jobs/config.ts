@@ -67,6 +67,10 @@ export const interruptedStepLosses = 3;
  * are dropped.
  */
 export const workerEventsMax = 1_000;
+/** Work that has made no progress for this long is reported as a problem, in milliseconds. It outlasts a deploy. */
+export const stallMs = 300_000;
+/** How often a worker looks for handlers that make no progress, in milliseconds. */
+export const stallCheckMs = 5_000;
 /** The pause before a worker repeats a request that has failed. */
 export const workerBackoff = { firstMs: 100, longestMs: 2_000 } as const;
 /** How long a closing worker waits for its handlers, in milliseconds. Kubernetes kills a process after 30 seconds. */

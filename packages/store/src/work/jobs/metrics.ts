@@ -41,7 +41,7 @@ export const queueMetrics = {
     kind: "counter",
     unit: "runs",
     label: "queue",
-    help: "Runs on this node that have thrown or timed out.",
+    help: "Runs and attempts of steps on this node that have thrown or timed out.",
   }),
   waitTime: defineMetric("mosaik_queue_wait_seconds", {
     kind: "histogram",

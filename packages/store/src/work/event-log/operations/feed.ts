@@ -16,7 +16,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { hashText, invariant, layout } from "@mosaik/primitives/internal";
 import { reserveRetryMs } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
-import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
+import type { CollectionRef, ReadContext, WriteContext } from "../../../engine/operation.ts";
 import {
   counterKey,
   type Key,
@@ -67,6 +67,12 @@ export function feedOf(queue: QueueWrite): GroupFeed | undefined {
 /** Without room, a group still takes one event at a time, unless that could pile up pending events or dead letters. */
 export function needsRoom({ feed, counts }: QueueHead): boolean {
   return (feed?.heldBytes ?? 0) + counts.failed > 0;
+}
+
+/** Whether a queue is a consumer group that would take another event from its log if a worker had a slot and room. */
+export function hasEventsToTake({ feed }: QueueHead, context: Pick<ReadContext, "table">): boolean {
+  if (feed === null || feed.heldBytes >= logLimits.heldBytes) return false;
+  return feed.cursor < readLogHead(context.table(feed.log)).next;
 }
 
 /** The range of a group's notes of the events before an offset that a move has given back to the log. */
@@ -241,6 +247,7 @@ export class GroupFeed {
     if (at < 0) return false;
     for (const loan of loans.splice(at, 1)) this.#count(loan, -1);
     this.#queue.head.totals.completed++;
+    this.#queue.head.failing = null;
     return true;
   }
 

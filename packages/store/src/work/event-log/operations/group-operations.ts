@@ -17,10 +17,11 @@ import { change } from "../../jobs/queue/operations/change.ts";
 import { type Start, startLayout } from "../../jobs/queue/operations/feed-record.ts";
 import { counterLayout, runFields } from "../../jobs/queue/operations/fields.ts";
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
+import { type BlockingRead, defineBlockingRead } from "../../jobs/queue/operations/stalls.ts";
 import { heldJob } from "../../jobs/queue/operations/workers.ts";
 import type { ConsumerGroupMove, ConsumerGroupStatus } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
-import { amendGroup, attachGroup, feedOf } from "./feed.ts";
+import { amendGroup, attachGroup, feedOf, hasEventsToTake } from "./feed.ts";
 import { beginMove } from "./group-move.ts";
 import { type LogHead, logKeys, readLogHead, storeLogHead } from "./log-layout.ts";
 
@@ -85,6 +86,12 @@ export function consumerGroupStatus(
     workers,
   };
 }
+
+/** Finds a running event for which the backlog of a group is waiting. Most of that backlog is still in the log. */
+export const findBlockingEvent: BlockingRead = defineBlockingRead(
+  "queue.blocking-event",
+  hasEventsToTake,
+);
 
 /** Reads the progress of a group. */
 export const getProgress: ReadOperation<null, GroupProgress | undefined> = defineRead({

@@ -50,7 +50,7 @@ export interface JobStatus<Result = unknown> {
   readonly unreceivedSignals?: number;
   /**
    * The last error, with its stack and its causes, cut to 4,096 characters. {@link Queue.attempts}
-   * returns earlier errors.
+   * returns earlier errors. While a step is being retried, this is the error of that step.
    */
   readonly error: string | undefined;
   /**

@@ -163,6 +163,11 @@ export class Run<Value> {
     return this.#scope.lock !== undefined;
   }
 
+  /** Whether a `timeoutMs` says how long the handler may take for what it is doing. */
+  get hasTimeLimit(): boolean {
+    return this.#settings.timeoutMs !== undefined || this.#workflow?.steps.isInTimedStep === true;
+  }
+
   /** A replay gets only half of the timeout, so that there is time left for what it finds. */
   get #replayWaitMs(): number {
     return Math.min(replayWaitMs, (this.#settings.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);

@@ -39,6 +39,7 @@ import type { JobAssignment, JobDelivery } from "../queue/operations/mailbox.ts"
 import type { QueueRules } from "../queue/operations/queue-head.ts";
 import type { StartedRun } from "../queue/operations/rate-limit.ts";
 import { registerWorker } from "../queue/operations/registering.ts";
+import { type BlockingRead, findBlockingJob } from "../queue/operations/stalls.ts";
 import type { WorkerState } from "../queue/operations/workers.ts";
 import { orEndless } from "../queue/settings.ts";
 import type { ThreadPool } from "../thread/thread-pool.ts";
@@ -51,6 +52,7 @@ import { Prefetch } from "./prefetch.ts";
 import { Registration } from "./registration.ts";
 import { type JobRunListener, Run, type RunInit } from "./run.ts";
 import type { RunLog } from "./run-log.ts";
+import { StallWatch } from "./stall-watch.ts";
 import { StartDeadline } from "./start-deadline.ts";
 import type { CloseWorkerOptions, JobWorker, WorkerEvent, WorkOptions } from "./worker-api.ts";
 import { WorkerLease } from "./worker-lease.ts";
@@ -64,6 +66,8 @@ export interface WorkerInit<Value> extends RunInit<Value> {
   readonly threads: ThreadPool | undefined;
   /** Set if the queue is a consumer group: where that begins if it is new. Such a worker prefetches events. */
   readonly start?: Start;
+  /** Set if the queue has a backlog beside its jobs, as a consumer group has. */
+  readonly findBlocking?: BlockingRead;
   /** Is called when the worker has closed. */
   readonly onEnd?: () => void;
 }
@@ -156,6 +160,7 @@ export class Worker<Value> implements JobWorker {
   readonly #prefetch: Prefetch | undefined;
   readonly #startDeadline: StartDeadline;
   readonly #declineLog: DeclineLog;
+  readonly #stallWatch: StallWatch;
   readonly #streams = new Set<EventStream<WorkerEvent>>();
   /** Changes whenever `close()` may be able to continue. */
   readonly #progress = new WatchSource(0);
@@ -197,6 +202,12 @@ export class Worker<Value> implements JobWorker {
         },
       });
     this.#declineLog = new DeclineLog(init.client.context, init.queue.name);
+    this.#stallWatch = new StallWatch(
+      init.client,
+      init.queue,
+      this.#held,
+      init.findBlocking ?? findBlockingJob,
+    );
     this.#sending = new OncePerTurn(clock, () => void this.#send());
     this.#sending.schedule();
     init.threads?.start(() => this.#changed());
@@ -310,6 +321,7 @@ export class Worker<Value> implements JobWorker {
     this.#work[Symbol.dispose]();
     this.#init.onEnd?.();
     this.#pause?.cancel();
+    this.#stallWatch.close();
     void this.#init.threads?.close();
     for (const { timer } of this.#stuck.values()) timer.cancel();
     for (const { timer } of this.#overdueSteps) timer?.cancel();
@@ -729,6 +741,7 @@ export class Worker<Value> implements JobWorker {
       },
       report: (report) => this.#addReport(report),
       step: (step, confirmed) => {
+        if (step.change !== undefined) this.#stallWatch.progressed(step.token);
         this.#steps.add({ worker, step, confirmed });
         this.#changed();
       },
@@ -818,7 +831,8 @@ export class Worker<Value> implements JobWorker {
   #addReport(report: Report): void {
     const held = this.#held.get(report.token);
     if (held === undefined) return;
-    if (report.kind !== "progress") {
+    if (report.kind === "progress") this.#stallWatch.progressed(report.token);
+    else {
       this.#held.delete(report.token);
       held.registration.lease.forget(report.token);
     }

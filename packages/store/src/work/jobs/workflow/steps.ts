@@ -28,6 +28,7 @@ import {
   requestedPostponement,
 } from "../failure.ts";
 import { idempotencyKeyOf } from "../idempotency-key.ts";
+import { queueMetrics } from "../metrics.ts";
 import type { JobSettings } from "../queue/operations/job-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import { mergeSettings, readSettings, retryDelayMs } from "../queue/settings.ts";
@@ -179,6 +180,11 @@ export class Steps {
   /** Whether the function of a step is running. */
   get isInStep(): boolean {
     return this.#running.size > 0;
+  }
+
+  /** Whether the function of a step with a `timeoutMs` is running. */
+  get isInTimedStep(): boolean {
+    return [...this.#running].some(({ step }) => step.timeoutMs !== undefined);
   }
 
   get hasHandlerEnded(): boolean {
@@ -697,7 +703,7 @@ export class Steps {
 
   async #storeFailure(attempt: Attempt, thrown: unknown): Promise<void> {
     const { client, queue, id } = this.#init;
-    const { log, random } = client.context;
+    const { log, meter, random } = client.context;
     const { step, number, before } = attempt;
     this.#stepLog.throwIfEnded();
     if (attempt.committed !== undefined) {
@@ -721,6 +727,7 @@ export class Steps {
       attempt: number,
       error: inspectable(thrown),
     };
+    if (!isFree) meter.counter(queueMetrics.failures, queue.name).add();
     if (dueInMs === undefined) log.warn("a step has failed for good", facts);
     else if (isFree) log.info("a step was postponed", { ...facts, retryInMs: dueInMs });
     else log.warn("a step has failed, and will be retried", { ...facts, retryInMs: dueInMs });

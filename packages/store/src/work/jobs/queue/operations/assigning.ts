@@ -45,6 +45,7 @@ export function assignJobs(queue: QueueWrite): void {
   for (const supply of supplies) supply.afterWaitingJobs();
   offers?.afterWaitingJobs();
   const assignedAt = queue.context.now;
+  if (handedOut.byWorker.size > 0) head.assignedAt = assignedAt;
   for (const [number, assignments] of handedOut.byWorker) {
     const { startWithinMs, awaitedToken } = workers.get(number);
     const startBy = assignedAt + startWithinMs;

@@ -1,5 +1,6 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { counterKey, type Key, type ReadonlyTable, type Table } from "../../../../engine/table.ts";
+import { stallMs } from "../../config.ts";
 import { counterLayout, errorTextLayout } from "./fields.ts";
 import type { JobRecord } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
@@ -44,6 +45,14 @@ export function failAttempt(
 ): JobRecord {
   head.totals.failedAttempts++;
   return { ...storeAttempt(table, job, end), error: end.error };
+}
+
+/** Notes that an attempt of a running job, or of one of its steps, has failed and will be retried. */
+export function noteRetry(head: QueueHead, job: JobRecord, now: number): void {
+  const series = head.failing !== null && now < head.failing.endsAt ? head.failing : undefined;
+  // The next attempt may take as long to fail as this one has.
+  const endsAt = now + stallMs + Math.max(0, now - job.atMs);
+  head.failing = { firstAt: series?.firstAt ?? now, lastAt: now, endsAt };
 }
 
 /** Moves the present attempt of a job from its record into an entry of its own, and returns the job without it. */

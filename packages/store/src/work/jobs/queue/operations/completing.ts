@@ -1,7 +1,7 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { defineRead, type ReadOperation } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
-import { failAttempt } from "./attempts.ts";
+import { failAttempt, noteRetry } from "./attempts.ts";
 import { declineJob } from "./declining.ts";
 import type { Suspension } from "./extension.ts";
 import {
@@ -208,6 +208,7 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
       if (report.pauseMs !== undefined) queue.pauseUntil(atMs + report.pauseMs);
       const next =
         retryInMs === null ? ({ state: "failed", atMs } as const) : queue.dueIn(retryInMs);
+      if (retryInMs !== null) noteRetry(queue.head, job, atMs);
       const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: atMs });
       return queue.move(id, job, { ...failed, failures: job.failures + 1, ...withoutRun, ...next });
     }

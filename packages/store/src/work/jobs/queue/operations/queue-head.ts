@@ -19,7 +19,7 @@ export type JobCounts = Readonly<Record<JobState, number>>;
 export interface QueueTotals {
   /** The number of jobs that have completed. */
   readonly completed: number;
-  /** The number of attempts that have failed or were lost. The attempts of single steps do not count. */
+  /** The number of attempts that have failed or were lost. Each failed attempt of a step counts too. */
   readonly failedAttempts: number;
   /** The number of times that a job has become a dead letter. */
   readonly failed: number;
@@ -85,11 +85,23 @@ export interface QueueHead {
   wakeAt: number;
   /** No job starts before this time, because a handler was told to wait. */
   pausedUntil: number;
+  /** When a job was last given to a worker. */
+  assignedAt: number;
+  /** The latest series of failed attempts, or `null` if something has succeeded since. */
+  failing: FailureSeries | null;
   readonly keys: KeyCounters;
   /** `null` until the first worker has joined. */
   rules: QueueRules | null;
   /** `null` unless the queue is a consumer group of an event log. */
   feed: FeedRecord | null;
+}
+
+/** Attempts that have failed and were to be retried, without a success between them. */
+interface FailureSeries {
+  readonly firstAt: number;
+  readonly lastAt: number;
+  /** When the series is over, unless another attempt fails. */
+  readonly endsAt: number;
 }
 
 /** What the head of a queue knows about the jobs with keys. */
@@ -152,6 +164,10 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
   declinedIn: counterLayout,
   wakeAt: counterLayout,
   pausedUntil: counterLayout,
+  assignedAt: counterLayout,
+  failing: layout.nullable(
+    layout.struct({ firstAt: counterLayout, lastAt: counterLayout, endsAt: counterLayout }),
+  ),
   keys: layout.struct({
     waiting: counterLayout,
     turns: counterLayout,
@@ -201,6 +217,8 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
     declinedIn: 0,
     wakeAt: 0,
     pausedUntil: 0,
+    assignedAt: 0,
+    failing: null,
     keys: { waiting: 0, turns: 0, plainTurn: 0, holds: 0, recentStarts: 0 },
     rules: null,
     feed: null,

@@ -368,6 +368,7 @@ export class QueueWrite {
     this.#changedJobs.set(id, keepsDecline ? job : { ...job, decline: null });
     this.head.counts[state]++;
     if (state === "completed" || state === "failed") this.head.totals[state]++;
+    if (state === "completed") this.head.failing = null;
     if (state === "waiting" && isParked(job)) this.head.woken++;
     if (job.successorIn > 0) this.#predecessors.push(id);
     if (job.unique !== null) takeName(this.table, job.unique, id, job);

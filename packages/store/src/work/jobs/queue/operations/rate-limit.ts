@@ -1,5 +1,12 @@
 import { invariant } from "@mosaik/primitives/internal";
-import { counterKey, type Key, prefixRange, readCounter, take } from "../../../../engine/table.ts";
+import {
+  counterKey,
+  type Key,
+  prefixRange,
+  type ReadonlyTable,
+  readCounter,
+  take,
+} from "../../../../engine/table.ts";
 import { queueLimits } from "./limits.ts";
 import { noValue, queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -8,7 +15,11 @@ import type { QueueWrite } from "./queue-write.ts";
 export type StartedRun = readonly [token: number, startBy: number];
 
 /** The time at which the rate limit of the queue allows another run, or `undefined` if it does so now. */
-export function rateLimitedUntil({ table, head, rules }: QueueWrite): number | undefined {
+export function rateLimitedUntil({
+  table,
+  head,
+  rules,
+}: Pick<QueueWrite, "head" | "rules"> & { readonly table: ReadonlyTable }): number | undefined {
   if (rules.rateJobs === 0 || head.recentStarts < rules.rateJobs) return undefined;
   const [oldest] = take(table, prefixRange(queueKeys.starts), 1);
   invariant(oldest !== undefined, "the runs that count against the rate limit are stored");

@@ -10,6 +10,7 @@ import {
   type Table,
   take,
 } from "../../../../engine/table.ts";
+import { noteRetry } from "../../queue/operations/attempts.ts";
 import { openSignalWindow } from "../../queue/operations/duplicates.ts";
 import type { Suspension } from "../../queue/operations/extension.ts";
 import type { SentSignal } from "../../queue/operations/fields.ts";
@@ -22,6 +23,7 @@ import {
 } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { postNotice } from "../../queue/operations/mailbox.ts";
+import type { QueueHead } from "../../queue/operations/queue-head.ts";
 import { noValue, queueKeys } from "../../queue/operations/queue-keys.ts";
 import {
   readStepRecord,
@@ -46,6 +48,7 @@ export type WaitOutcome = Pick<StepRecord, "state"> & Partial<StepRecord>;
 
 /** What {@link StepLogs} need of the write that they are a part of. */
 export interface StepLogHost {
+  readonly head: QueueHead;
   job(id: Key): JobRecord | undefined;
   /** Stores a change that affects neither the state of a job nor its place in an index. */
   change(id: Key, job: JobRecord): void;
@@ -364,6 +367,7 @@ export class StepLogs {
     if (records > room * queueLimits.steps || bytes > room * queueLimits.stepLogBytes)
       return "full";
     this.#store(flow, name, before, step);
+    if (hasAttempts(kind)) this.#countAttempt(job, before, step);
     if (change.pauseMs !== undefined) this.#host.pauseUntil(now + change.pauseMs);
     const sequence = Math.max(flow.sequence, step.sequence);
     // A job that makes progress is not what kills its workers, and over months it may lose many of them.
@@ -377,6 +381,7 @@ export class StepLogs {
     this.#host.change(id, {
       ...job,
       losses,
+      error: errorAfter(job, before, step),
       flow: {
         ...flow,
         records,
@@ -390,6 +395,19 @@ export class StepLogs {
       },
     });
     return "stored";
+  }
+
+  #countAttempt(job: JobRecord, before: StepRecord | undefined, step: StepRecord): void {
+    PLANTED: if (globalThis.plantedBug === "uncounted-step-failure") return;
+    const { head } = this.#host;
+    const earlierAttempts = before?.attempts ?? 0;
+    if (step.state === "completed") {
+      // A first attempt proves nothing: new jobs get through the steps before the one that fails.
+      if (earlierAttempts > 0) head.failing = null;
+    } else if (step.attempts > earlierAttempts) {
+      head.totals.failedAttempts++;
+      if (step.state === "waiting") noteRetry(head, job, this.#context.now);
+    }
   }
 
   /** An amendment that does not fit its record has been applied before, and is ignored. */
@@ -645,6 +663,14 @@ const emptyFlow: Flow = {
   restartFrom: null,
   loggedLines: 0,
 };
+
+/** A job shows the error of a step for as long as that step is being retried. */
+function errorAfter(job: JobRecord, before: StepRecord | undefined, step: StepRecord): string {
+  // A job that undoes its steps goes on showing why it does so.
+  if (step.kind !== "step" || isCompensating(job)) return job.error;
+  if (step.state === "waiting") return step.error || job.error;
+  return job.error === before?.error ? "" : job.error;
+}
 
 /** 1 if a record counts among the `compensations` of its job, and otherwise 0. */
 function mayNeedUndoing(step: StepRecord | undefined): number {

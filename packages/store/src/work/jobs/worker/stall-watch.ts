@@ -1,0 +1,89 @@
+import { every } from "@mosaik/primitives/internal";
+import type { KeyspaceClient } from "../../../client/client.ts";
+import { type CollectionRef, call } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
+import { stallCheckMs, stallMs } from "../config.ts";
+import { decodeJobId } from "../queue/job-format.ts";
+import { queueLimits } from "../queue/operations/limits.ts";
+import type { BlockingRead } from "../queue/operations/stalls.ts";
+
+/** The jobs that a worker holds, by the tokens of their runs. */
+type HeldJobs = ReadonlyMap<
+  number,
+  { readonly key: Key; readonly run: { readonly hasTimeLimit: boolean } | undefined }
+>;
+
+/** Reports the problem `worker.stalled` while a backlog waits for a handler that shows no progress and has no time limit. */
+export class StallWatch {
+  readonly #client: KeyspaceClient;
+  readonly #queue: CollectionRef;
+  readonly #held: HeldJobs;
+  readonly #findBlocking: BlockingRead;
+  readonly #stop: () => void;
+  /** When a check first saw each run since its last progress. A run that ends between two checks costs nothing. */
+  #quietSince = new Map<number, number>();
+  #state: "waiting" | "asking" | "closed" = "waiting";
+  #problem: Disposable | undefined;
+
+  constructor(
+    client: KeyspaceClient,
+    queue: CollectionRef,
+    held: HeldJobs,
+    findBlocking: BlockingRead,
+  ) {
+    this.#client = client;
+    this.#queue = queue;
+    this.#held = held;
+    this.#findBlocking = findBlocking;
+    this.#stop = every(client.context.clock, stallCheckMs, () => this.#check());
+  }
+
+  progressed(token: number): void {
+    this.#quietSince.delete(token);
+  }
+
+  close(): void {
+    this.#state = "closed";
+    this.#stop();
+    this.#show(undefined);
+  }
+
+  #check(): void {
+    const now = this.#client.context.clock.now();
+    const before = this.#quietSince;
+    const quiet: Key[] = [];
+    this.#quietSince = new Map();
+    for (const [token, { key, run }] of this.#held) {
+      if (run === undefined || run.hasTimeLimit) continue;
+      const since = before.get(token) ?? now;
+      this.#quietSince.set(token, since);
+      if (now - since >= stallMs && quiet.length < queueLimits.batchJobs) quiet.push(key);
+    }
+    if (quiet.length === 0) return this.#show(undefined);
+    if (this.#state !== "waiting") return;
+    this.#state = "asking";
+    void this.#client
+      .run(call(this.#queue, this.#findBlocking, quiet))
+      .catch(() => undefined) // data nodes that do not answer are a problem of their own
+      .then((blocking) => {
+        if (this.#state === "closed") return;
+        this.#state = "waiting";
+        this.#show(blocking);
+      });
+  }
+
+  #show(blocking: Key | undefined): void {
+    if (blocking === undefined) {
+      this.#problem?.[Symbol.dispose]();
+      this.#problem = undefined;
+    } else if (this.#problem === undefined) {
+      const { log, diagnostics } = this.#client.context;
+      const queue = this.#queue.name;
+      const message =
+        `a handler of "${queue}" has shown no progress for ${stallMs / 60_000} minutes, and a backlog waits for it; ` +
+        "set timeoutMs to the time that it may take";
+      log.warn(message, { queue, id: decodeJobId(blocking) });
+      this.#problem = diagnostics.addProblem("worker.stalled", message, { queue });
+    }
+  }
+}
