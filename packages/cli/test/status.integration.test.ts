@@ -1,7 +1,16 @@
+import { createOutbox } from "@mosaik/adapters/postgres";
 import { CatalogSection } from "@mosaik/discovery/internal";
-import { createGroupKey, createNode, lanTimings } from "mosaik";
+import {
+  createGroupKey,
+  createNode,
+  defineQueue,
+  lanTimings,
+  PermanentError,
+  silentLogger,
+} from "mosaik";
 import { memoryStorage, noMachine } from "mosaik/advanced";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
 import { authorities } from "./authority.ts";
 import { asAuthority, invoke } from "./invoke.ts";
 import { startMember } from "./start-member.ts";
@@ -42,6 +51,38 @@ test("status is one line and an exit code, before and after a member was killed"
     { args: [...dismiss, "--yes"] },
     { args: ["peers", "dismiss", "ffffffff", "--yes"] },
   );
+});
+
+test("status and doctor name dead letters and a failing relay, and only the relay changes their exit code", async () => {
+  const network = "till";
+  await using node = await createNode({
+    network,
+    listen: ["127.0.0.1:0"],
+    data: "memory",
+    log: silentLogger,
+  });
+  const expectBoth = async (exitCode: number, text: string) => {
+    for (const command of ["status", "doctor"]) {
+      const result = await invoke([
+        command,
+        "--network",
+        network,
+        "--seed",
+        node.addresses[0] ?? "",
+      ]);
+      expect(result).toMatchObject({ exitCode, out: expect.stringContaining(text) });
+    }
+  };
+  const mails = await node.open(defineQueue("mails", { schema: z.string() }));
+  mails.work(() => Promise.reject(new PermanentError("no such address")));
+  await mails.add("ann");
+  await vi.waitUntil(async () => (await mails.status()).counts.failed > 0, { timeout: 60_000 });
+  await expectBoth(0, "The queue mails has dead letters");
+
+  const connect = () => Promise.reject(new Error("the password is wrong"));
+  createOutbox(node).relay({ idleCount: 0, connect });
+  await vi.waitUntil(() => node.status.value.problems.length > 0, { timeout: 60_000 });
+  await expectBoth(7, "A relay of the outbox mosaik.outbox cannot deliver");
 });
 
 test("a command whose seed has a partial catalog sees the whole network, and such a node can find and inspect any other", async () => {

@@ -32,7 +32,8 @@ const queuesShown = 12;
 export function Overview() {
   const { problems, health, snapshot } = view.value;
   const { reach } = snapshot;
-  const worst = reach === "connected" ? (problems[0]?.severity ?? "well") : "unknown";
+  const alarm = problems.find(({ severity }) => severity !== "notice");
+  const worst = reach === "connected" ? (alarm?.severity ?? "well") : "unknown";
   const since = earliestStart(problems);
   const hasData = dataNodesIn(snapshot).length > 0;
   const listing = useRead("queues.list", { minutes: chosenPeriod().minutes }, { isOn: hasData });
@@ -93,7 +94,7 @@ function Problems({ problems }: { readonly problems: readonly Problem[] }) {
       {problems.map((problem) => {
         const { id, severity, title, evidence, remedy, since, endedAt } = problem;
         return (
-          <li key={id} class={severity}>
+          <li key={id} data-severity={severity}>
             <span class="badge">{severity}</span>
             <p>
               <strong>{title}.</strong> {sentence(evidence)}.{" "}

@@ -43,7 +43,7 @@ async function serveStatus(
   await whenTerminated(signal);
 }
 
-/** Prints the health of the network in one line; exits with 7 if it has a problem. */
+/** Prints the health of the network in one line; exits with 7 unless it is healthy. */
 export async function showStatus(
   environment: Environment,
   options: InspectFlags & { readonly metrics?: string | undefined },
@@ -55,13 +55,14 @@ export async function showStatus(
     }
     const health = await assessOnce(environment, options, session);
     const { state, summary, problems, groups, roles } = health;
-    const text = problems.length === 0 ? summary : problems.map(({ title }) => title).join("; ");
+    const titles = problems.map(({ title }) => title);
+    const text = (state === "healthy" ? [summary, ...titles] : titles).join("; ");
     const described = problems.map(({ id, endedAt, causedBy, ...problem }) => problem);
     printer.one(
       { state, summary, problems: described, groups, roles },
       () => [[{ text: state, style: stateStyles[state] }, { text: `: ${text}` }]],
       `${state}: ${text}`,
     );
-    if (problems.length > 0) throw new Exit(exitCodes.unhealthy);
+    if (state !== "healthy") throw new Exit(exitCodes.unhealthy);
   });
 }

@@ -4,6 +4,7 @@ import { cell, type Line, type Style, widthOf, wrap } from "../output/text.ts";
 
 /** The colours of the verdict. */
 export const stateStyles = { healthy: "green", degraded: "yellow", failing: "red" } as const;
+const severityStyles = { error: "red", warning: "yellow", notice: "dim" } as const;
 
 /** Formats the verdict on a network in one line, including how long it has had a problem. */
 export function verdictLine({ state, summary, problems }: NetworkHealth, now: number): Line {
@@ -19,7 +20,7 @@ export function verdictLine({ state, summary, problems }: NetworkHealth, now: nu
 function problemLines(problems: readonly Problem[], columns: number): Line[] {
   return problems.flatMap((problem) => {
     const { severity, title, evidence, since, endedAt } = problem;
-    const style: Style = endedAt !== undefined ? "dim" : severity === "error" ? "red" : "yellow";
+    const style: Style = endedAt !== undefined ? "dim" : severityStyles[severity];
     const time = since === undefined ? "" : `  since ${clockOf(since)}`;
     const over = endedAt === undefined ? "" : `, over at ${clockOf(endedAt)}`;
     const width = Math.max(20, columns - 4);

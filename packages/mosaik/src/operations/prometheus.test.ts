@@ -35,7 +35,8 @@ test("the verdict has a sample for each current problem, and their number even i
       ['mosaik_problem{severity="error",title="ledger cannot commit",remedy="start \\"b\\""}', 1],
       ['mosaik_problems{severity="error"}', 1],
       ['mosaik_problems{severity="warning"}', 0],
+      ['mosaik_problems{severity="notice"}', 0],
     ]),
   );
-  expect(samples(formatProblems({ problems: [] })).size).toBe(2);
+  expect(samples(formatProblems({ problems: [] })).size).toBe(3);
 });

@@ -5,7 +5,7 @@ import type { Infer, Metric } from "@mosaik/primitives";
 import { keyspaceMetrics, logMetrics, queueMetrics } from "@mosaik/store/internal";
 import { streamsMetrics, topicsMetrics } from "@mosaik/streams/internal";
 import { type MetricsSection, transportMetrics } from "@mosaik/transport/internal";
-import { formatRemedy } from "./health/problem.ts";
+import { formatRemedy, severities } from "./health/problem.ts";
 import type { NetworkHealth } from "./health/verdict.ts";
 
 /** Returns the definitions of all metrics that a node can have, by area. */
@@ -91,7 +91,7 @@ export function formatProblems({ problems }: Pick<NetworkHealth, "problems">): s
     ),
     `# HELP ${count} Number of problems of the network.`,
     `# TYPE ${count} gauge`,
-    ...(["error", "warning"] as const).map((severity) =>
+    ...severities.map((severity) =>
       sample(count, { severity }, current.filter((one) => one.severity === severity).length),
     ),
   ];

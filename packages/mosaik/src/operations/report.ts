@@ -13,6 +13,7 @@ import {
 } from "@mosaik/transport";
 import {
   DialsSection,
+  ProblemsSection,
   ReachabilitySection,
   RefusalsSection,
   RelaySection,
@@ -30,6 +31,8 @@ export interface NodeReport {
   readonly readAt?: number | undefined;
   /** The node's network, tags, clock and package versions. */
   readonly node?: Infer<typeof NodeSection.value> | undefined;
+  /** The problems of its `node.status`. */
+  readonly problems?: Infer<typeof ProblemsSection.value> | undefined;
   /** Its open connections, by peer id. */
   readonly connections?: Infer<typeof ConnectionsSection.value> | undefined;
   /** Its recent attempts to connect. */
@@ -65,6 +68,7 @@ export interface SectionRequest<Value = unknown> {
 
 const requests: { readonly [Field in ReportField]: SectionRequest<NodeReport[Field]> } = {
   node: { section: NodeSection },
+  problems: { section: ProblemsSection },
   connections: { section: ConnectionsSection },
   dials: { section: DialsSection },
   refusals: { section: RefusalsSection },

@@ -7,9 +7,9 @@ export interface Problem {
   readonly id: string;
   /**
    * `error` if something does not work. `warning` if it works, but with losses or without
-   * redundancy.
+   * redundancy. `notice` if it can wait, as dead letters can: the network still counts as healthy.
    */
-  readonly severity: "error" | "warning";
+  readonly severity: "error" | "warning" | "notice";
   /** A short title that stays the same while the problem lasts, such as `sensor-2 disappeared`. */
   readonly title: string;
   /** What was observed, with figures that may change while the problem lasts. */
@@ -40,6 +40,9 @@ export interface Problem {
   readonly causedBy: readonly string[];
 }
 
+/** The severities, the worst first. */
+export const severities: readonly Problem["severity"][] = ["error", "warning", "notice"];
+
 /** A problem found by one assessment. It is reported once it has lasted for `graceMs`. */
 export interface FoundProblem extends Problem {
   readonly graceMs: number;
@@ -62,8 +65,10 @@ export function formatRemedy({ remedy, command }: Problem): string {
   return command === undefined ? remedy : `${remedy}: \`${command}\``;
 }
 
-/** When the oldest of some problems began, or `undefined` if that is unknown. */
+/** When the oldest error or warning began, or `undefined` if that is unknown. */
 export function earliestStart(problems: readonly Problem[]): number | undefined {
-  const starts = problems.flatMap(({ since }) => since ?? []);
+  const starts = problems.flatMap(({ severity, since }) =>
+    severity === "notice" ? [] : (since ?? []),
+  );
   return starts.length === 0 ? undefined : Math.min(...starts);
 }

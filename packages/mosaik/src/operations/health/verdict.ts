@@ -8,7 +8,7 @@ import {
 } from "../snapshot/network-snapshot.ts";
 import { roleFrom } from "../snapshot/tags.ts";
 import { countOf, formatMargin, listOf } from "./format.ts";
-import type { FoundProblem, Problem } from "./problem.ts";
+import { type FoundProblem, type Problem, severities } from "./problem.ts";
 import { isKeyspace } from "./problems/groups.ts";
 import { findProblems } from "./problems/index.ts";
 import { lostReader } from "./problems/nodes.ts";
@@ -19,13 +19,13 @@ import { lostReader } from "./problems/nodes.ts";
  */
 export interface NetworkHealth {
   /**
-   * `failing` if any problem is an error, `degraded` if there are only warnings, and otherwise
-   * `healthy`.
+   * `failing` if any problem is an error, `degraded` if the worst is a warning, and otherwise
+   * `healthy`, even if there are notices.
    */
   readonly state: "healthy" | "degraded" | "failing";
   /** A one-line summary, such as `9 nodes, 2 groups healthy, no problems; survives 1 more loss`. */
   readonly summary: string;
-  /** The current problems, with errors before warnings. */
+  /** The current problems, the most severe first. */
   readonly problems: readonly Problem[];
   /** Up to 32 problems that ended in the last hour, newest first. */
   readonly past: readonly Problem[];
@@ -84,6 +84,8 @@ const settlingMs = 5_000;
 const pastMax = 32;
 const pastMs = 3_600_000;
 
+const states = { error: "failing", warning: "degraded", notice: "healthy" } as const;
+
 /**
  * Decides what is wrong in a network, with the evidence and the remedy of each problem. Related
  * symptoms are one problem: a dead node is not also a missing voter and a missing producer.
@@ -100,11 +102,11 @@ export function assessNetwork(network: NetworkState, before?: NetworkHealth): Ne
   const problems = history.seen
     .filter((one) => before === undefined || hasLasted(one))
     .map(problemOf)
-    .sort((a, b) => Number(b.severity === "error") - Number(a.severity === "error"));
+    .sort((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity));
   const [worst] = problems;
   return {
-    state: worst === undefined ? "healthy" : worst.severity === "error" ? "failing" : "degraded",
-    summary: summaryOf(snapshot, problems.length),
+    state: worst === undefined ? "healthy" : states[worst.severity],
+    summary: summaryOf(snapshot, problems),
     problems,
     past: history.past,
     groups: snapshot.groups.map((group) => healthOf(snapshot, group)),
@@ -168,7 +170,7 @@ function rolesOf({ nodes, gone }: NetworkSnapshot): RoleHealth[] {
     .sort((a, b) => (a.role < b.role ? -1 : 1));
 }
 
-function summaryOf(snapshot: NetworkSnapshot, problems: number): string {
+function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[]): string {
   const { nodes, groups, streams } = snapshot;
   if (lostReader(snapshot) !== undefined) return "State unknown: no node can be reached from here";
   if (nodes.length === 0) return "You are the only node";
@@ -187,6 +189,8 @@ function summaryOf(snapshot: NetworkSnapshot, problems: number): string {
   const dataOf = (names: readonly string[]): string =>
     namesSpaces ? `the ${names.length === 1 ? "space" : "spaces"} ${listOf(names)}` : "shared data";
   const active = streams.filter(({ subscriptions }) => subscriptions.length > 0).length;
+  const notices = all.filter(({ severity }) => severity === "notice").length;
+  const problems = all.length - notices;
   const parts = [
     countOf(nodes.length, "node"),
     ...(namesSpaces ? [countOf(spaces.length, "space")] : []),
@@ -202,6 +206,7 @@ function summaryOf(snapshot: NetworkSnapshot, problems: number): string {
     // never ends.
     ...(inMemory.length > 0 ? [`${dataOf(inMemory)} in memory only`] : []),
     problems === 0 ? "no problems" : countOf(problems, "problem"),
+    ...(notices > 0 ? [countOf(notices, "notice")] : []),
   ];
   const [weakest] = [...writable].sort((a, b) => a.mayLose - b.mayLose);
   if (weakest === undefined) return parts.join(", ");

@@ -89,7 +89,7 @@ test("dead letters, stuck handlers, declined jobs and jobs without a worker are 
   ];
   const { problems } = assess(dataNode("db-1", { troubledQueues }));
   expect(problems.map(({ severity, title }) => `${severity}: ${title}`).sort()).toEqual([
-    "warning: The queue mails has dead letters",
+    "notice: The queue mails has dead letters",
     "warning: The queue mails has jobs that its workers cannot run",
     "warning: The queue mails has stuck handlers",
     "warning: The queue reports has jobs but no worker",
@@ -108,7 +108,7 @@ test("each space is judged by itself, and named", () => {
     { title: "The space events is full", subject: { kind: "data", id: "events" } },
     { title: "The queue mails has dead letters" },
   ]);
-  expect(summary).toBe("2 nodes, 2 spaces, the space events in memory only, 2 problems");
+  expect(summary).toBe("2 nodes, 2 spaces, the space events in memory only, 1 problem, 1 notice");
 });
 
 test("a client's trouble in one space is not blamed on another", () => {

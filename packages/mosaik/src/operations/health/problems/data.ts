@@ -47,7 +47,8 @@ export function dataOf(space: string): FoundProblem["subject"] {
 const network = { kind: "node", id: "" } as const;
 
 /** What differs between the problems of one queue or consumer group. */
-type Details = Pick<FoundProblem, "subject" | "evidence" | "remedy" | "command">;
+type Details = Pick<FoundProblem, "subject" | "evidence" | "remedy" | "command"> &
+  Partial<Pick<FoundProblem, "severity">>;
 
 function namesOf(
   { nameOf }: NetworkSnapshot,
@@ -170,19 +171,24 @@ function unserved(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace)
 /** Finds dead letters and stuck jobs. All data nodes of a space report the same queues, so one report is enough. */
 function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
   const problems: FoundProblem[] = [];
-  for (const { name, deadLetters, stuck, unserved, declined, group } of report?.troubledQueues ??
-    []) {
+  for (const trouble of report?.troubledQueues ?? []) {
+    const { name, deadLetters, stuck, unserved, declined, stall, group } = trouble;
     if (group !== undefined) continue;
     const warn = (kind: string, details: Details & Pick<FoundProblem, "title">) =>
       problems.push(found({ id: `${kind} ${name}`, severity: "warning", ...details }));
     if (deadLetters > 0) {
       warn("dead letters", {
+        severity: "notice",
         title: `The queue ${name} has dead letters`,
         evidence: `${countOf(deadLetters, "job")} failed permanently`,
         subject: { kind: "queue", id: name, jobs: "failed" },
         remedy: "read the errors, then retry or remove the jobs",
         command: `mosaik queue jobs ${name}`,
       });
+    }
+    if (stall !== undefined) {
+      const { what, ...details } = stalled(name, stall);
+      warn(what, { title: `The queue ${name} ${what}`, ...details });
     }
     if (stuck > 0) {
       warn("stuck handlers", {
@@ -215,16 +221,12 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
 function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
   const problems: FoundProblem[] = [];
   for (const trouble of report?.troubledQueues ?? []) {
-    const { name, group, isAtRisk, isOutOfRoom, stuck, unserved, declined } = trouble;
+    const { name, group, isAtRisk, isOutOfRoom, stuck, unserved, declined, stall } = trouble;
     if (group === undefined) continue;
     const { log, lag, oldestMs, missed, deadLetters, workers } = group;
-    const add = (
-      what: string,
-      details: Details,
-      severity: FoundProblem["severity"] = "warning",
-    ) => {
+    const add = (what: string, details: Details) => {
       const title = `The consumer group ${group.name} of ${log} ${what}`;
-      problems.push(found({ id: `${what} ${name}`, severity, title, ...details }));
+      problems.push(found({ id: `${what} ${name}`, severity: "warning", title, ...details }));
     };
     const backlog = `it is ${countOf(lag, "event")} behind, and the oldest was appended ${formatSpan(oldestMs)} ago`;
     const loss = `the retention has removed ${countOf(missed, "event")} before the group came to them`;
@@ -241,7 +243,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
           ];
     if (group.isOvertaken) {
       const remedy = `a worker is told what is missing, so that you can make up for it; ${catchUp}`;
-      add("has missed events", { subject, evidence: loss, remedy, command }, "error");
+      add("has missed events", { severity: "error", subject, evidence: loss, remedy, command });
     } else if (isAtRisk) {
       add("will soon miss events", {
         evidence: `${backlog}; that is ${Math.floor(100 * Math.min(1, group.retentionUsed))} % of what the log retains`,
@@ -255,24 +257,27 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
       const evidence = `${backlog}; it has pending events or dead letters, and the key space has no room for more of them`;
       const remedy =
         "a shorter retention would remove events that the group still needs, so raise quotaBytes, delete other data, or mend or remove those events";
-      add(
-        "waits for room",
-        {
-          subject: { kind: "queue", id: name },
-          evidence,
-          remedy,
-          command: `mosaik queue jobs '${name}'`,
-        },
-        "error",
-      );
+      add("waits for room", {
+        severity: "error",
+        subject: { kind: "queue", id: name },
+        evidence,
+        remedy,
+        command: `mosaik queue jobs '${name}'`,
+      });
     }
     if (deadLetters > 0) {
       add("has dead letters", {
+        // One of them may stand for missed events, and nothing else reports that loss any more.
+        severity: missed > 0 ? "warning" : "notice",
         evidence: `it has ${countOf(deadLetters, "dead letter")}${missed > 0 ? `, and ${loss}` : ""}`,
         subject: { kind: "queue", id: name, jobs: "failed" },
         remedy: "read the errors, then retry or remove the events",
         command: `mosaik queue jobs '${name}'`,
       });
+    }
+    if (stall !== undefined) {
+      const { what, ...details } = stalled(name, stall);
+      add(what, details);
     }
     if (stuck > 0) add("has stuck handlers", stuckHandlers(name, stuck));
     if (declined > 0) {
@@ -285,6 +290,29 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
     }
   }
   return problems;
+}
+
+function stalled(queue: string, stall: "failing" | "idle"): Details & { readonly what: string } {
+  const subject = { kind: "queue", id: queue } as const;
+  switch (stall) {
+    case "failing":
+      return {
+        what: "keeps failing",
+        subject,
+        evidence:
+          "its attempts have been failing for more than 5 minutes, and nothing has completed",
+        remedy:
+          "read the errors in the workers' logs, and mend their cause before the attempts run out",
+      };
+    case "idle":
+      return {
+        what: "starts nothing",
+        subject,
+        evidence: "it has a backlog and workers, but nothing has started for more than 5 minutes",
+        remedy:
+          "read the workers' logs, and check the quotas of the key space and of their tickets",
+      };
+  }
 }
 
 function stuckHandlers(queue: string, count: number): Details {

@@ -1,4 +1,5 @@
-// To report a new problem, add a function to the file of its subject, and a row to the table in
+// A problem that a node can see by itself needs only `diagnostics.addProblem`, and may get a title in reported.ts.
+// For any other problem, add a function to the file of its subject. Each title has a row in the table in
 // docs/operations/monitoring.md. `mosaik status`, `top`, `doctor`, the alerts and the inspector then show it.
 // If it needs a section that no check reads yet, add that section to ../../report.ts.
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
@@ -8,6 +9,7 @@ import { diskProblems } from "./disks.ts";
 import { groupProblems } from "./groups.ts";
 import { moveProblems } from "./moves.ts";
 import { lostReader, nodeFaults, nodesAway } from "./nodes.ts";
+import { withReportedProblems } from "./reported.ts";
 import { streamProblems } from "./streams.ts";
 
 /** Finds the problems of one subject. `blamed` has the peers that earlier checks have named as causes. */
@@ -33,5 +35,5 @@ export function findProblems(snapshot: NetworkSnapshot): FoundProblem[] {
     const blamed = new Set(found.flatMap(({ causedBy }) => causedBy));
     found.push(...check(snapshot, blamed));
   }
-  return found;
+  return withReportedProblems(snapshot, found);
 }

@@ -1,0 +1,157 @@
+// `pnpm sim verdict` checks how soon stopped work is reported, and that other work is not.
+import { MetricsSection } from "@mosaik/transport/internal";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import {
+  createLogger,
+  defineEventLog,
+  defineQueue,
+  defineView,
+  PermanentError,
+  silentLogger,
+} from "../../src/index.ts";
+import { assessNetwork } from "../../src/operations/health/verdict.ts";
+import { formatProblems } from "../../src/operations/prometheus.ts";
+import { type NodeReport, readReport } from "../../src/operations/report.ts";
+import { createTestNode, type TestNode } from "../../src/testing.ts";
+
+const minute = 60_000;
+const Orders = defineEventLog("orders", { schema: z.number() });
+const openQueue = (node: TestNode, name: string) =>
+  node.open(defineQueue(name, { schema: z.number() }));
+
+function assess(...reports: NodeReport[]) {
+  const nodes = reports.map((report) => ({
+    ...report,
+    tags: [`name=${report.peer}`],
+    offers: {},
+    access: "open" as const,
+  }));
+  return assessNetwork({ at: 0, nodes });
+}
+
+async function healthOf(node: TestNode) {
+  await using tool = await node.diagnostics.inspect(node.peer);
+  return assess({ ...(await readReport(tool)), readAt: undefined });
+}
+
+async function metricOf(node: TestNode, name: string) {
+  await using tool = await node.diagnostics.inspect(node.peer);
+  return (await tool.read(MetricsSection))[name]?.numbers;
+}
+
+/** Lets a worker check its handlers. A longer step would be skipped as idle time. */
+async function untilChecked(node: TestNode): Promise<void> {
+  for (let second = 0; second < 6; second++) await node.advance(1_000);
+}
+
+test("a failed attempt of a step counts, and its job shows the error until the step succeeds", async () => {
+  await using node = await createTestNode();
+  const queue = await openQueue(node, "renewals");
+  let calls = 0;
+  const charge = () => {
+    if (++calls <= 2) throw new Error("wrong API key");
+  };
+  queue.work(async (_, run) => {
+    await run.step("charge", charge, { retry: { backoffMs: minute }, compensate: () => {} });
+    await run.sleep("trial", 60 * minute);
+  });
+  const { id } = await queue.add(1);
+  await node.advance(1_000);
+  expect((await queue.get(id))?.error).toContain("wrong API key");
+  await node.advance(4 * minute);
+  expect(await queue.get(id)).toMatchObject({ state: "sleeping", error: undefined });
+  expect((await queue.status()).totals.failedAttempts).toBe(2);
+  expect(await metricOf(node, "mosaik_queue_failures_total")).toEqual({ renewals: 2 });
+});
+
+test("a worker logs once that its hanging handler holds up a backlog, and a pause ends the problem", async () => {
+  const warnings: unknown[] = [];
+  const log = createLogger((level, _name, _message, facts) => {
+    if (level === "warn") warnings.push(facts);
+  });
+  await using node = await createTestNode({ log });
+  const queue = await openQueue(node, "mails");
+  queue.work((_, run) => node.sleep(60 * minute, run.signal));
+  await queue.add(0, { id: "first" });
+  await untilChecked(node);
+  await node.advance(5 * minute);
+  await untilChecked(node);
+  expect(warnings).toEqual([]);
+
+  await queue.add(1);
+  await untilChecked(node);
+  await untilChecked(node);
+  expect(warnings).toEqual([{ queue: "mails", id: "first" }]);
+  expect(await metricOf(node, "mosaik_node_problems")).toEqual({ "worker.stalled": 1 });
+  await queue.pause();
+  await untilChecked(node);
+  expect(await metricOf(node, "mosaik_node_problems")).toEqual({ "worker.stalled": 0 });
+});
+
+test("attempts that each take ten minutes to time out are reported", async () => {
+  await using node = await createTestNode();
+  const queue = await openQueue(node, "mails");
+  queue.work((_, run) => node.sleep(60 * minute, run.signal));
+  await queue.add(0, { timeoutMs: 10 * minute });
+  await node.advance(28 * minute);
+  expect((await healthOf(node)).problems).toMatchObject([
+    { title: "The queue mails keeps failing" },
+  ]);
+});
+
+test("a queue whose idle worker gets no jobs is reported", async () => {
+  await using node = await createTestNode({ quotaBytes: 200_000, log: silentLogger });
+  const queue = await node.open(defineQueue("scans", { schema: z.number(), result: z.string() }));
+  await queue.addMany(Array.from({ length: 40 }, (_, value) => ({ value })));
+  queue.work(() => "x".repeat(100_000));
+  await node.advance(6 * minute);
+  const titles = (await healthOf(node)).problems.map(({ title }) => title);
+  expect(titles).toContain("The queue scans starts nothing");
+});
+
+test("dead letters leave a network healthy, and do not crowd out a queue that has stopped", async () => {
+  await using node = await createTestNode();
+  for (let number = 0; number < 16; number++) {
+    const queue = await openQueue(node, `mails-${number}`);
+    queue.work(() => Promise.reject(new PermanentError("no such address")));
+    await queue.add(0);
+  }
+  await (await openQueue(node, "orders")).add(0);
+  await node.advance(1_000);
+  const health = await healthOf(node);
+  expect(health).toMatchObject({
+    state: "healthy",
+    summary: expect.stringContaining("16 notices"),
+  });
+  expect(formatProblems(health)).toContain('mosaik_problems{severity="warning"} 0');
+  await node.advance(6 * minute);
+  expect((await healthOf(node)).problems[0]?.title).toBe("The queue orders has jobs but no worker");
+});
+
+test("a view that has stopped is reported without the text of its error", async () => {
+  await using node = await createTestNode({ log: silentLogger });
+  const reduce = (): number => {
+    throw new Error("ann@example.com");
+  };
+  node.views.fold(defineView("sum", { from: Orders, initial: () => 0, reduce }));
+  await (await node.open(Orders)).append(1);
+  await node.advance(1_000);
+  const { problems } = await healthOf(node);
+  expect(problems).toMatchObject([{ severity: "error", title: "The view sum has stopped" }]);
+  expect(JSON.stringify(problems)).not.toContain("ann@");
+});
+
+test.each(["shop.closed", "group.offline"])("%s is shown if nothing else explains it", (name) => {
+  const problems = [{ name, message: "it is down", facts: {}, since: 0 }];
+  expect(assess({ peer: "a", problems }).problems).toMatchObject([
+    { title: `a reports ${name}`, evidence: "on a, it is down" },
+  ]);
+});
+
+test("the same report of two nodes is one problem", () => {
+  const problems = [{ name: "outbox.held", message: "rows wait", facts: { table: "t" }, since: 0 }];
+  expect(assess({ peer: "a", problems }, { peer: "b", problems }).problems).toMatchObject([
+    { evidence: "on a and b, rows wait" },
+  ]);
+});
