@@ -52,8 +52,10 @@ jobs:
             run: go -C tooling/porcupine test && pnpm soak all --minutes 10 --seed "$FROM"
           - name: operations in processes
             run: pnpm soak operations --minutes 10 --seed "$FROM"
+          - name: stopped work
+            run: pnpm sim verdict --seeds 100 --from "$FROM"
           - name: false alarms
-            run: pnpm sim verdict --seeds 200 --from "$FROM"
+            run: pnpm sim plant --seeds 200 --from "$FROM"
           - name: small worlds
             run: pnpm verify
           - name: processes

@@ -232,6 +232,6 @@ describe("the verdict names cause and remedy within 3 s, as one problem, until i
 });
 
 test("a healthy cluster has no problem", async () => {
-  // `pnpm sim verdict` watches more of them, and for longer
+  // `pnpm sim plant` watches more of them, and for longer
   expect(await watchHealthy(2, 60_000)).toEqual({ summary: healthySummary, problems: [] });
 });

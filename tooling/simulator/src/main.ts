@@ -4,7 +4,7 @@
 /** The simulations that have a harness and options of their own. */
 const separate: Readonly<Record<string, string>> = {
   raft: "../../../packages/groups/test/sim/main.ts",
-  verdict: "../../../packages/cli/test/plant/main.ts",
+  plant: "../../../packages/cli/test/plant/main.ts",
 };
 
 const [name = "", ...args] = process.argv.slice(2);

@@ -1,6 +1,7 @@
 import { outbox } from "../../../packages/adapters/test/postgres/simulation/workload.ts";
 import { webStores } from "../../../packages/adapters/test/simulation/stores-workload.ts";
 import { webClients } from "../../../packages/adapters/test/simulation/workload.ts";
+import { verdict } from "../../../packages/cli/test/simulation/workload.ts";
 import { definitions } from "../../../packages/store/test/bounds/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/test/data-node/simulation/greedy.ts";
@@ -53,6 +54,8 @@ const solitary: readonly Workload[] = [
   // Their models judge only the faults that they name.
   webClients,
   webStores,
+  // It runs for minutes, and takes every problem that it has not caused for a false alarm.
+  verdict,
 ];
 
 /** What `pnpm sim` can run, by name. */
