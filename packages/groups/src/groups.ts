@@ -459,7 +459,8 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * With `startsEntry: true`, the command is the first at its position.
    *
    * @throws `NO_QUORUM` or `OVERLOADED` if the command was certainly not applied. It does not wait for an election.
-   * @throws `UNKNOWN_OUTCOME` as soon as the leader or the route to it changes, and the other errors of `execute`.
+   * @throws `UNKNOWN_OUTCOME` as soon as the leader or the route to it changes, or after twice the time limit of
+   * `execute`, and the other errors of `execute`.
    * @example
    * ```ts
    * const total = await group.propose({ add: 1 });

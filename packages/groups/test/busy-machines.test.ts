@@ -3,7 +3,7 @@
 import { randomInteger } from "@mosaik/primitives/internal";
 import { expect, inject, it } from "vitest";
 import { lanTimings } from "../src/index.ts";
-import { rememberedElections } from "../src/raft/limits.ts";
+import { timeoutDecayElections } from "../src/raft/limits.ts";
 import { type Cluster, followersOf, inCluster, leaderOf, type Node, nodeOf } from "./cluster.ts";
 
 const { heartbeatMs, electionMinMs, electionMaxMs } = lanTimings;
@@ -51,7 +51,7 @@ it("a killed leader is replaced within an election timeout, also some time after
     const { nodes, members } = await cluster.group(5);
     for (const wasBusy of [false, true]) {
       if (wasBusy) await beBusy(cluster, nodes);
-      await cluster.sleep(2 * rememberedElections * electionMaxMs);
+      await cluster.sleep(timeoutDecayElections * electionMaxMs);
       const alive = members.filter(({ status }) => status.value.state === "running");
       const leader = leaderOf(alive);
       cluster.kill(nodeOf(nodes, leader));

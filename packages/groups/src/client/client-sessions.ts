@@ -290,7 +290,9 @@ export class ClientSessions<Result> {
 
   get proposer(): Proposer<Result> {
     if (this.#proposer === undefined) {
-      this.#proposer = new Proposer(this.#init);
+      // A change of leader ends a proposal at once, so its limit mostly cuts short the wait for slow
+      // disks. Its caller would then propose it again, and wait as long once more.
+      this.#proposer = new Proposer({ ...this.#init, timeoutMs: 2 * this.#init.timeoutMs });
       this.#sessions.set(this.#proposer.key, this.#proposer);
     }
     return this.#proposer;

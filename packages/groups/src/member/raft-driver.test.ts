@@ -243,6 +243,8 @@ it("a leader stays leader after its event loop was blocked and sends heartbeats 
 it("a member whose event loop was blocked reads its leader's messages before it asks for votes", async () => {
   const { driver, clock, receive, sent } = await createLeader();
   receive({ kind: "heartbeat", instance, term: 3, commit: 1, round: 0 });
+  await driver.idle;
+  await driver.idle; // the new term may be in a second batch
   const { heartbeatMs, electionMinMs, electionMaxMs } = raftLimits;
   for (let times = 0; times < 20; times++) {
     clock.pass(electionMinMs - heartbeatMs);

@@ -78,6 +78,8 @@ export class RaftDriver {
   #tickAtMs = Number.POSITIVE_INFINITY;
   /** Sum of event loop delays, ms: the core's clock is the real clock minus these. */
   #loopDelayMs = 0;
+  /** The part of that sum which the core has been told of. */
+  #reportedDelayMs = 0;
   /** When the last timer was due, in the time of the core. */
   #tickedMs = Number.NEGATIVE_INFINITY;
   #heardLeader = { coreMs: Number.NEGATIVE_INFINITY, clockMs: Number.NEGATIVE_INFINITY };
@@ -183,6 +185,9 @@ export class RaftDriver {
     const { node, listener } = this.#init;
     try {
       const now = this.#now();
+      const delayMs = this.#loopDelayMs - this.#reportedDelayMs;
+      this.#reportedDelayMs = this.#loopDelayMs;
+      if (delayMs > 0) node.step({ kind: "loop-delay", delayMs }, now);
       for (const input of inputs) {
         node.step(input, now);
         if (input.kind === "received") this.#noteConfirmation(input.from, input.message);

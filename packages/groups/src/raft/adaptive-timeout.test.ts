@@ -1,41 +1,28 @@
 import { expect, it } from "vitest";
 import { AdaptiveTimeout } from "./adaptive-timeout.ts";
-import { raftLimits, rememberedElections } from "./limits.ts";
+import { raftLimits, timeoutDecayElections } from "./limits.ts";
 
 const { heartbeatMs, electionMinMs, electionMaxMs, timeoutFactorMax } = raftLimits;
 
-/** The state of a member that received messages from a leader at these times. */
-function heardAt(...times: readonly number[]): AdaptiveTimeout {
-  const timeout = new AdaptiveTimeout({ limits: raftLimits });
-  for (const time of times) timeout.heardLeader(1, time);
-  return timeout;
+/** The factor some time after a delay. */
+function factorAfter(delayMs: number, laterMs = 0): number {
+  const core = { limits: raftLimits, now: 0 };
+  const timeout = new AdaptiveTimeout(core);
+  timeout.allowFor(delayMs);
+  core.now = laterMs;
+  timeout.allowFor(0);
+  return timeout.factor;
 }
 
-it("timeouts are those of the options while messages of the leader arrive regularly", () => {
-  expect(heardAt().factor).toBe(1);
-  expect(heardAt(0, heartbeatMs, 2 * heartbeatMs).factor).toBe(1);
+it("timeouts are twice as long as a delay and a heartbeat, between their options and a maximum", () => {
+  expect(factorAfter(heartbeatMs)).toBe(1);
+  expect(factorAfter(electionMinMs - heartbeatMs)).toBe(2);
+  expect(factorAfter(3 * electionMinMs)).toBe(timeoutFactorMax);
 });
 
-it("timeouts are twice as long as the longest gap between two messages, up to a maximum", () => {
-  expect(heardAt(0, electionMinMs).factor).toBe(2);
-  expect(heardAt(0, 3 * electionMinMs).factor).toBe(timeoutFactorMax);
-});
-
-it("a gap is forgotten after a while, and one that no timeout survives never counts", () => {
-  const timeout = heardAt(0, electionMinMs);
-  const periodMs = rememberedElections * electionMaxMs;
-  timeout.heardLeader(2, periodMs);
-  expect(timeout.factor).toBe(2);
-  timeout.heardLeader(2, periodMs + heartbeatMs);
-  timeout.heardLeader(3, 2 * periodMs);
-  expect(timeout.factor).toBe(1);
-  expect(heardAt(0, timeoutFactorMax * electionMaxMs).factor).toBe(1);
-});
-
-it("a leader that sends messages again after its term was busy, not gone", () => {
-  const timeout = heardAt(0);
-  timeout.heardLeader(2, electionMinMs);
-  expect(timeout.factor).toBe(1);
-  timeout.heardLeader(1, 1.5 * electionMinMs);
-  expect(timeout.factor).toBe(3);
+it("a delay is forgotten gradually, and a delay that no timeout survives never counts", () => {
+  const decayMs = timeoutDecayElections * electionMaxMs;
+  expect(factorAfter(3 * electionMinMs, decayMs / 2)).toBe((1 + timeoutFactorMax) / 2);
+  expect(factorAfter(3 * electionMinMs, decayMs)).toBe(1);
+  expect(factorAfter(timeoutFactorMax * electionMaxMs)).toBe(1);
 });

@@ -64,6 +64,11 @@ export class DurabilityTracker {
     return generation <= this.#durable;
   }
 
+  /** True while a change of the hard state, such as a term or a vote, is not durable yet. */
+  get isSavingHardState(): boolean {
+    return !this.isDurable(this.#hardGeneration);
+  }
+
   /** Records a change of the hard state. */
   hardChanged(): void {
     this.#hardGeneration = ++this.#generation;

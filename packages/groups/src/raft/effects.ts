@@ -76,6 +76,8 @@ export type LeaveRequest = "removed" | "retired" | "stays";
 export type Input =
   /** Time has passed; due at `nextDeadlineMs` at the latest. */
   | { readonly kind: "tick" }
+  /** The event loop of this member was blocked. The time of the inputs has stood still meanwhile. */
+  | { readonly kind: "loop-delay"; readonly delayMs: number }
   /** A message from an authenticated member. */
   | { readonly kind: "received"; readonly from: MemberId; readonly message: Message }
   /** A bond was established or lost. */

@@ -19,8 +19,14 @@ import type { Candidate, Core } from "./state.ts";
  * Starts an election after the election timeout, with a pre-vote, if this node may be a candidate.
  */
 export function onElectionTimeout(core: Core): void {
+  const { role, adaptiveTimeout, durability, limits } = core;
+  // A majority was willing to elect us, but its votes did not arrive. Its disks may be slower than ours.
+  if (role.state === "candidate" && !role.pre && role.ownCounted)
+    adaptiveTimeout.allowFor(limits.electionMinMs * adaptiveTimeout.factor);
   core.resetElectionTimer();
   core.setLeader(undefined);
+  // The last election is still waiting for our slow disk. Another would only undo it, and wait as long.
+  if (durability.isSavingHardState && durability.waitingMs(core.now) > limits.heartbeatMs) return;
   // A learner cannot lead, and a node without a group has nothing to lead.
   if (!core.isPromotable || !core.isFounded) return;
   if (core.isBlocked) return;
@@ -109,6 +115,10 @@ export function onVoteRequest(core: Core, from: MemberId, message: VoteRequest):
   // Every committed entry is on a majority. Since each of those voters refuses a candidate that is
   // behind it, a candidate that lacks such an entry cannot win and overwrite it.
   const upToDate = isUpToDate(lastTerm, lastIndex, core.log);
+  // If two pre-votes cross, both succeed and the real vote is split. The higher id gives way.
+  const isRival = message.pre && core.role.state === "candidate" && core.role.pre;
+  if (isRival && upToDate && message.term > core.term && from < core.id)
+    core.follow(core.term, undefined);
   // A pre-vote changes neither our term nor our vote, so several members may be granted it (R11).
   if (message.pre) return answer(core, from, message, upToDate && message.term > core.term);
   if (message.term > core.term) core.follow(message.term, undefined);

@@ -14,8 +14,9 @@ import { WriteThrottle } from "./throttle.ts";
  *
  * 1. It only appends to its log.
  * 2. It commits by counting entries of its own term only, its own copy once durable (R4, R5).
- * 3. It steps down when a majority has been silent for the shortest election timeout.
- * 4. It steps down when its own disk takes far longer than an election, if the others can do
+ * 3. It steps down when a majority has been silent for the shortest election timeout, or for longer
+ *    if it has been slow itself.
+ * 4. It hands over when its own disk takes far longer than an election, if the others can do
  *    without it.
  * 5. Once it has committed the loss of its own vote, it appends nothing more and hands over (R12).
  */
@@ -244,6 +245,8 @@ function isVoter(core: Core, id: MemberId): boolean {
 function isHeldUp(core: Core, leader: Leader): boolean {
   const { durability, limits, now } = core;
   if (durability.waitingMs(now) <= diskTimeoutElections * limits.electionMaxMs) return false;
+  // Unless the others have committed something without us, their disks may be no better.
+  if (core.commit <= durability.durableIndex) return false;
   const isThere = (id: MemberId): boolean =>
     now - (leader.progress.get(id)?.lastContactMs ?? Number.NEGATIVE_INFINITY) <
     limits.electionMinMs;
@@ -257,6 +260,8 @@ function isHeldUp(core: Core, leader: Leader): boolean {
  */
 export function checkQuorum(core: Core, leader: Leader): boolean {
   if (core.now < leader.quorumDeadlineMs) return true;
+  // If all disks have become slow at once, the followers are blocked by the write that we wait for too.
+  core.adaptiveTimeout.allowFor(core.durability.waitingMs(core.now));
   leader.quorumDeadlineMs = quorumDeadlineMs(core, leader);
   if (core.now < leader.quorumDeadlineMs) return true;
   core.follow(core.term, undefined);
@@ -269,7 +274,7 @@ function quorumDeadlineMs(core: Core, leader: Leader): number {
   const contactMs = (id: MemberId): number =>
     id === core.id ? core.now : (leader.progress.get(id)?.lastContactMs ?? 0);
   const heardMs = Math.max(0, ...core.voteQuorums.map((voters) => reachedBy(voters, contactMs)));
-  return heardMs + core.limits.electionMinMs;
+  return heardMs + Math.floor(core.limits.electionMinMs * core.adaptiveTimeout.factor);
 }
 
 /** Performs a leader's periodic work. */
@@ -290,7 +295,7 @@ export function onLeaderTick(core: Core, leader: Leader): void {
   // Silence can also allow a commit: a silent set of voters leaves a pending change to the other
   // set (R2).
   advanceCommit(core);
-  if (core.role === leader && isHeldUp(core, leader)) stepDown(core, leader);
+  if (core.role === leader && isHeldUp(core, leader)) leader.isLeaving = true;
   if (core.role === leader && leader.isLeaving) handOver(core, leader);
   if (core.role === leader) reviewMembers(core, leader);
 }

@@ -61,9 +61,7 @@ export interface GroupLimits {
  * members share the other values, which are either {@link GroupSettings} from the log or constants.
  */
 export interface RaftLimits extends GroupLimits {
-  /**
-   * Upper limit for the factor that extends election timeouts while heartbeats arrive irregularly.
-   */
+  /** Upper limit for the factor that extends the election timeouts of a member that is slow. */
   readonly timeoutFactorMax: number;
   /**
    * Number of nodes that must agree on the genesis record; with named founders the number of names.
@@ -212,10 +210,10 @@ export function settingsProblem(settings: GroupSettings): string | undefined {
 export const diskTimeoutElections = 4;
 
 /**
- * Time for which a gap between two messages of a leader is remembered, in longest election
- * timeouts. Too small: busy machines forget it before the next gap; too large: failover stays slow.
+ * Time in which extended timeouts return to normal, in longest election timeouts. Too small: busy
+ * machines forget a delay before the next; too large: failover stays slow.
  */
-export const rememberedElections = 60;
+export const timeoutDecayElections = 40;
 
 /**
  * Interval between two messages with entries to observers, ms, multiplied by their number: 5,000

@@ -222,6 +222,8 @@ export class RaftNode {
     switch (input.kind) {
       case "tick":
         return this.#tick();
+      case "loop-delay":
+        return core.adaptiveTimeout.allowFor(input.delayMs);
       case "received":
         return this.#receive(input.from, input.message);
       case "propose":
@@ -321,6 +323,10 @@ export class RaftNode {
 
   #persisted(sequence: number): void {
     const core = this.#core;
+    core.adaptiveTimeout.allowFor(core.durability.waitingMs(core.now));
+    // A vote or a request for votes leaves only now, so the wait for the result begins here.
+    if (core.durability.isSavingHardState && core.vote !== undefined && core.leader === undefined)
+      core.restartElectionTimer();
     core.durability.persisted(sequence);
     core.durability.release(core.sends);
     core.bootstrap?.durable(core);

@@ -305,7 +305,8 @@ export class Core {
     const others = votersOf(this.membership.latest).filter((id) => id !== this.leader);
     const rank = others.sort().indexOf(this.id);
     if (rank < 0) return;
-    const waitMs = heartbeatMs * (1 + 2 * rank) * electionTimeoutFactor;
+    const turn = electionTimeoutFactor > 1 ? others.length + rank : rank; // reluctant voters come last
+    const waitMs = heartbeatMs * (1 + 2 * turn);
     this.electionDeadlineMs = Math.min(this.electionDeadlineMs, this.now + waitMs);
   }
 
@@ -543,7 +544,7 @@ export interface Leader {
   /** Time at which the present round asks the voters that it has not asked yet. */
   roundDeadlineMs: number;
   transfer: { readonly to: MemberId; readonly deadlineMs: number; sent: boolean } | undefined;
-  /** True if a committed change has removed its vote. */
+  /** True if it must hand over, because a committed change has removed its vote or its disk hangs. */
   isLeaving: boolean;
   readonly joins: Map<MemberId, Member>;
   readonly throttle: Throttling;
