@@ -334,10 +334,10 @@ export const clockRoundMs = 1_000;
 export const clockRate = 0.999;
 
 /**
- * How long a lease lasts after its last renewal, in milliseconds. It outlasts a change of leader, and still lets an
- * elected function move within five seconds of a crash.
+ * How long a lease lasts after its last renewal, in milliseconds. It outlasts a change of leader with the longest
+ * extended election timeout, or a renewal that waits for several syncs of two seconds.
  */
-export const leaseMsDefault = 4_000;
+export const leaseMsDefault = 10_000;
 /** The shortest lease, in milliseconds. */
 export const leaseMsMin = 500;
 /** The longest lease of a node whose ticket names no other limit, in milliseconds: ten minutes. */
@@ -380,7 +380,7 @@ export const cronLengthMax = 1_024;
  * A scheduled run that is at most this late still starts as usual, in milliseconds. Later runs
  * count as missed. The margin covers a crash of the elected node or of the leading data node.
  */
-export const scheduleLateMs = 10_000;
+export const scheduleLateMs: number = leaseMsDefault + 5_000;
 /**
  * If the clock goes back by more than this, in milliseconds, it was wrong, and schedules continue from the new time.
  * After a smaller step they wait, so that no time runs twice. Three hours cover a mistake with daylight saving time.

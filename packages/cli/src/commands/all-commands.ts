@@ -741,7 +741,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
       .option(
         "--lease <duration>",
-        "how long the lock stays held if this process crashes (default: 4s)",
+        "how long the lock stays held if this process crashes (default: 10s)",
         parseDuration,
       )
       .addHelpText(

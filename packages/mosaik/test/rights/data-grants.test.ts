@@ -447,7 +447,7 @@ describe("a lease", () => {
       const holder = await client("hold:lock:invoice");
       const lock = await holder.lock("invoice");
       scene.revoke({ peer: holder.peer });
-      await db.lock("invoice", { waitMs: 5_000 });
+      await db.lock("invoice", { waitMs: 11_000 });
       expect(lock.signal.aborted).toBe(true);
     }));
 

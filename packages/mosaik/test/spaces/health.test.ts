@@ -71,7 +71,7 @@ test("a closing client finishes its work in one space while another is down", as
   const closing = node.close();
   await writing;
   expect(cluster.now()).toBe(startMs);
-  // Locks are released once the workers have stopped, since their handlers may rely on them. A lease lasts 4 s.
+  // Locks are released once the workers have stopped, since their handlers may rely on them. A lease lasts 10 s.
   await locking;
   expect(cluster.now() - startMs).toBeLessThan(2_000);
   await closing;

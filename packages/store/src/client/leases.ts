@@ -52,6 +52,8 @@ export interface LeaseHost {
   write(calls: readonly Call[]): Promise<Written>;
   /** Writes in a further session, so that a renewal never waits behind a burst of grants either. */
   writeRenewal(renewal: Call): Promise<Written>;
+  /** Why the data nodes are not answering. */
+  explain(): MosaikError;
   /** Called when a lease begins, so that the client keeps its connection alive. */
   wake(): void;
 }
@@ -112,7 +114,13 @@ export class Leases {
     const id = termsPrefix(this.#holder.id, terms) + (++this.#lastNumber).toString(36);
     const granted = { ...terms, id, seen };
     const calls = [call(leasesCollection, grantLease, granted), use(id)];
-    const lease = new HeldLease(granted, this.#holder, this.#context.clock, this.#end);
+    const lease = new HeldLease(
+      granted,
+      this.#holder,
+      this.#context.clock,
+      this.#end,
+      this.#expire,
+    );
     // It is listed before it is granted, so that closing the node or a restore also ends a grant that is under way.
     this.#add(lease);
     // These go first, because one of them may free the very lock that is asked for.
@@ -183,6 +191,14 @@ export class Leases {
   readonly #end = (lease: HeldLease, release: Call): Promise<void> => {
     this.#remove(lease);
     return this.#release(release);
+  };
+
+  /** Gives up a lease whose time has run out, and says whether this process or the data nodes were late. */
+  readonly #expire = (lease: HeldLease): void => {
+    const idleMs = Math.round(this.#context.clock.monotonic() - this.#pacedFromMs);
+    const cause = idleMs > lease.leaseMs / 2 ? undefined : this.#host.explain();
+    const why = cause?.message ?? `this process was paused or blocked for up to ${idleMs} ms`;
+    lease.lose(`it could not be renewed in time: ${why}`, cause);
   };
 
   async #release(release: Call): Promise<void> {
@@ -256,6 +272,7 @@ class HeldLease implements Lease {
   readonly #clock: Clock;
   readonly #askedMs: number;
   readonly #giveBack: (lease: HeldLease, release: Call) => Promise<void>;
+  readonly #expire: (lease: HeldLease) => void;
   readonly #controller = new AbortController();
   #releasing: Promise<void> | undefined;
 
@@ -264,6 +281,7 @@ class HeldLease implements Lease {
     holder: HolderState,
     clock: Clock,
     giveBack: (lease: HeldLease, release: Call) => Promise<void>,
+    expire: (lease: HeldLease) => void,
   ) {
     this.id = id;
     const { space, subject } = collection;
@@ -273,6 +291,7 @@ class HeldLease implements Lease {
     this.#clock = clock;
     this.#askedMs = clock.monotonic();
     this.#giveBack = giveBack;
+    this.#expire = expire;
   }
 
   get signal(): AbortSignal {
@@ -290,7 +309,8 @@ class HeldLease implements Lease {
   }
 
   get isHeld(): boolean {
-    if (this.#clock.monotonic() >= this.safeUntilMs) this.lose("it could not be renewed in time");
+    if (this.signal.aborted) return false;
+    if (this.#clock.monotonic() >= this.safeUntilMs) this.#expire(this);
     else if (this.grantedAt !== undefined && this.grantedAt < this.#holder.lostBefore)
       this.lose("the data nodes have ended it");
     return !this.signal.aborted;

@@ -188,6 +188,7 @@ export class SpaceClient {
       },
       write: (calls) => this.#write(this.#leaseWrites, calls, undefined),
       writeRenewal: (renewal) => this.#write(this.#renewals, [renewal], undefined),
+      explain: () => this.#connection.explain(),
       wake: () => this.#wake(),
     });
     this.reserver = new Reserver(context, (calls, signal) =>

@@ -55,7 +55,7 @@ class Election {
 
 describe("node.elect", () => {
   test.each([1, 2, 3])(
-    "moves within five seconds when its node is also the leading data node and is killed (seed %i)",
+    "moves within 11 seconds when its node is also the leading data node and is killed (seed %i)",
     (seed) =>
       inCluster(
         async (cluster) => {
@@ -67,7 +67,7 @@ describe("node.elect", () => {
           for (const server of servers) if (server !== first) election.join(server);
           await cluster.sleep(seed * 170);
           election.kill(first);
-          await election.leader(5_000);
+          await election.leader(11_000);
           election.expectOrderly();
         },
         { seed },

@@ -118,9 +118,24 @@ describe("the leases of a node", () => {
       budgets.entry = 1;
       cluster.memory.change({ latencyMs: [25, 25] });
       cluster.kill(holder);
-      await waiter.lock("invoice", { waitMs: 5_000 });
+      await waiter.lock("invoice", { waitMs: 11_000 });
     }),
   );
+
+  test("say whether they were lost to a pause or to silent data nodes", () =>
+    inCluster(async (cluster) => {
+      const { node, cutOff } = await start(cluster);
+      const first = await node.lock("first");
+      node.clock.pause();
+      await cluster.sleep(10_000);
+      node.clock.resume();
+      await cluster.until(() => first.signal.aborted);
+      expect(first.signal.reason.message).toContain("this process was paused or blocked");
+      const second = await node.lock("second");
+      cutOff();
+      await cluster.until(() => second.signal.aborted, 10_000);
+      expect(second.signal.reason).toMatchObject({ cause: { code: "UNAVAILABLE" } });
+    }));
 
   test("are exclusive only for locks", () =>
     inCluster(async (cluster) => {
@@ -151,7 +166,7 @@ describe("a lease that an operator ends", () => {
       expect(await endLeases(server.data, invoice)).toBe(1);
       await node.lock("more");
       expect(await cluster.within(600, reason)).toContain("an operator");
-      await cluster.sleep(5_000);
+      await cluster.sleep(11_000);
       expect(other.signal.aborted).toBe(false);
     }));
 
@@ -165,7 +180,7 @@ describe("a lease that an operator ends", () => {
       await endLeases(server.data, invoice);
       expect(await node.data.client.run(renewal)).toMatchObject({ isRenewed: false });
       cluster.kill(node);
-      await cluster.within(4_100, server.lock("invoice"));
+      await cluster.within(10_100, server.lock("invoice"));
     }));
 
   test("is given back by a renewal only if an earlier answer has named it", () =>
@@ -222,7 +237,7 @@ describe("after a restore", () => {
       const later = await node.lock("later", { leaseMs: 20_000 });
       cutOff();
       await restore();
-      await cluster.within(5_000, server.lock("other"));
+      await cluster.within(11_000, server.lock("other"));
       const hasStopped = Object.entries({ saved, later }).map(([name, { signal }]) =>
         server.lock(name).then(() => signal.aborted),
       );
@@ -232,7 +247,7 @@ describe("after a restore", () => {
   test("a lock waits for its long lease in the backup, because it may have had later holders", () =>
     inCluster(async (cluster) => {
       const { server, node, backUp } = await start(cluster);
-      const lock = await node.lock("invoice", { leaseMs: 20_000 });
+      const lock = await node.lock("invoice", { leaseMs: 26_000 });
       const restore = await backUp();
       // The data node now knows as little about later holders as one that has lost its state.
       await lock.release();
@@ -249,7 +264,7 @@ describe("after a restore", () => {
     inCluster(async (cluster) => {
       const { server, node, cutOff, backUp } = await start(cluster);
       const restore = await backUp();
-      const locks = await takeMany(node, longLocksMax + 1, () => 10_000);
+      const locks = await takeMany(node, longLocksMax + 1, () => 20_000);
       cutOff();
       await restore();
       await server.lock(`user:${longLocksMax}`);

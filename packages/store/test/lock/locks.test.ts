@@ -111,7 +111,7 @@ describe("node.lock", () => {
       void holder.lock("invoice").catch(() => {});
       await cluster.sleep(100);
       cluster.kill(leaderOf(servers));
-      await cluster.sleep(6_000);
+      await cluster.sleep(12_000);
       expect(held.signal.aborted).toBe(false);
       await held.release();
       expect((await cluster.within(20, next)).token).toBeGreaterThan(held.token);
@@ -139,7 +139,7 @@ describe("node.lock", () => {
       const node = await cluster.client();
       const lock = await node.lock("invoice");
       node.clock.pause();
-      const next = await cluster.within(4_100, server.lock("invoice"));
+      const next = await cluster.within(10_100, server.lock("invoice"));
       node.clock.resume();
       expect(next.token).toBeGreaterThan(lock.token);
       await expect(node.data.client.run(lock.lease.check)).rejects.toMatchObject({

@@ -15,7 +15,7 @@ import {
 /** How far the time of the key space may be from the true time: the skew of good clocks, plus a message's delay. */
 const timeToleranceMs = 150;
 /** How far a schedule may be behind before one job makes up for all missed times, as the guide to cron jobs says. */
-const lateMsMax = 10_000;
+const lateMsMax = 15_000;
 /**
  * In how many different seconds the data nodes may apply other writes while a time of a schedule is due. Writes that were
  * waiting can overtake the job after each change of the leader, and a slow disk spreads them over a few seconds.

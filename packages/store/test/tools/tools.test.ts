@@ -227,7 +227,7 @@ test("a lock is listed with its holder, its token and its waiters", () =>
     const holder = {
       peer: program.peer,
       token: lock.token,
-      leaseMs: 4_000,
+      leaseMs: 10_000,
       sinceMs: expect.any(Number),
     };
     expect(await listLocks(data)).toEqual({

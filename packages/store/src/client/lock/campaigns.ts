@@ -20,7 +20,7 @@ import { lockRef, nameKey } from "./names.ts";
 export interface ElectionOptions extends SpaceOptions {
   /**
    * How long the other nodes wait after the leader has crashed or was cut off, in milliseconds,
-   * from 500 ms to 10 minutes. Choose a value above the longest pause of the process. Default: 4,000.
+   * from 500 ms to 10 minutes. Choose a value above the longest pause of the process. Default: 10,000.
    */
   readonly leaseMs?: number | undefined;
   /**

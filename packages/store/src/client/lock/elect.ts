@@ -14,7 +14,7 @@ export interface Elections extends Service {
    * election).
    *
    * - If the leader crashes or is cut off, its `signal` aborts, and the function starts on another
-   *   node within five seconds, with the default `leaseMs`.
+   *   node within 11 seconds, with the default `leaseMs`.
    * - If the leader closes, the function gets five seconds to end, and then starts on the next node
    *   at once.
    * - If the function throws, the error is logged, and the function starts on another node, or on

@@ -67,7 +67,7 @@ export interface LockOptions {
   /**
    * How long the lock stays taken after its holder has crashed or was cut off, in milliseconds,
    * from 500 ms to 10 minutes. This does not limit how long you can hold the lock. Choose a value
-   * above the longest pause of the process. Default: 4,000.
+   * above the longest pause of the process. Default: 10,000.
    */
   readonly leaseMs?: number | undefined;
   /** Ends the wait with the signal's reason. It has no effect once the lock is held. */

@@ -57,7 +57,7 @@ import { Turns } from "./turns.ts";
 import { Watches } from "./watches.ts";
 import { WriteTurns } from "./write-turns.ts";
 
-/** A change of leader must take well under the four seconds of a lease, or it would cost every holder its lock. */
+/** A change of leader must take well under the ten seconds of a lease, or it would cost every holder its lock. */
 const keyspaceTimings: Partial<GroupTimings> = {
   heartbeatMs: 250,
   electionMinMs: 1_000,

@@ -257,8 +257,8 @@ describe("node.schedule", () => {
       const times: number[] = [];
       void follow(node, everySecond, times);
       await cluster.sleep(2_500);
-      node.clock.step(-15_000);
-      await cluster.sleep(18_000);
+      node.clock.step(-20_000);
+      await cluster.sleep(23_000);
       expect(times).toHaveLength(5);
       expect(gaps(times)).toEqual([1]);
       expect(warnings).toContainEqual(expect.stringContaining("the clock was set back"));

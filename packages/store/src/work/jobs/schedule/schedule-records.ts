@@ -28,7 +28,7 @@ export interface CronOptions {
   /** The time zone of the expression, as an IANA name such as `Europe/Berlin`. Default: `UTC`. */
   readonly timeZone?: string | undefined;
   /**
-   * What happens to scheduled times that could not start within ten seconds, because no node was
+   * What happens to scheduled times that could not start within 15 seconds, because no node was
    * running or the previous run took too long. With `"once"`, a single run makes up for all of
    * them, and its `at` is the latest missed time. With `"skip"`, missed runs are skipped. Default:
    * `"once"`.
