@@ -72,6 +72,7 @@ export class Machine {
   readonly #options: MachineOptions;
   readonly #dice: Dice;
   readonly #programs: StartProgram[];
+  readonly #syncDelays = new Set<() => Promise<void>>();
   #key: Uint8Array;
   #clockErrorMs: number;
   #isRemoved = false;
@@ -234,6 +235,12 @@ export class Machine {
     return this.process?.pause() ?? { [Symbol.dispose]: () => {} };
   }
 
+  /** Makes each sync of its disk wait for `delay` first, until the result is disposed of. */
+  delaySyncs(delay: () => Promise<void>): Disposable {
+    this.#syncDelays.add(delay);
+    return { [Symbol.dispose]: () => void this.#syncDelays.delete(delay) };
+  }
+
   /** Sets its wall clock forward, or back if `ms` is negative. */
   stepClock(ms: number): void {
     this.#clockErrorMs += ms;
@@ -265,6 +272,7 @@ export class Machine {
     if (process !== undefined && (kind === "sync" || kind === "sync-names")) {
       this.#nextSync?.resolve();
       this.#nextSync = undefined;
+      for (const delay of [...this.#syncDelays]) await delay();
       // The clock of a paused or dead process stands still, so such a process never sees the call return.
       await sleep(process.clock, this.diskSlowness * (0.5 + 2 * this.#dice.next()));
     }

@@ -5,6 +5,7 @@ import { verdict } from "../../../packages/cli/test/simulation/workload.ts";
 import { definitions } from "../../../packages/store/test/bounds/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/test/data-node/simulation/greedy.ts";
+import { liveness } from "../../../packages/store/test/data-node/simulation/liveness.ts";
 import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/test/engine/simulation/workload.ts";
 import { events } from "../../../packages/store/test/event-log/simulation/workload.ts";
@@ -49,6 +50,8 @@ const solitary: readonly Workload[] = [
   firstNode,
   // One of its two spaces must be free of faults.
   isolation,
+  // It measures how long one fault interrupts the writes.
+  liveness,
   // It times its faults and its moves itself.
   moveRaces,
   // Their models judge only the faults that they name.

@@ -1,12 +1,15 @@
 import { groupTimings } from "@mosaik/groups";
 import type { MemoryDisk } from "@mosaik/groups/memory";
 import type { Digest } from "@mosaik/primitives";
-import { type Fault, risky, type Strike } from "./fault.ts";
+import { type Fault, keep, risky, type Strike } from "./fault.ts";
 
 /** Faults of the disks of data nodes. */
 export const diskFaults = {
   "full-disk": { victim: "data node", inflict: fullDisk },
   "slow-disk": { victim: "data node", inflict: slowDisk },
+  "slow-disks": { victim: "several", inflict: slowDisks },
+  "hang-disk": { victim: "data node", inflict: hangDisk },
+  "hang-leader-disk": { victim: "leader", inflict: hangDisk },
   "failed-disk": { victim: "data node", inflict: failedDisk },
   wipe: { victim: "data node", inflict: risky(wipe) },
   "old-disk": { victim: "data node", inflict: risky(oldDisk) },
@@ -24,6 +27,21 @@ async function slowDisk({ sim, dice, victim, ms }: Strike): Promise<void> {
   victim.diskSlowness = dice.between(20, 400);
   await sim.sleep(ms);
   victim.diskSlowness = 1;
+}
+
+/** Every sync in a space takes two seconds, as on cloud volumes that are throttled. */
+async function slowDisks(strike: Strike): Promise<void> {
+  const { sim, space } = strike;
+  const delay = (): Promise<void> => sim.sleep(2_000);
+  await keep(strike, ...sim.dataNodesOf(space).map((machine) => machine.delaySyncs(delay)));
+  await delay(); // the last of them is still under way
+}
+
+/** No sync returns before the fault is over. */
+async function hangDisk({ sim, victim, ms }: Strike): Promise<void> {
+  const over = sim.sleep(ms);
+  using _hanging = victim.delaySyncs(() => over);
+  await over;
 }
 
 /** One write fails. */

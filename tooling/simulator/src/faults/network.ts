@@ -9,6 +9,7 @@ export const networkFaults = {
   "isolate-data-node": { victim: "data node", inflict: isolate },
   "isolate-leader": { victim: "leader", inflict: isolate },
   "isolate-leader-with-client": { victim: "several", inflict: isolateLeaderWithClient },
+  "cut-off-leader": { victim: "leader", inflict: cutOff },
   mute: { victim: "any", inflict: mute },
   deafen: { victim: "any", inflict: deafen },
   stall: { victim: "any", inflict: stall },
@@ -18,6 +19,7 @@ export const networkFaults = {
   ring: { victim: "several", inflict: ring },
   swizzle: { victim: "several", inflict: swizzle },
   lossy: { victim: "several", inflict: lossy },
+  "packet-loss": { victim: "several", inflict: packetLoss },
   "delay-clients": { victim: "several", inflict: delayClients },
 } satisfies Record<string, Fault>;
 
@@ -30,6 +32,13 @@ function isolateLeaderWithClient(strike: Strike): Promise<void> {
   const { sim, nemesis, dice, victim, space } = strike;
   const minority = [sim.leaderOf(space) ?? victim, ...dice.sample(nemesis.clients, 1)];
   return keep(strike, sim.network.partition(peersOf(minority)));
+}
+
+/** The victim reaches no other data node of its space, while clients still reach them all. */
+function cutOff(strike: Strike): Promise<void> {
+  const { sim, victim, space } = strike;
+  const others = peersOf(sim.dataNodesOf(space), victim);
+  return keep(strike, ...others.map((other) => sim.network.stall(victim.peer, other)));
 }
 
 /** The victim hears everybody, but nobody hears it. */
@@ -96,6 +105,16 @@ function lossy(strike: Strike): Promise<void> {
     { connectionLoss: 0.05, connectFailure: 0.3, latencyMs: [1, 60] },
   ]);
   return keep(strike, strike.sim.degradeNetwork(conditions));
+}
+
+/** Messages take 80 ms, and 2% are lost. As in TCP, they are sent again after a timeout that doubles, and hold up the rest. */
+function packetLoss(strike: Strike): Promise<void> {
+  const latencyMs = (): number => {
+    let ms = 80;
+    for (let timeoutMs = 360; strike.dice.chance(0.02); timeoutMs *= 2) ms += timeoutMs;
+    return ms;
+  };
+  return keep(strike, strike.sim.degradeNetwork({ latencyMs }));
 }
 
 /** For a moment, messages to clients take seconds. Unlike those that a partition has held back, they arrive one by one. */

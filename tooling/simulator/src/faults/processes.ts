@@ -8,6 +8,9 @@ export const processFaults = {
   "pause-data-node": { victim: "data node", inflict: pause },
   "pause-leader": { victim: "leader", inflict: pause },
   "short-pauses": { victim: "several", inflict: shortPauses },
+  "starve-leader": { victim: "leader", inflict: starve },
+  "saturate-leader": { victim: "several", inflict: saturateLeader },
+  "busy-data-nodes": { victim: "several", inflict: busyDataNodes },
   kill: { victim: "any", inflict: kill },
   "kill-client": { victim: "client", inflict: kill },
   "kill-data-node": { victim: "data node", inflict: kill },
@@ -33,6 +36,31 @@ function pause(strike: Strike): Promise<void> {
 async function shortPauses({ sim, nemesis, dice }: Strike): Promise<void> {
   for (let count = 0; count < 10 && nemesis.isStormy; count++)
     await keep({ sim, ms: 150 * dice.next() }, dice.pick(nemesis.targets).pause());
+}
+
+/** The process runs for 20 ms at a time, between pauses that slowly grow to 2.5 seconds. */
+async function starve({ sim, dice, victim, ms }: Strike): Promise<void> {
+  const endMs = sim.now + ms;
+  for (let pauseMs = dice.between(300, 600); sim.now < endMs; pauseMs *= 1.4) {
+    await keep({ sim, ms: Math.min(pauseMs, 2_500, endMs - sim.now) }, victim.pause());
+    await sim.sleep(20);
+  }
+}
+
+/** The load follows the leadership, so an election would not help. */
+function saturateLeader(strike: Strike): Promise<void> {
+  return keepBusy(strike, () => strike.sim.leaderOf(strike.space) ?? strike.victim);
+}
+
+async function busyDataNodes(strike: Strike): Promise<void> {
+  const machines = strike.sim.dataNodesOf(strike.space);
+  await Promise.all(machines.map((machine) => keepBusy(strike, () => machine)));
+}
+
+/** Blocks an event loop for most of the time, but never for as long as an election timeout. */
+async function keepBusy({ sim, dice, ms }: Strike, choose: () => Machine): Promise<void> {
+  for (const endMs = sim.now + ms; sim.now < endMs; await sim.sleep(dice.between(20, 200)))
+    await keep({ sim, ms: dice.between(0, 750) }, choose().pause());
 }
 
 function kill({ nemesis, victim, ms }: Strike): Promise<void> {

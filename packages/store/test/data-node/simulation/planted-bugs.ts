@@ -29,3 +29,25 @@ export const greedyBugs: readonly PlantedBug[] = [
     seed: 1,
   },
 ];
+
+/** The bugs that the workload `liveness` must find. */
+export const livenessBugs: readonly PlantedBug<{ readonly faults: readonly string[] }>[] = [
+  {
+    name: "late-leader-earns-patience",
+    bug: "Followers extend their election timeouts whenever their leader is late.",
+    needs: ({ faults }) => faults.includes("starve-leader"),
+    seed: 11,
+  },
+  {
+    name: "timeouts-never-adapt",
+    bug: "A candidate gives up before a slow disk can have stored a vote for it.",
+    needs: ({ faults }) => faults.includes("slow-disks") && faults.includes("kill-leader"),
+    seed: 7,
+  },
+  {
+    name: "short-default-lease",
+    bug: "A default lease ends before slow disks have stored its renewal.",
+    needs: ({ faults }) => faults.includes("slow-disks"),
+    seed: 6,
+  },
+];
