@@ -160,10 +160,21 @@ function readFields(file: string): Fields | undefined {
   }
 }
 
-/** The folder in which the command line keeps the settings of this user. */
+/**
+ * The folder in which the command line keeps the settings of this user.
+ *
+ * @throws `INVALID_CONFIG` if the user has no home folder, as is common for a service.
+ */
 export function configFolder(environment: Environment): string {
   const { XDG_CONFIG_HOME, HOME } = environment.env;
-  return join(XDG_CONFIG_HOME || join(HOME ?? homedir(), ".config"), "mosaik");
+  try {
+    return join(XDG_CONFIG_HOME || join(HOME ?? homedir(), ".config"), "mosaik");
+  } catch (cause) {
+    throw new CliError("INVALID_CONFIG", "this user has no home folder to keep settings in", {
+      cause,
+      hint: "set HOME or XDG_CONFIG_HOME",
+    });
+  }
 }
 
 /** The folder of contexts, one file each, readable only by the user. */

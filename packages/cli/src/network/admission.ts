@@ -40,7 +40,7 @@ export async function admissionOf(
       admit: (await import("@mosaik/discovery/tickets")).jwtTickets({ issuer, class: "join" }),
     }),
     authorities,
-    revocations: knownRevocations(revocationsFolder(environment, { network, authorities })),
+    revocations: knownRevocations(environment, { network, authorities }),
   };
 }
 
@@ -117,15 +117,15 @@ export function rememberRevocations(
   init: Network & Pick<Admission, "revocations">,
   node: Pick<NodeHandle, "revocations">,
 ): Disposable {
-  const folder = revocationsFolder(environment, init);
-  const fileOf = (text: string): string => join(folder, digest("mosaik/cli/revocation", text));
+  const folder = (): string => revocationsFolder(environment, init);
+  const fileOf = (text: string): string => join(folder(), digest("mosaik/cli/revocation", text));
   let saved = new Set(init.revocations);
   // Each revocation has a file of its own, so commands that run at the same time cannot undo each other's work.
   const save = (texts: readonly string[]): void => {
     const present = new Set(texts);
     try {
       for (const text of texts.filter((each) => !saved.has(each))) {
-        mkdirSync(folder, { recursive: true, mode: 0o700 });
+        mkdirSync(folder(), { recursive: true, mode: 0o700 });
         writeFileSync(fileOf(text), text);
       }
       // The node drops a revocation when it has expired, or when a later one replaces it.
@@ -153,7 +153,13 @@ function revocationsFolder(
   return join(configFolder(environment), "revocations", name);
 }
 
-function knownRevocations(folder: string): string[] {
+function knownRevocations(environment: Environment, network: Network): string[] {
+  let folder: string;
+  try {
+    folder = revocationsFolder(environment, network);
+  } catch {
+    return []; // Without a home folder, none can have been saved.
+  }
   return globSync("*", { cwd: folder }).flatMap((name) => {
     try {
       const text = readFileSync(join(folder, name), "utf8");

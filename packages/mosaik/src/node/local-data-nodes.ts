@@ -83,13 +83,14 @@ export async function registerDataNode(
 
 async function openRegister(): Promise<{ path: string; lock: Directory } | undefined> {
   const places = [
-    join(homedir(), ".config", "mosaik", "data-nodes"),
-    join(tmpdir(), `mosaik-data-nodes-${process.getuid?.() ?? "user"}`),
+    () => join(homedir(), ".config", "mosaik", "data-nodes"), // It throws for a user without a home.
+    () => join(tmpdir(), `mosaik-data-nodes-${process.getuid?.() ?? "user"}`),
   ];
   const deadlineMs = systemClock.monotonic() + registerWaitMs;
-  for (const path of places) {
+  for (const place of places) {
     for (let failures = 1; ; failures++) {
       try {
+        const path = place();
         return { path, lock: await openDirectory(path) };
       } catch (error) {
         if (!isMosaikError(error, "STORAGE_LOCKED")) break;

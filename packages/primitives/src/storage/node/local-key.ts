@@ -10,10 +10,10 @@ import { join } from "node:path";
  * writable home directory.
  */
 export async function localKey(): Promise<string | undefined> {
-  const folder = join(homedir(), ".config", "mosaik");
-  const path = join(folder, "local-key");
-  const read = async (): Promise<string> => (await readFile(path, "utf8")).trim();
   try {
+    const folder = join(homedir(), ".config", "mosaik"); // It throws for a user without a home.
+    const path = join(folder, "local-key");
+    const read = async (): Promise<string> => (await readFile(path, "utf8")).trim();
     return await read().catch(async () => {
       await mkdir(folder, { recursive: true, mode: 0o700 });
       await create(path);
