@@ -124,7 +124,7 @@ test("a node is ready once it has reached a seed, the first of a network at once
   expect(await probe(alone, "/healthz")).toEqual([200, "ok\n"]);
 });
 
-test("a member of a group is ready while another member may be stopped", async () => {
+test("a member of a group is not ready once the group has lost its majority", async () => {
   await using first = await createNode({ network: "field", listen });
   const seeds = first.addresses;
   const second = await createNode({ network: "field", listen, seeds });
@@ -134,6 +134,6 @@ test("a member of a group is ready while another member may be stopped", async (
   await group.when.settled();
   expect(await probe(first, "/readyz")).toEqual(ready);
   await second.close();
-  await vi.waitUntil(() => !group.status.value.settled, 60_000);
-  expect(await probe(first, "/readyz")).toEqual([503, "a group is not settled\n"]);
+  await vi.waitUntil(() => !group.status.value.ready, 60_000);
+  expect(await probe(first, "/readyz")).toEqual([503, "a group is not ready\n"]);
 });

@@ -284,6 +284,15 @@ export const slowWriteMs = 1_000;
 export const slowWriteEveryMs = 1_500;
 /** The alarm ends after this time without a slow write, ms. */
 export const slowWriteAlarmMs = 10_000;
+/** A disk hangs if one write has been under way for this long, ms. Its member is then not ready. */
+export const hungWriteMs = 10_000;
+/** The disk is probed after this time without a write, ms, or an idle member would never notice that it hangs. */
+export const probeAfterMs = 3_000;
+/**
+ * A process is starved if its event loop has stalled for `stalledMs` within `withinMs`. The longest stall is left out,
+ * because a single pause says nothing about the present.
+ */
+export const starvation = { stalledMs: 5_000, withinMs: 15_000 } as const;
 
 /** Interval between two looks at the free space for a member's log, ms. */
 export const spaceEveryMs = 60_000;

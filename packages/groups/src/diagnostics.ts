@@ -65,6 +65,10 @@ const membership = v.object({
   /** The member that an observer receives committed entries from. */
   source: v.optional(text),
   online: v.boolean(),
+  /** As `GroupStatus.ready`. */
+  ready: v.optional(v.boolean()),
+  /** The number of writes that its disk has finished. It grows every few seconds even in an idle group. */
+  diskWrites: v.optional(count),
   /** The progress of a member that is catching up: bytes of a snapshot, or entries of the log. */
   catchUp: v.optional(
     v.object({
@@ -297,6 +301,7 @@ function describeMembership(
     ...status
   } = member.status.value;
   const { stateHash } = member.replica;
+  const { diskWrites } = member;
   return {
     ...status,
     machine: member.definition.name,
@@ -306,6 +311,7 @@ function describeMembership(
     conflicts: [...conflicts],
     alarms: [...alarms],
     members: Object.fromEntries(members.map((one) => describeMember(one, names.find(one.peer)))),
+    ...(diskWrites === undefined ? {} : { diskWrites }),
     ...(catchUp === undefined ? {} : { catchUp }),
     ...(settings === undefined ? {} : { settings }),
     ...(reason === undefined ? {} : { reason }),

@@ -44,13 +44,11 @@ export interface Groups extends Service {
   /** The ids of the groups that this node has joined. */
   readonly joined: readonly GroupId[];
   /**
-   * True if every group of this node is {@link GroupStatus.settled | settled}, so that another node
-   * may be stopped now. Use it for readiness probes in a rolling restart. It is also true if the
-   * node is in no group.
+   * True if every group of this node is {@link GroupStatus.settled | settled}, or if it is in no group.
    */
   readonly settled: boolean;
-  /** The ids of the groups that are not settled. */
-  readonly unsettled: readonly GroupId[];
+  /** The ids of the groups that are not {@link GroupStatus.ready | ready}. `/readyz` waits for them. */
+  readonly unready: readonly GroupId[];
 }
 
 /**
@@ -194,7 +192,14 @@ export interface GroupAlarm {
    * What the alarm is about. `peer` is about the conduct of another node, and the other kinds are
    * about this member.
    */
-  readonly kind: "peer" | "low-space" | "slow-disk" | "snapshots" | "data-loss";
+  readonly kind:
+    | "peer"
+    | "low-space"
+    | "slow-disk"
+    | "hung-disk"
+    | "starved"
+    | "snapshots"
+    | "data-loss";
   /** What happened, and what follows from it. */
   readonly reason: string;
   /** How many times it happened. */
@@ -305,8 +310,14 @@ export interface GroupStatus {
    */
   readonly catchUp: CatchUpProgress | undefined;
   /**
-   * True if another member may be stopped now: this member is online and has all committed entries,
-   * every voter answers, and no spare is waiting for a free vote.
+   * True if this member does its part: it has been {@link settled} since it started, it is online,
+   * and no write has been waiting for its disk for 10 seconds. It stays true when another member fails.
+   */
+  readonly ready: boolean;
+  /**
+   * True if this member is ready and has all committed entries, every voter answers, and no spare is
+   * waiting for a free vote. It says nothing about the disks of the others, so check it on every
+   * remaining member before you stop one.
    *
    * A voter that has been away for longer than `demoteAfterMs` is not waited for. So **two
    * remaining members out of three are settled, although the group needs both**.

@@ -111,11 +111,11 @@ class GroupsService implements Groups {
   }
 
   get settled(): boolean {
-    return this.unsettled.length === 0;
+    return this.joined.every((id) => this.#memberships.get(id)?.present?.status.value.settled);
   }
 
-  get unsettled(): readonly GroupId[] {
-    return this.joined.filter((id) => !this.#memberships.get(id)?.present?.status.value.settled);
+  get unready(): readonly GroupId[] {
+    return this.joined.filter((id) => !this.#memberships.get(id)?.present?.status.value.ready);
   }
 
   join<Command, Result, Query, Answer, Input = Command>(

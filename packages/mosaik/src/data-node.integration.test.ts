@@ -212,7 +212,7 @@ describe("a new release of the application", () => {
       return { node, readiness, [Symbol.asyncDispose]: () => health.close() };
     };
     await using first = await deploy(0);
-    expect(await first.readiness()).toContain("the data node is not settled");
+    expect(await first.readiness()).toContain("the data node is not ready");
     await using _second = await deploy(1);
     await using _third = await deploy(2);
     await expect.poll(first.readiness).toMatch(/^ready/);

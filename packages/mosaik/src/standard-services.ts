@@ -24,8 +24,8 @@ import { type DiagnosticsOptions, diagnostics, type ServiceFactories } from "@mo
 /** The services that every node from `createNode` has. */
 export interface StandardServices extends KeyspaceServices {
   /**
-   * The state of this data node, such as its group and whether it is safe to stop another data
-   * node. It is `undefined` on a client.
+   * The state of this data node, such as its group and whether it has caught up.
+   * It is `undefined` on a client.
    */
   readonly dataNode?: DataNode | undefined;
   /** Lists the peers of the network, and waits for peers with certain tags. */

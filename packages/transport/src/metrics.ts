@@ -60,4 +60,10 @@ export const transportMetrics = {
     unit: "seconds",
     buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5],
   }),
+  eventLoopDelay: defineMetric("mosaik_event_loop_delay_seconds", {
+    kind: "histogram",
+    help: "How late a timer fires, sampled four times a second.",
+    unit: "seconds",
+    buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10],
+  }),
 } as const;

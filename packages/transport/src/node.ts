@@ -30,7 +30,13 @@ import {
   waitOptions,
 } from "@mosaik/primitives/internal";
 import { runtimeFault } from "@mosaik/primitives/internal/runtime";
-import { ed25519, processFacts, systemClock, systemRandom } from "@mosaik/primitives/system";
+import {
+  ed25519,
+  processFacts,
+  systemClock,
+  systemRandom,
+  watchEventLoop,
+} from "@mosaik/primitives/system";
 import type { ConfiguredGrants } from "./access/gate.ts";
 import { checkGrants } from "./access/grants.ts";
 import type { TicketRule } from "./access/rules.ts";
@@ -49,6 +55,7 @@ import { NodeSection } from "./diagnostics/sections.ts";
 import { guardedTelemetry } from "./guarded-telemetry.ts";
 import { formatInvite, resolveSeeds } from "./invite.ts";
 import { type CloseHook, type CloseOptions, closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
+import { transportMetrics } from "./metrics.ts";
 import { PeerNames } from "./peer-names.ts";
 import { checkGenerated, networkKeys } from "./secrets.ts";
 import type {
@@ -556,6 +563,10 @@ async function startNode<const M extends ServiceFactories>(
   });
   cleanup.add(() => stop.abort(new MosaikError("CLOSED", "the node was closed")));
   cleanup.add(() => connections.close(lifecycle.limitMs(Number.POSITIVE_INFINITY)));
+  if (clock === systemClock) {
+    const delay = meter.histogram(transportMetrics.eventLoopDelay);
+    cleanup.add(watchEventLoop(clock, (ms) => delay.observe(ms / 1_000)).close);
+  }
   const running: Record<string, Service> = {};
   const contextOf = (name: string): ServiceContext => ({
     network: id,

@@ -410,6 +410,14 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--check", "exit with 7 if the data nodes have a problem")
         .addOption(spacesOption())
         .action(run(async () => (await import("./data/status.ts")).dataStatus)),
+      command(
+        "can-stop",
+        inspecting,
+        "wait until writes would go on without a data node, or exit with 7",
+      )
+        .argument("<node>", "name of the data node, or at least eight digits of its id")
+        .addHelpText("after", examples("mosaik data can-stop db-1 --timeout 5m"))
+        .action(run(async () => (await import("./data/can-stop.ts")).canStop)),
       command("locks", listing, "list the locks and elections with their holders and waiters")
         .addOption(spacesOption())
         .action(run(async () => (await import("./data/coordination.ts")).printLocks)),

@@ -11,7 +11,7 @@ import type { Grant, ServiceContext } from "@mosaik/transport";
 import { Carryover } from "../client/carryover.ts";
 import { ClientSessions } from "../client/client-sessions.ts";
 import { LeaderClient, ReadIndexQueue } from "../client/leader-client.ts";
-import { orphanElections, requestTimeoutMsOf, retryHeartbeats, slowWriteMs } from "../config.ts";
+import { orphanElections, requestTimeoutMsOf, retryHeartbeats } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
 import type { GroupPolicy, MachineDefinition } from "../machine-definition.ts";
@@ -325,6 +325,11 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   get staleMs(): number {
     const { status, leaderContactMs } = this.#driver;
     return status.role === "leader" ? 0 : this.#init.context.clock.monotonic() - leaderContactMs;
+  }
+
+  /** The number of writes that its disk has finished, if it has a disk. */
+  get diskWrites(): number | undefined {
+    return this.#storageWatch.writes;
   }
 
   /** The error that stopped the member. */
@@ -654,7 +659,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   written(tookMs: number): void {
     this.#recordWrite(tookMs);
-    if (tookMs >= slowWriteMs) this.#storageWatch.written(tookMs);
+    this.#storageWatch.written(tookMs);
   }
 
   /** Updates the reason why this node may not bootstrap a group, until it has a group's log. */

@@ -46,6 +46,7 @@ const blankStatus: GroupStatus = {
   source: undefined,
   online: false,
   catchUp: undefined,
+  ready: false,
   settled: false,
   alarms: [],
 };
@@ -149,6 +150,7 @@ export class GroupStatusSource {
       }
     | undefined;
   #blockReason: string | undefined;
+  #hasBeenSettled = false;
   readonly #moveListeners = new Set<() => void>();
 
   constructor(init: GroupStatusSourceInit) {
@@ -262,6 +264,9 @@ export class GroupStatusSource {
       leader !== undefined &&
       this.#takesPart(raft, applied) &&
       !this.#catchUp.isBehind;
+    const isWorking = online && !this.#alarms.some(({ kind }) => kind === "hung-disk");
+    const settled = isWorking && isCurrent && this.#isSettled(raft, members);
+    this.#hasBeenSettled ||= settled;
     const next: GroupStatus = {
       state: "running",
       reason: raft.obstacle,
@@ -283,7 +288,8 @@ export class GroupStatusSource {
       source,
       online,
       catchUp: this.#catchUp.progress,
-      settled: online && isCurrent && this.#isSettled(raft, members),
+      ready: isWorking && this.#hasBeenSettled,
+      settled,
       alarms: same(this.#alarms, before.alarms),
       ...(reason !== undefined && {
         state: "halted",
@@ -388,6 +394,7 @@ export class GroupStatusSource {
       bonds: [],
       online: false,
       catchUp: undefined,
+      ready: false,
       settled: false,
     };
     this.#publish({ ...value, ...gone, role: "follower", ...end });
@@ -395,6 +402,7 @@ export class GroupStatusSource {
 
   #showAlarms(alarms: readonly GroupAlarm[]): void {
     this.#alarms = alarms;
+    this.#reviewed = undefined;
     const { value } = this.watch;
     if (value.state === "running") this.#publish({ ...value, alarms });
   }

@@ -1,9 +1,13 @@
 import type { Clock, Logger, PeerId, Timer } from "@mosaik/primitives";
+import { type EventLoopWatch, watchEventLoop } from "@mosaik/primitives/system";
 import {
+  hungWriteMs,
+  probeAfterMs,
   slowWriteAlarmMs,
   slowWriteEveryMs,
   slowWriteMs,
   spaceEveryMs,
+  starvation,
   verifyEveryMs,
   verifyFirstMs,
 } from "../config.ts";
@@ -11,11 +15,15 @@ import type { Checkpoints } from "../replica/checkpoints.ts";
 import type { GroupLog } from "../storage/port.ts";
 import type { GroupStatusSource } from "./status.ts";
 
-/** The alarm of a disk that is too slow. */
-const slowWrites = `writing to the disk takes more than ${slowWriteMs / 1_000} s`;
+/** The alarms that say what holds a member up. At most one of them is raised. */
+const delays = {
+  "hung-disk": `a write to the disk has not finished in ${hungWriteMs / 1_000} s`,
+  starved: `the event loop stood still for more than ${starvation.stalledMs / 1_000} of the last ${starvation.withinMs / 1_000} s`,
+  "slow-disk": `writing to the disk takes more than ${slowWriteMs / 1_000} s`,
+} as const;
 
 export interface StorageWatchInit {
-  readonly storage: Pick<GroupLog, "verify" | "lowSpace">;
+  readonly storage: Pick<GroupLog, "verify" | "lowSpace" | "probe">;
   /** The files of a persistent machine, which are verified after the log. */
   readonly checkpoints?: Pick<Checkpoints, "verify"> | undefined;
   readonly clock: Clock;
@@ -31,19 +39,26 @@ export interface StorageWatchInit {
 
 /**
  * A watch on the log of a running member: verifies it once a day, so that a damaged one is replaced
- * while others have the data, and raises an alarm while the disk is almost full or slow.
+ * while others have the data, and raises an alarm while the disk is almost full, is slow or hangs.
+ * To a starved process every disk seems slow, so the watch tells the two apart.
  */
 export class StorageWatch {
   readonly #init: StorageWatchInit;
   /** The timer of the next run of each check. */
   readonly #timers = new Map<() => Promise<void>, Timer>();
   #alarm: string | undefined;
-  /** Time of the last slow write, while its alarm is raised. */
-  #slowAtMs: number | undefined;
+  readonly #eventLoop: EventLoopWatch;
+  #delay: keyof typeof delays | undefined;
+  #slowAtMs = Number.NEGATIVE_INFINITY;
+  #writtenAtMs: number;
+  #probingSinceMs: number | undefined;
+  #writes = 0;
   #isClosed = false;
 
   constructor(init: StorageWatchInit) {
     this.#init = init;
+    this.#eventLoop = watchEventLoop(init.clock);
+    this.#writtenAtMs = init.clock.monotonic();
     const verify = async (): Promise<void> => {
       await init.storage.verify();
       await init.checkpoints?.verify();
@@ -51,29 +66,68 @@ export class StorageWatch {
     this.#repeat(verifyEveryMs, verify, init.checkpoints ? verifyFirstMs : verifyEveryMs);
     void this.#checkSpace();
     this.#repeat(spaceEveryMs, () => this.#checkSpace());
-    this.#repeat(slowWriteEveryMs, async () => this.written(init.writingMs()));
+    this.#repeat(slowWriteEveryMs, async () => {
+      this.#review();
+      this.#probeIfIdle().catch(init.failed);
+    });
+  }
+
+  /** The number of finished writes and probes, if the storage can be probed. */
+  get writes(): number | undefined {
+    return this.#init.storage.probe && this.#writes;
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#eventLoop.close();
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
   /** Handles the duration of a write. */
   written(tookMs: number): void {
-    if (tookMs < slowWriteMs && this.#slowAtMs === undefined) return;
-    const { alarms, clock, log, peer } = this.#init;
+    this.#writes++;
+    this.#writtenAtMs = this.#init.clock.monotonic();
+    if (tookMs < slowWriteMs || this.#diskShareMs(tookMs) < slowWriteMs) return;
+    this.#slowAtMs = this.#writtenAtMs;
+    this.#review();
+  }
+
+  /** How much of a wait that lasts until now is the fault of the disk. */
+  #diskShareMs(waitedMs: number): number {
+    PLANTED: if (globalThis.plantedBug === "stalls-blame-the-disk") return waitedMs;
+    return waitedMs - sum(this.#eventLoop.stalls(waitedMs));
+  }
+
+  #review(): void {
+    const { alarms, clock, log, peer, writingMs } = this.#init;
     const now = clock.monotonic();
-    if (tookMs >= slowWriteMs) {
-      if (this.#slowAtMs === undefined) {
-        log.warn(slowWrites);
-        alarms.raiseAlarm(peer, "slow-disk", slowWrites);
-      }
-      this.#slowAtMs = now;
-    } else if (this.#slowAtMs !== undefined && now - this.#slowAtMs >= slowWriteAlarmMs) {
-      this.#slowAtMs = undefined;
-      alarms.clearAlarm("slow-disk");
-    }
+    const pendingMs = this.#diskShareMs(Math.max(writingMs(), now - (this.#probingSinceMs ?? now)));
+    if (pendingMs >= slowWriteMs) this.#slowAtMs = now;
+    const stalls = this.#eventLoop.stalls(starvation.withinMs);
+
+    let delay: keyof typeof delays | undefined;
+    if (pendingMs >= hungWriteMs) delay = "hung-disk";
+    else if (sum(stalls) - Math.max(0, ...stalls) > starvation.stalledMs) delay = "starved";
+    else if (now - this.#slowAtMs < slowWriteAlarmMs) delay = "slow-disk";
+
+    if (this.#isClosed || delay === this.#delay) return;
+    if (this.#delay !== undefined) alarms.clearAlarm(this.#delay);
+    this.#delay = delay;
+    if (delay === undefined) return;
+    log.warn(delays[delay]);
+    alarms.raiseAlarm(peer, delay, delays[delay]);
+  }
+
+  async #probeIfIdle(): Promise<void> {
+    PLANTED: if (globalThis.plantedBug === "idle-disk-is-not-probed") return;
+    const { clock, storage, writingMs } = this.#init;
+    const fromMs = clock.monotonic();
+    const isBusy = writingMs() > 0 || this.#probingSinceMs !== undefined;
+    if (isBusy || fromMs - this.#writtenAtMs < probeAfterMs) return;
+    this.#probingSinceMs = fromMs;
+    const isWritten = await storage.probe?.();
+    this.#probingSinceMs = undefined;
+    if (isWritten) this.written(clock.monotonic() - fromMs);
   }
 
   #repeat(everyMs: number, check: () => Promise<void>, firstMs = everyMs): void {
@@ -102,4 +156,8 @@ export class StorageWatch {
     log.warn(alarm);
     alarms.raiseAlarm(peer, "low-space", alarm);
   }
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, one) => total + one, 0);
 }

@@ -61,6 +61,8 @@ export interface LogBackend extends ChunkStore {
   acceptCopy(): Promise<void>;
   /** Writes a commit mark, without waiting for a sync. */
   mark(mark: Uint8Array): Promise<void>;
+  /** Writes a byte durably that nobody reads, without blocking the process. It may overlap any other operation. */
+  probe(): Promise<void>;
   /** Removes the segments before the one that starts at `segment`. */
   dropBefore(segment: number): Promise<void>;
   /** Releases everything, including the lock. */
@@ -87,6 +89,7 @@ const markSlotBytes = 4_096;
  *   length, and zeros follow the last record.
  * - `snapshot-…` files have their chunks at multiples of a fixed size.
  * - `mark` has the two latest commit marks.
+ * - `probe` is written to see whether the disk still answers.
  * - `origin` contains its own creation time, which no longer matches in a copy.
  */
 export class FileLogBackend implements LogBackend {
@@ -214,6 +217,10 @@ export class FileLogBackend implements LogBackend {
     this.#turn = 1 - this.#turn;
   }
 
+  async probe(): Promise<void> {
+    await (await this.#file("probe")).write(0, new Uint8Array(1), true);
+  }
+
   async dropBefore(segment: number): Promise<void> {
     for (const earlier of this.#segments.filter((start) => start < segment)) {
       await this.#remove(logName(earlier));
@@ -278,7 +285,8 @@ export class FileLogBackend implements LogBackend {
   #file(name: string): Promise<OpenFile> {
     const known = this.#open.get(name);
     if (known) return known;
-    let writes: "through" | "buffered" = name.startsWith("log-") ? "through" : "buffered";
+    let writes: "through" | "buffered" =
+      name.startsWith("log-") || name === "probe" ? "through" : "buffered";
     PLANTED: if (globalThis.plantedBug === "unsynced-journal") writes = "buffered";
     const open = this.#directory.open(name, writes);
     this.#open.set(name, open);

@@ -136,6 +136,11 @@ export interface GroupLog {
    * leave this method out.
    */
   lowSpace?(): Promise<string | undefined>;
+  /**
+   * Makes a small durable write beside the log, and resolves with true if it has succeeded. A failure does not affect
+   * the log. Storages without a disk leave this method out.
+   */
+  probe?(): Promise<boolean>;
   /** Opens the current snapshot, if there is one and it is not a checkpoint. */
   openSnapshot(): Promise<SnapshotSource | undefined>;
   /** Waits for pending writes and closes the log. Idempotent. */

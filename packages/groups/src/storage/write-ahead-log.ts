@@ -235,6 +235,16 @@ class WriteAheadLog implements GroupLog {
     return (await isSpaceLow?.()) ? place : undefined;
   }
 
+  async probe(): Promise<boolean> {
+    if (this.#failure || this.#isClosed) return false;
+    return this.#guard(() =>
+      this.#backend.probe().then(
+        () => true,
+        () => false,
+      ),
+    );
+  }
+
   async verify(): Promise<void> {
     const { hash } = this.#init;
     let chain: Uint8Array | undefined;

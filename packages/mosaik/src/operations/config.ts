@@ -26,6 +26,8 @@ export const networkWatchLimits = {
   eventsMs: 120_000,
   /** How long `settle` waits to see whether a possible problem lasts, in milliseconds. */
   doubtMs: 3_000,
+  /** How long `whyNotStop` waits by default, in milliseconds. An idle disk is written at least every 5 s. */
+  stopMs: 10_000,
   /** How often `settle` looks while it waits, in milliseconds. */
   pollMs: 200,
   /**

@@ -13,10 +13,11 @@ import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 import { type DiagnosticsClient, type DiagnosticsService, NodeSection } from "@mosaik/transport";
 import { networkWatchLimits } from "./config.ts";
+import { StopCheck } from "./health/stop-check.ts";
 import { assessNetwork, type NetworkHealth } from "./health/verdict.ts";
 import { checkNode } from "./node.ts";
 import { type NodeReport, readBriefReport } from "./report.ts";
-import type { ObservedEvent } from "./snapshot/network-snapshot.ts";
+import { type NetworkState, type ObservedEvent, snapshotOf } from "./snapshot/network-snapshot.ts";
 import { accessAfter, type ObservedNode } from "./snapshot/observed-node.ts";
 import { withEarlier } from "./snapshot/rates.ts";
 import { isInspectable } from "./snapshot/tags.ts";
@@ -124,6 +125,11 @@ export class NetworkWatch implements Disposable {
    * @throws `CLOSED` if the watch or its node is closed.
    */
   assess(): NetworkHealth {
+    this.#health = assessNetwork(this.#state(), this.#health);
+    return this.#health;
+  }
+
+  #state(): NetworkState {
     this.#closed.signal.throwIfAborted();
     const at = this.#clock.now();
     this.#forget();
@@ -143,8 +149,7 @@ export class NetworkWatch implements Disposable {
         failure,
       };
     });
-    this.#health = assessNetwork({ at, nodes, events: this.#events }, this.#health);
-    return this.#health;
+    return { at, nodes, events: this.#events };
   }
 
   /**
@@ -171,6 +176,47 @@ export class NetworkWatch implements Disposable {
       health = this.assess();
     }
     return health;
+  }
+
+  /**
+   * Waits until a data node can be stopped, as `mosaik data can-stop` does. In each of its spaces, the other voters
+   * must be a majority that is ready and finishes a write to its disks during the call. Nothing is reserved, so stop
+   * one node at a time.
+   *
+   * @param name - The name of the data node, or at least eight digits of its peer id.
+   * @returns `undefined` as soon as it can be stopped, or else the reason after `timeoutMs` (default: 10,000).
+   * @throws `CLOSED` if the watch or its node is closed, and the reason of `signal` if it aborts.
+   * @example
+   * ```ts
+   * import { watchNetwork } from "mosaik/operations";
+   *
+   * const reason = await watchNetwork(node).whyNotStop("db-1", { timeoutMs: 6_000 });
+   * console.log(reason ?? "db-1 can be stopped now");
+   * ```
+   */
+  async whyNotStop(
+    name: string,
+    options?: {
+      readonly timeoutMs?: number | undefined;
+      readonly signal?: AbortSignal | undefined;
+    },
+  ): Promise<string | undefined> {
+    checkOptions("whyNotStop()", options, { timeoutMs: true, signal: true });
+    const { timeoutMs = networkWatchLimits.stopMs, signal } = options ?? {};
+    checkInteger("timeoutMs", timeoutMs, 0);
+    const fromMs = this.#clock.now();
+    const untilMs = this.#clock.monotonic() + timeoutMs;
+    const check = new StopCheck(name);
+    for (;;) {
+      const { at, nodes } = this.#state();
+      // A report from before the call may be the last one of a node that has failed since.
+      const fresh = nodes.map((node) =>
+        (node.readAt ?? 0) >= fromMs ? node : { ...node, groups: undefined },
+      );
+      const obstacle = check.obstacle(snapshotOf({ at, nodes: fresh }));
+      if (obstacle === undefined || this.#clock.monotonic() >= untilMs) return obstacle;
+      await sleep(this.#clock, networkWatchLimits.pollMs, signal);
+    }
   }
 
   /** Stops reading the nodes. It is safe to call this more than once. */

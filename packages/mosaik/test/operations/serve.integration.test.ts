@@ -43,16 +43,16 @@ function ask(
   });
 }
 
-test("a node is ready once it has joined and its groups are settled", async () => {
+test("a node is ready once it has joined and its groups are ready", async () => {
   const joined = new WatchSource(false);
-  const groups = { unsettled: ["a" as GroupId] };
+  const groups = { unready: ["a" as GroupId] };
   const node = { closing: new AbortController().signal, discovery: { joined }, groups };
   await using probes = await serveHealth(node, { listen });
   expect(await ask(probes, "/healthz")).toEqual([200, "ok\n"]);
   expect(await ask(probes, "/readyz")).toEqual([503, "no seed has been reached\n"]);
   joined.set(true);
-  expect(await ask(probes, "/readyz")).toEqual([503, "a group is not settled\n"]);
-  groups.unsettled = [];
+  expect(await ask(probes, "/readyz")).toEqual([503, "a group is not ready\n"]);
+  groups.unready = [];
   expect(await ask(probes, "/readyz")).toEqual([200, "ready\n"]);
   expect(await ask(probes, "/readyz?verbose")).toEqual([200, "ready\n"]);
   expect(await ask(probes, "/readyz", { method: "HEAD" })).toEqual([200, ""]);

@@ -29,6 +29,7 @@ import { createDetach, createStorage } from "./empty-context.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 import { ignoreRejections } from "./unhandled-rejections.ts";
 
+export { type EventLoopWatch, watchEventLoop } from "./event-loop.ts";
 export { countRead } from "./reads.ts";
 
 // The DER envelopes of RFC 8410 around the 32 bytes of a key.

@@ -88,9 +88,10 @@ function rowsOf(
     rows.set(peer, { peer, name: memberLabel(member), state, role: voting ? "voter" : "spare" });
   }
   for (const { peer, ...report } of reports) {
-    const { catchUp, haltedBy } = memberships.get(peer) ?? {};
+    const { catchUp, haltedBy, alarms = [] } = memberships.get(peer) ?? {};
     const whyNot = haltedBy ? "halted" : catchUp ? "catching up" : "not ready";
-    const state = report.problem === undefined ? "ready" : whyNot;
+    const isHung = alarms.some(({ kind }) => kind === "hung-disk");
+    const state = report.problem === undefined && !isHung ? "ready" : whyNot;
     rows.set(peer, { peer, name: peerLabel(peer), state, ...report, ...(catchUp && { catchUp }) });
   }
   return [...rows.values()].sort((a, b) => (a.name + a.peer < b.name + b.peer ? -1 : 1));

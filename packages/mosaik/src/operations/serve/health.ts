@@ -12,7 +12,7 @@ import type { HttpResponse, HttpServer } from "./http.ts";
 /** What {@link serveHealth} needs of a node. Every node from `createNode` has it. */
 export interface ProbedNode extends Pick<NodeHandle, "closing"> {
   readonly discovery: Pick<Discovery, "joined">;
-  readonly groups?: Pick<Groups, "unsettled">;
+  readonly groups?: Pick<Groups, "unready">;
   readonly dataNode?: Pick<DataNode, "spaces"> | undefined;
 }
 
@@ -33,9 +33,9 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
  *
  * - `GET /healthz` answers 200 as long as the process is running.
  * - `GET /readyz` answers 200 if the node has joined its network, is not closing, and all its
- *   groups are settled. On a data node, that includes the groups that hold its shared data. A group
- *   is settled when another member can safely be stopped, so a rolling restart that waits for
- *   `/readyz` never loses the quorum.
+ *   groups are ready. On a data node, that includes the groups that hold its shared data. A group
+ *   is ready if this node has caught up, knows a leader, and has no disk that hangs. The answer is
+ *   about this node alone, so a rolling restart also runs `mosaik data can-stop` before each stop.
  *
  * There is no authentication, and requests from web pages are refused. Closing the node does not
  * close the server, so that probes can see the graceful shutdown.
@@ -84,7 +84,7 @@ function probesOf(node: ProbedNode): Endpoints {
 }
 
 function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpResponse {
-  // Check this first: a closing node has left its groups, so none of them would count as unsettled.
+  // Check this first: a closing node has left its groups, so none of them would count as unready.
   if (closing.aborted) return textResponse(503, "the node is closing");
   if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
   const spaces = [...(dataNode?.spaces ?? [])];
@@ -93,14 +93,14 @@ function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpRe
     lacksFounders ? [group] : [],
   );
   const excused = unstarted.length < spaces.length ? unstarted.map(({ id }) => id) : [];
-  for (const [space, { settled, group }] of spaces) {
-    if (settled || excused.includes(group.id)) continue;
+  for (const [space, { ready, group }] of spaces) {
+    if (ready || excused.includes(group.id)) continue;
     return textResponse(
       503,
-      `the data node is not settled${spaces.length === 1 ? "" : ` in the space ${space}`}`,
+      `the data node is not ready${spaces.length === 1 ? "" : ` in the space ${space}`}`,
     );
   }
-  if (groups?.unsettled.some((id) => !excused.includes(id)))
-    return textResponse(503, "a group is not settled");
+  if (groups?.unready.some((id) => !excused.includes(id)))
+    return textResponse(503, "a group is not ready");
   return textResponse(200, "ready");
 }

@@ -36,6 +36,11 @@ export function hasMargin({
   return canCommit && mayLose > 0;
 }
 
+/** True if a member says that its disk hangs. It is connected, but confirms no write. */
+export function hasHungDisk({ state, alarms }: GroupMembership): boolean {
+  return state === "running" && alarms.some(({ kind }) => kind === "hung-disk");
+}
+
 /** A group, as the reports of its members describe it. `Peer` is the type of the reporters' ids. */
 export interface ObservedGroup<Peer extends string = string>
   extends Omit<GroupHealth, "leaderName"> {
@@ -117,10 +122,15 @@ function groupOf<Peer extends string>(
   const isObserver = best.preference === "observer";
   // A member that has halted before an entry keeps its bonds, but does not vote.
   const blocked = all.filter(({ haltedBy }) => haltedBy === "entry").map(({ me }) => me);
+  const hung = all.filter(hasHungDisk).map(({ me }) => me);
   const missing = voters.filter(
     ([id, { bonded }]) => blocked.includes(id) || (!isObserver && !bonded && id !== best.me),
   );
   const present = voters.length - missing.length;
+  const working = voters.filter((voter) => !missing.includes(voter) && !hung.includes(voter[0]));
+  const mayLose = working.length - Math.floor(voters.length / 2) - 1;
+  // Members whose disks hang still answer their leader, so the group looks online.
+  const isStuck = hung.length > 0 && mayLose < 0;
   const peers = new Set(members.map(([, { peer }]) => peer));
   const isWhole = nodes.every((node) => !peers.has(node.peer) || hasAnswered(node));
   return {
@@ -129,8 +139,8 @@ function groupOf<Peer extends string>(
     leader: best.leader === undefined ? undefined : best.members[best.leader]?.peer,
     voters: voters.length,
     present,
-    mayLose: present - Math.floor(voters.length / 2) - 1,
-    canCommit: !isWhole || all.some(({ online }) => online),
+    mayLose,
+    canCommit: !isStuck && (!isWhole || all.some(({ online }) => online)),
     commitsPerSecond: commitRate(nodes, id),
     reports,
     best,

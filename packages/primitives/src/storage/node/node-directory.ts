@@ -13,6 +13,7 @@ import {
 import { open as openHandle, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { countDiskWait } from "../../system/event-loop.ts";
 import { countRead } from "../../system/node.ts";
 import type { Directory, OpenFile } from "../directory.ts";
 import type { BlockingWrites } from "./blocking-writes.ts";
@@ -120,7 +121,9 @@ class NodeFile implements OpenFile {
       if (isInPlace) at += writeSync(file, bytes, at, left, offset + at);
       else at += (await calls.write(file, bytes, at, left, offset + at)).bytesWritten;
     }
-    this.#blockingWrites.record(performance.now() - from);
+    const tookMs = performance.now() - from;
+    this.#blockingWrites.record(tookMs);
+    if (isInPlace) countDiskWait(tookMs);
     if (this.#syncsWrites) await this.sync();
   }
 

@@ -63,8 +63,8 @@ export interface DataNodeWiring extends DataNodeOptions, Founding {
 /** The part of a node that keeps the key space and serves it to clients: `node.dataNode`. */
 export interface DataNode extends Service {
   /**
-   * True if this data node serves requests, has caught up, and reaches every voter, so that another data node may be
-   * stopped now. With several spaces, that holds for all of them. `/readyz` waits for it.
+   * True if this data node serves requests, has caught up, reaches every voter, and has no disk that hangs. With
+   * several spaces, that holds for all of them. Before you stop a data node, ask them all with `mosaik data can-stop`.
    */
   readonly settled: boolean;
   /** This node's membership of the group that replicates the key space. With several spaces, it is that of the first. */
@@ -77,6 +77,8 @@ export interface DataNode extends Service {
 export interface ServedSpace {
   /** As {@link DataNode.settled}, for this space alone. */
   readonly settled: boolean;
+  /** True if it has been settled, serves requests, and has no disk that hangs. `/readyz` waits for it. */
+  readonly ready: boolean;
   /** True while the space has not started, and too few data nodes serve it to start it. */
   readonly lacksFounders: boolean;
   /** This node's membership of the group that replicates the key space. */

@@ -306,6 +306,10 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     return this.#problem() === undefined && this.group.overview.value.settled;
   }
 
+  get ready(): boolean {
+    return this.#problem() === undefined && this.group.overview.value.ready;
+  }
+
   get lacksFounders(): boolean {
     const { length } = nodesOffering(this.#discovery.catalog.value, spaceOffer(this.space));
     return this.group.overview.value.instance === "" && length < this.#founderCount;

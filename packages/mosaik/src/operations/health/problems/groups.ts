@@ -29,7 +29,7 @@ const minuteMs = 60_000;
 export function groupProblems(snapshot: NetworkSnapshot): FoundProblem[] {
   const { groups } = snapshot;
   const stopped = groups.filter(({ canCommit }) => !canCommit);
-  const lost = stopped.filter(({ mayLose, voters }) => voters > 0 && mayLose < 0);
+  const lost = stopped.filter(({ present, voters }) => voters > 0 && present * 2 <= voters);
   const leaderless = stopped.filter(({ mayLose, voters }) => voters > 0 && mayLose >= 0);
   return [
     ...groups.flatMap((group) => [
@@ -219,21 +219,36 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
     }
   }
   return [...raised].map(([key, { peer, kind, reason, group }]) => {
+    const name = snapshot.nameOf(peer);
+    const common = { ...about("alarm", group, "warning"), id: `alarm ${key}`, evidence: reason };
+    if (kind === "hung-disk") {
+      return found({
+        ...common,
+        severity: group.canCommit ? "warning" : "error",
+        title: `The disk of ${name} hangs`,
+        evidence: `${reason}; ${group.name}: ${formatMargin(group)}`,
+        remedy: "repair or replace its disk, and stop no other member until then",
+      });
+    }
+    if (kind === "starved") {
+      return found({
+        ...common,
+        title: `The process of ${name} is starved`,
+        remedy:
+          "check its CPU limit, and look for swapping and for code that blocks the event loop",
+      });
+    }
     const diskRemedy = diskRemedies.get(kind);
     return found({
-      ...about("alarm", group, "warning"),
-      id: `alarm ${key}`,
-      title: diskRemedy
-        ? `The disk of ${snapshot.nameOf(peer)} needs attention`
-        : `${snapshot.nameOf(peer)} raises an alarm`,
-      evidence: reason,
+      ...common,
+      title: diskRemedy ? `The disk of ${name} needs attention` : `${name} raises an alarm`,
       remedy: diskRemedy ?? "check the node's log",
     });
   });
 }
 
 /** The name of a group for people, who know the groups of the data nodes as key spaces. */
-function plainName({ name }: ObservedGroup): string {
+export function plainName({ name }: ObservedGroup): string {
   const space = spaceOfMachine(name);
   if (space === undefined) return name;
   return space === defaultSpace ? "the key space" : `the space ${space}`;

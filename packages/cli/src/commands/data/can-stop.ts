@@ -1,0 +1,27 @@
+import { watchNetwork } from "mosaik/operations";
+import { type InspectFlags, timeoutDefaultMs } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { readKeyOf } from "../../network/inspect.ts";
+import { withNode } from "../../network/join.ts";
+import { Printer } from "../../output/printer.ts";
+
+/** Waits until writes would go on without a data node; exits with 7 if `--timeout` expires first. */
+export async function canStop(
+  environment: Environment,
+  name: string,
+  options: InspectFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async ({ node, signal }) => {
+    using watch = watchNetwork(node, { key: await readKeyOf(environment, options) });
+    const timeoutMs = options.timeout ?? timeoutDefaultMs;
+    const obstacle = await watch.whyNotStop(name, { timeoutMs, signal });
+    if (obstacle !== undefined) {
+      throw new CliError("UNHEALTHY", `do not stop ${name}: ${obstacle}`, {
+        hint: "mosaik doctor",
+      });
+    }
+    printer.one({ name, canStop: true }, () => [[{ text: `${name} can be stopped now` }]]);
+  });
+}

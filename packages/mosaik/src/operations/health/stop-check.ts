@@ -1,0 +1,92 @@
+import { spaceOfMachine } from "@mosaik/store/internal";
+import { hasHungDisk, type ObservedGroup, type ObservedMember } from "../snapshot/groups.ts";
+import type { NetworkSnapshot } from "../snapshot/network-snapshot.ts";
+import { spacesOffered } from "../snapshot/spaces.ts";
+import { countOf } from "./format.ts";
+import { isKeyspace, plainName } from "./problems/groups.ts";
+
+/** A shorter text is not taken for the start of a peer id, because a name such as `db` could match by chance. */
+const idDigitsMin = 8;
+
+/**
+ * Decides whether writes would go on without a data node. Only the other voters count, so a sick data node may be
+ * stopped while its healthy peers may not.
+ */
+export class StopCheck {
+  readonly #name: string;
+  /** The number of each voter's disk writes when enough voters were first seen ready, by group and member. */
+  readonly #writes = new Map<string, number>();
+
+  constructor(name: string) {
+    this.#name = name;
+  }
+
+  /** Says what speaks against the stop, if anything does. Call it again with each new snapshot. */
+  obstacle(snapshot: NetworkSnapshot): string | undefined {
+    const isIt = ({ peer }: { readonly peer: string }): boolean => this.#is(snapshot, peer);
+    const all = snapshot.groups.filter(isKeyspace);
+    const unseen = snapshot.nodes
+      .filter(isIt)
+      .flatMap(spacesOffered)
+      .find((space) => !all.some(({ name }) => spaceOfMachine(name) === space));
+    if (unseen !== undefined) return "the data nodes do not answer, or do not allow inspection";
+    const groups = all.filter(({ members }) => members.some(isIt));
+    if (groups.length === 0) return "no data node of that name is known";
+
+    const [unready] = groups.flatMap((group) => this.#shortage(snapshot, group, whyNotReady) ?? []);
+    if (unready !== undefined) {
+      this.#writes.clear();
+      return unready;
+    }
+    PLANTED: if (globalThis.plantedBug === "stop-trusts-readiness") return undefined;
+    // A node stays ready for the first seconds in which its disk hangs, so each has to show that it still writes.
+    return groups.flatMap((group) => {
+      const whyNot = (voter: ObservedMember) =>
+        whyNotReady(voter) ?? this.#whyUnproven(group, voter);
+      return this.#shortage(snapshot, group, whyNot) ?? [];
+    })[0];
+  }
+
+  #is({ nameOf }: NetworkSnapshot, peer: string): boolean {
+    const name = this.#name;
+    return nameOf(peer) === name || (name.length >= idDigitsMin && peer.startsWith(name));
+  }
+
+  /** Says why the other voters of a group are no working majority, unless they are one. */
+  #shortage(
+    snapshot: NetworkSnapshot,
+    group: ObservedGroup,
+    whyNot: (voter: ObservedMember) => string | undefined,
+  ): string | undefined {
+    const needed = Math.floor(group.voters / 2) + 1;
+    const fit: ObservedMember[] = [];
+    const reasons = [
+      `${plainName(group)} needs ${needed} of its ${countOf(group.voters, "voter")}`,
+    ];
+    for (const member of group.members) {
+      if (!member.voting || this.#is(snapshot, member.peer)) continue;
+      const reason = whyNot(member);
+      if (reason === undefined) fit.push(member);
+      else reasons.push(`${snapshot.nameOf(member.peer)} ${reason}`);
+    }
+    const canLead = ({ own }: ObservedMember): boolean =>
+      fit.filter(({ id }) => own?.members[id]?.bonded).length >= needed;
+    if (fit.some(canLead)) return undefined;
+    if (fit.length >= needed) reasons.push("the others are not connected to each other");
+    return reasons.join("; ");
+  }
+
+  #whyUnproven(group: ObservedGroup, { id, own }: ObservedMember): string | undefined {
+    if (own?.diskWrites === undefined) return undefined;
+    const key = `${group.id} ${id}`;
+    const before = this.#writes.get(key) ?? own.diskWrites;
+    this.#writes.set(key, before);
+    return own.diskWrites === before ? "has not finished a write to its disk" : undefined;
+  }
+}
+
+function whyNotReady({ own }: ObservedMember): string | undefined {
+  if (own === undefined) return "does not answer";
+  if (hasHungDisk(own)) return "has a disk that hangs";
+  return own.ready ? undefined : "is not ready";
+}
