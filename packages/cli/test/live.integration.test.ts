@@ -84,6 +84,12 @@ describe("peers", () => {
 describe("data", () => {
   test("status", () =>
     golden("data-status", ["data", "status"], ["data", "status", "--timeout", "1ms"]));
+  test("can-stop", () =>
+    golden(
+      "data-can-stop",
+      ["data", "can-stop", "member-2", "--timeout", "1m"],
+      ["data", "can-stop", "nobody", "--timeout", "5s"],
+    ));
   test("locks", () =>
     golden("data-locks", ["data", "locks"], ["data", "locks", "--timeout", "1ms"]));
   test("schedules", () =>

@@ -77,6 +77,8 @@ const membership = v.object({
       total: count,
     }),
   ),
+  /** An id of its machine, which the containers on that machine share. */
+  host: v.optional(text),
   /** True if the storage outlives the process. */
   durable: v.boolean(),
   alarms: v.array(v.object({ peer: text, kind: text, reason: text, count })),
@@ -286,7 +288,7 @@ function findTransferee({ status }: AnyMember, name: string): MemberId {
 function describeMembership(
   { preference, storage }: JoinedGroup,
   member: AnyMember,
-  { names }: ServiceContext,
+  { names, host }: ServiceContext,
 ): GroupMembership {
   const {
     bonds: _,
@@ -312,6 +314,7 @@ function describeMembership(
     alarms: [...alarms],
     members: Object.fromEntries(members.map((one) => describeMember(one, names.find(one.peer)))),
     ...(diskWrites === undefined ? {} : { diskWrites }),
+    ...(host.id === undefined ? {} : { host: host.id }),
     ...(catchUp === undefined ? {} : { catchUp }),
     ...(settings === undefined ? {} : { settings }),
     ...(reason === undefined ? {} : { reason }),

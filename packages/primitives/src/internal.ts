@@ -45,6 +45,7 @@ export {
   type MosaikErrorInit,
   validate,
 } from "./error.ts";
+export type { EventLoopWatch, Host } from "./host.ts";
 export { isId, sha256 } from "./ids.ts";
 export { formatIsoTime } from "./iso-time.ts";
 export { type Challenge, deriveKey, hmacSha256, proveKey, stretchKey } from "./keys.ts";

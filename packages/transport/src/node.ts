@@ -34,8 +34,8 @@ import {
   ed25519,
   processFacts,
   systemClock,
+  systemHost,
   systemRandom,
-  watchEventLoop,
 } from "@mosaik/primitives/system";
 import type { ConfiguredGrants } from "./access/gate.ts";
 import { checkGrants } from "./access/grants.ts";
@@ -563,9 +563,10 @@ async function startNode<const M extends ServiceFactories>(
   });
   cleanup.add(() => stop.abort(new MosaikError("CLOSED", "the node was closed")));
   cleanup.add(() => connections.close(lifecycle.limitMs(Number.POSITIVE_INFINITY)));
+  const host = systemHost(clock);
   if (clock === systemClock) {
     const delay = meter.histogram(transportMetrics.eventLoopDelay);
-    cleanup.add(watchEventLoop(clock, (ms) => delay.observe(ms / 1_000)).close);
+    cleanup.add(host.watchEventLoop((ms) => delay.observe(ms / 1_000)).close);
   }
   const running: Record<string, Service> = {};
   const contextOf = (name: string): ServiceContext => ({
@@ -575,6 +576,7 @@ async function startNode<const M extends ServiceFactories>(
     ed25519: crypto,
     clock,
     random,
+    host,
     log: log.child(name),
     meter,
     tracer: telemetry?.tracer,

@@ -11,6 +11,7 @@ import type {
   Tracer,
   Watch,
 } from "@mosaik/primitives";
+import type { Host } from "@mosaik/primitives/internal";
 import type { Gate } from "./access/gate.ts";
 import type { NetworkCoordinate } from "./connections/coordinates.ts";
 import type { Diagnostics } from "./diagnostics/diagnostics.ts";
@@ -56,6 +57,8 @@ export interface ServiceContext {
    * on virtual time.
    */
   readonly clock: Clock;
+  /** The machine and the event loop on which the node runs. */
+  readonly host: Host;
   /** The source of randomness, which is seeded in simulations. */
   readonly random: Random;
   /** A logger that is named after the service. */

@@ -1,6 +1,6 @@
 import type { NetworkHealth } from "mosaik/operations";
 import { serveVerdict, watchNetwork } from "mosaik/operations";
-import type { InspectFlags } from "../config/options.ts";
+import { type InspectFlags, timeoutDefaultMs } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { Exit, exitCodes } from "../errors.ts";
 import { readKeyOf } from "../network/inspect.ts";
@@ -15,15 +15,15 @@ import { stateStyles } from "../terminal/overview.ts";
  */
 const rateOverMs = 500;
 
-/** Assesses the network once. */
+/** Assesses the network once, with whatever its nodes have answered within `--timeout`. */
 export async function assessOnce(
   environment: Environment,
   options: InspectFlags,
-  { node, deadline }: NodeSession<CliNode>,
+  { node, signal }: NodeSession<CliNode>,
 ): Promise<NetworkHealth> {
   const key = await readKeyOf(environment, options);
   using watch = watchNetwork(node, { key, everyMs: rateOverMs });
-  return await watch.settle({ signal: deadline });
+  return await watch.settle({ timeoutMs: options.timeout ?? timeoutDefaultMs, signal });
 }
 
 /** Serves the verdict as metrics until interrupted. */

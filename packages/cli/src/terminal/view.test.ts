@@ -48,6 +48,7 @@ const rowsOf = (text: string): TopRows => ({
       leaderName: text,
       present: 3,
       mayLose: 1,
+      dependsOnOneHost: false,
       canCommit: true,
       commitsPerSecond: 2,
       term: 2,

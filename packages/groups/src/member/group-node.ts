@@ -252,8 +252,10 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       checkpoints,
       clock,
       log: this.#log,
+      host: context.host,
       alarms: this.#statusSource,
       peer: context.peer,
+      announceStarvation: () => init.discovery.offer("group.starved", identity.announced),
       writingMs: () => this.#driver.writingMs,
       failed: (error) => this.storageFailed(error),
     });

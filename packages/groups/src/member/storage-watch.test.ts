@@ -19,8 +19,10 @@ it("a watch on a log reports low space once, and a damaged log within a day", as
       lowSpace: async () => place,
     },
     clock: world.clock(),
+    host: { id: undefined, watchEventLoop: () => ({ stalls: () => [], close() {} }) },
     log: silentLogger,
     peer: "a" as PeerId,
+    announceStarvation: () => expect.unreachable(),
     writingMs: () => writingMs,
     alarms: {
       raiseAlarm: (_, kind, reason) => seen.push(`${kind}: ${reason}`),

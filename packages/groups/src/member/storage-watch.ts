@@ -1,5 +1,5 @@
 import type { Clock, Logger, PeerId, Timer } from "@mosaik/primitives";
-import { type EventLoopWatch, watchEventLoop } from "@mosaik/primitives/system";
+import type { EventLoopWatch, Host } from "@mosaik/primitives/internal";
 import {
   hungWriteMs,
   probeAfterMs,
@@ -27,12 +27,15 @@ export interface StorageWatchInit {
   /** The files of a persistent machine, which are verified after the log. */
   readonly checkpoints?: Pick<Checkpoints, "verify"> | undefined;
   readonly clock: Clock;
+  readonly host: Host;
   readonly log: Logger;
   readonly alarms: Pick<GroupStatusSource, "raiseAlarm" | "clearAlarm">;
   /** This node. */
   readonly peer: PeerId;
   /** How long the write in progress has taken so far, ms; 0 without one. */
   readonly writingMs: () => number;
+  /** Says in the catalog that the process is starved, because it may be too slow to answer an inspection. */
+  readonly announceStarvation: () => Disposable;
   /** Called when the log is damaged or cannot be read. */
   readonly failed: (error: unknown) => void;
 }
@@ -49,6 +52,7 @@ export class StorageWatch {
   #alarm: string | undefined;
   readonly #eventLoop: EventLoopWatch;
   #delay: keyof typeof delays | undefined;
+  #announcement: Disposable | undefined;
   #slowAtMs = Number.NEGATIVE_INFINITY;
   #writtenAtMs: number;
   #probingSinceMs: number | undefined;
@@ -57,7 +61,7 @@ export class StorageWatch {
 
   constructor(init: StorageWatchInit) {
     this.#init = init;
-    this.#eventLoop = watchEventLoop(init.clock);
+    this.#eventLoop = init.host.watchEventLoop();
     this.#writtenAtMs = init.clock.monotonic();
     const verify = async (): Promise<void> => {
       await init.storage.verify();
@@ -80,6 +84,7 @@ export class StorageWatch {
   close(): void {
     this.#isClosed = true;
     this.#eventLoop.close();
+    this.#announcement?.[Symbol.dispose]();
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
@@ -113,9 +118,19 @@ export class StorageWatch {
     if (this.#isClosed || delay === this.#delay) return;
     if (this.#delay !== undefined) alarms.clearAlarm(this.#delay);
     this.#delay = delay;
+    this.#announcement?.[Symbol.dispose]();
+    this.#announcement = delay === "starved" ? this.#announce() : undefined;
     if (delay === undefined) return;
     log.warn(delays[delay]);
     alarms.raiseAlarm(peer, delay, delays[delay]);
+  }
+
+  #announce(): Disposable | undefined {
+    try {
+      return this.#init.announceStarvation();
+    } catch {
+      return undefined; // The catalog entry is full, which must not stop the member. The alarm remains.
+    }
   }
 
   async #probeIfIdle(): Promise<void> {

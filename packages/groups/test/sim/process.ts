@@ -70,6 +70,7 @@ export class Process {
     this.random = world.random(`node ${number} life ${epoch}`);
     this.address = `${(number * 7) % 10}`;
     this.context = {
+      host: { id: undefined, watchEventLoop: () => ({ stalls: () => [], close() {} }) },
       network: networkId,
       peer,
       identity: identityOf(peer),

@@ -157,10 +157,17 @@ export class NetworkWatch implements Disposable {
    * has failed to answer, and anything that looked like a problem has either lasted or ended. This
    * takes about a second in a healthy network, and several seconds if nodes do not answer.
    *
+   * After `timeoutMs` (default: no limit), it returns what is known, and nodes that have not answered count as silent.
+   *
    * @throws `CLOSED` if the watch or its node is closed, and the reason of `signal` if it aborts.
    */
-  async settle(options?: { readonly signal?: AbortSignal | undefined }): Promise<NetworkHealth> {
-    checkOptions("settle()", options, { signal: true });
+  async settle(options?: {
+    readonly timeoutMs?: number | undefined;
+    readonly signal?: AbortSignal | undefined;
+  }): Promise<NetworkHealth> {
+    checkOptions("settle()", options, { timeoutMs: true, signal: true });
+    if (options?.timeoutMs !== undefined) checkInteger("timeoutMs", options.timeoutMs, 0);
+    const endMs = this.#clock.monotonic() + (options?.timeoutMs ?? Number.POSITIVE_INFINITY);
     const closed = this.#closed.signal;
     const signal = options?.signal ? AbortSignal.any([options.signal, closed]) : closed;
     const isComplete = (): boolean =>
@@ -168,8 +175,11 @@ export class NetworkWatch implements Disposable {
         ({ isRead, access, before }) =>
           !isRead || (access !== "opening" && (access !== "open" || before)),
       );
-    while (!isComplete()) await sleep(this.#clock, networkWatchLimits.pollMs, signal);
-    const until = this.#clock.monotonic() + networkWatchLimits.doubtMs;
+    while (!isComplete() && this.#clock.monotonic() < endMs)
+      await sleep(this.#clock, networkWatchLimits.pollMs, signal);
+    for (const watched of this.#watched.values())
+      if (watched.isRead && watched.access === "opening") watched.access = "silent";
+    const until = Math.min(endMs, this.#clock.monotonic() + networkWatchLimits.doubtMs);
     let health = this.assess();
     while (health.inDoubt && this.#clock.monotonic() < until) {
       await sleep(this.#clock, networkWatchLimits.pollMs, signal);

@@ -2,6 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { defineStream, streams } from "@mosaik/streams";
 import { diagnostics } from "@mosaik/transport";
 import { watchNetwork } from "mosaik/operations";
+import { createTestCluster } from "mosaik/testing";
 import { expect, test } from "vitest";
 import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
 
@@ -45,4 +46,16 @@ test("unknown options are refused", async () => {
     using watch = watchNetwork(node, { clock: node.clock });
     await expect(watch.settle({ abort: 1 } as never)).rejects.toThrow('did you mean "signal"?');
   });
+});
+
+test("a watch that runs out of time returns what it knows, and names the silent node", async () => {
+  await using cluster = await createTestCluster();
+  const node = await cluster.addNode();
+  const frozen = await cluster.addNode({ name: "frozen" });
+  await cluster.advanceUntil(() => node.discovery.catalog.value.peers.has(frozen.peer));
+  cluster.pause(frozen);
+  using watch = watchNetwork(node, { clock: node.data.client.context.clock });
+  const { groups, problems } = await cluster.advanceUntil(watch.settle({ timeoutMs: 1_000 }));
+  expect(groups).toMatchObject([{ canCommit: true }]);
+  expect(problems).toMatchObject([{ causedBy: [frozen.peer] }]);
 });

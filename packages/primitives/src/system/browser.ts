@@ -7,11 +7,11 @@
 
 import { ed25519 as curve } from "@noble/curves/ed25519.js";
 import type { Clock } from "../clock.ts";
+import type { Host } from "../host.ts";
 import { encodeId, isId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
 import type { ProcessFacts } from "../node-name.ts";
 import type { Random } from "../random.ts";
-import type { EventLoopWatch } from "./event-loop.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 
 /**
@@ -83,17 +83,12 @@ export const systemRandom: Random = pooledRandom((bytes) => {
 /** Does nothing: a browser has no diagnostics channels. */
 export function countRead(_bytes: number): void {}
 
-export type { EventLoopWatch };
-
-/** Measures nothing, because browsers delay the timers of hidden pages on purpose. */
-export function watchEventLoop(
-  _clock: Clock,
-  _observe?: (delayMs: number) => void,
-): EventLoopWatch {
-  return { stalls: () => [], close() {} };
-}
-
 /** A page has no script, and its host is the site that serves it. */
 export function processFacts(): ProcessFacts {
   return { script: "page", host: globalThis.location?.hostname ?? "" };
+}
+
+/** A host that measures nothing, because browsers delay the timers of hidden pages on purpose. */
+export function systemHost(_clock: Clock): Host {
+  return { id: undefined, watchEventLoop: () => ({ stalls: () => [], close() {} }) };
 }

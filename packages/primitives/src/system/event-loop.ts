@@ -1,5 +1,6 @@
 // `monitorEventLoopDelay` of Node.js would not do: it knows neither virtual time nor when a delay has happened.
 import type { Clock } from "../clock.ts";
+import type { EventLoopWatch } from "../host.ts";
 
 /** The time between two samples, in milliseconds. A stall may be measured as this much shorter than it was. */
 const sampleEveryMs = 250;
@@ -11,13 +12,6 @@ let diskWaitMs = 0;
 /** Records that a write has blocked the process, so that the disk is blamed for that time. */
 export function countDiskWait(ms: number): void {
   diskWaitMs += ms;
-}
-
-/** The result of {@link watchEventLoop}. */
-export interface EventLoopWatch {
-  /** The delays that have ended in the last `withinMs`, without the time of blocking writes, in milliseconds. */
-  stalls(withinMs: number): number[];
-  close(): void;
 }
 
 /** Measures how late a repeated timer fires, and passes each delay to `observe`, in milliseconds. */

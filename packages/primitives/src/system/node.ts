@@ -14,22 +14,24 @@ import {
   sign,
   verify,
 } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { performance } from "node:perf_hooks"; // the global is a getter, called each time
 import { setAsyncVariables } from "../async-variable.ts";
 import { concatBytes, decodeHex } from "../bytes.ts";
 import type { Clock } from "../clock.ts";
 import { detached, setDetach } from "../detached.ts";
+import type { Host } from "../host.ts";
 import { encodeId, isId, type PeerId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
 import type { ProcessFacts } from "../node-name.ts";
 import type { Random } from "../random.ts";
 import { setIgnoreRejections } from "../rejections.ts";
 import { createDetach, createStorage } from "./empty-context.ts";
+import { watchEventLoop } from "./event-loop.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 import { ignoreRejections } from "./unhandled-rejections.ts";
 
-export { type EventLoopWatch, watchEventLoop } from "./event-loop.ts";
 export { countRead } from "./reads.ts";
 
 // The DER envelopes of RFC 8410 around the 32 bytes of a key.
@@ -117,5 +119,22 @@ export function processFacts(): ProcessFacts {
     return { script, host: hostname() };
   } catch {
     return { script, host: "" }; // Deno tells it only with a permission.
+  }
+}
+
+/** The host of a node that runs on this clock. In virtual time it has no id, because its machine is simulated too. */
+export function systemHost(clock: Clock): Host {
+  return {
+    id: clock === systemClock ? hostId() : undefined,
+    watchEventLoop: (observe) => watchEventLoop(clock, observe),
+  };
+}
+
+function hostId(): string | undefined {
+  try {
+    // Containers have host names of their own, but share the kernel.
+    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
+  } catch {
+    return processFacts().host || undefined;
   }
 }

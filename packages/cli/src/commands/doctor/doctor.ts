@@ -55,13 +55,24 @@ async function checkNetwork(environment: Environment, options: DoctorOptions): P
   const findings: Finding[] = [];
   try {
     await withNode(environment, options, async (session) => {
-      const { summary, problems } = await assessOnce(environment, options, session);
+      const { summary, problems, groups } = await assessOnce(environment, options, session);
       findings.push(passed("seed", "connected to the network"));
       if (problems.length === 0) findings.push(passed("network", summary));
       for (const problem of problems) {
         const { severity, title, evidence } = problem;
         const finding = severity === "error" ? failed : warning;
         findings.push(finding("network", `${title}: ${evidence}`, formatRemedy(problem)));
+      }
+      const crowded = groups.filter(({ dependsOnOneHost }) => dependsOnOneHost);
+      if (crowded.length > 0) {
+        const names = crowded.map(({ name }) => name).join(", ");
+        findings.push(
+          warning(
+            "hosts",
+            `the loss of one host would stop writes to ${names}`,
+            "in production, run each voter on a machine of its own",
+          ),
+        );
       }
       findings.push(...(await spaceChecks(session.node, session.deadline)));
     });

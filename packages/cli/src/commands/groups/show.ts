@@ -31,6 +31,7 @@ interface GroupRow {
    * stopped.
    */
   readonly mayLose: number;
+  readonly dependsOnOneHost: boolean;
   readonly canCommit: boolean;
 }
 
@@ -56,6 +57,7 @@ function groupRow(group: GroupView): GroupRow {
     term: best.term,
     commit: best.commit,
     mayLose,
+    dependsOnOneHost: group.dependsOnOneHost,
     canCommit,
   };
 }

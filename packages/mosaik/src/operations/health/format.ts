@@ -6,10 +6,12 @@ import type { GroupHealth } from "../snapshot/groups.ts";
 export function formatMargin({
   canCommit,
   mayLose,
-}: Pick<GroupHealth, "canCommit" | "mayLose">): string {
+  dependsOnOneHost,
+}: Pick<GroupHealth, "canCommit" | "mayLose" | "dependsOnOneHost">): string {
   if (!canCommit) return "writes have stopped";
   if (mayLose <= 0) return "the next loss stops writes";
-  return `survives ${mayLose} more ${mayLose === 1 ? "loss" : "losses"}`;
+  const margin = `survives ${mayLose} more ${mayLose === 1 ? "loss" : "losses"}`;
+  return dependsOnOneHost ? `${margin}, but not of a shared host` : margin;
 }
 
 const catchUpPhases: Readonly<Record<CatchUpProgress["phase"], string>> = {

@@ -467,3 +467,37 @@ test("a disk that damages files is a problem of its node", () => {
   ]);
   expect(assess([node("recorder-1")], [{ ...damaged, at: now - 130_000 }]).state).toBe("healthy");
 });
+
+test("a margin that rests on one host says so, and is no problem", () => {
+  const on = (...hosts: string[]) =>
+    assess(hosts.flatMap((host, at) => members(trio, [], { host })[at] ?? []));
+  expect(on("a", "b", "c").summary).toMatch(/survives 1 more loss$/);
+  for (const { summary } of [on("a", "a", "a"), on("a", "b", "a")])
+    expect(summary).toMatch(/no problems; survives 1 more loss, but not of a shared host$/);
+});
+
+test("voters whose disks hang do not count, and are not taken for lost", () => {
+  const hanging = (count: number) =>
+    assess(
+      trio.flatMap((peer, at) => {
+        const alarms =
+          at < count ? [{ peer, kind: "hung-disk", reason: "it hangs", count: 1 }] : [];
+        return members(trio, [], { alarms })[at] ?? [];
+      }),
+    );
+  expect(hanging(1)).toMatchObject({ state: "degraded", groups: [{ mayLose: 0 }] });
+  expect(hanging(2)).toMatchObject({ state: "failing", groups: [{ canCommit: false }] });
+  expect(titles(hanging(2))).toEqual([
+    "The disk of aggregator-1 hangs",
+    "The disk of aggregator-2 hangs",
+  ]);
+});
+
+test("a member that does not answer is reported at once, and as starved if the catalog says so", () => {
+  const beside = (offers: ObservedNode["offers"]) => {
+    const nodes = members(trio).with(2, node("aggregator-3", { access: "silent", offers }));
+    return titles(assessNetwork({ at: now, nodes }, assess(members(trio))));
+  };
+  expect(beside({})).toEqual(["1 of 3 nodes cannot be inspected"]);
+  expect(beside({ "group.starved": ["g"] })).toEqual(["The process of aggregator-3 is starved"]);
+});

@@ -120,7 +120,18 @@ export function assessNetwork(network: NetworkState, before?: NetworkHealth): Ne
 function healthOf({ nameOf }: NetworkSnapshot, group: ObservedGroup): GroupHealth {
   const { id, name, leader, voters, present, mayLose, canCommit, commitsPerSecond } = group;
   const leaderName = leader === undefined ? undefined : nameOf(leader);
-  return { id, name, leader, leaderName, voters, present, mayLose, canCommit, commitsPerSecond };
+  return {
+    id,
+    name,
+    leader,
+    leaderName,
+    voters,
+    present,
+    mayLose,
+    dependsOnOneHost: group.dependsOnOneHost,
+    canCommit,
+    commitsPerSecond,
+  };
 }
 
 function problemOf({ firstAt, lastAt, graceMs, ...problem }: SeenProblem): Problem {
@@ -208,11 +219,17 @@ function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[]): string {
     problems === 0 ? "no problems" : countOf(problems, "problem"),
     ...(notices > 0 ? [countOf(notices, "notice")] : []),
   ];
-  const [weakest] = [...writable].sort((a, b) => a.mayLose - b.mayLose);
+  const [weakest] = [...writable].sort(
+    (a, b) => hostLossesOf(a) - hostLossesOf(b) || a.mayLose - b.mayLose,
+  );
   if (weakest === undefined) return parts.join(", ");
   const space = spaceOfMachine(weakest.name);
   const data = namesSpaces ? `the space ${space}` : "the shared data";
   const name = space === undefined ? weakest.name : data;
   const which = weakest.mayLose <= 0 && groups.length > 1 ? ` to ${name}` : "";
   return `${parts.join(", ")}; ${formatMargin(weakest)}${which}`;
+}
+
+function hostLossesOf({ mayLose, dependsOnOneHost }: ObservedGroup): number {
+  return dependsOnOneHost ? 0 : mayLose;
 }

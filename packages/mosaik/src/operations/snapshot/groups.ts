@@ -22,6 +22,8 @@ export interface GroupHealth {
    * stopped.
    */
   readonly mayLose: number;
+  /** True if writes would survive the loss of a voter, but not of a host that several voters share. */
+  readonly dependsOnOneHost: boolean;
   /** False if writes have stopped. */
   readonly canCommit: boolean;
   /** Log entries committed per second. It is `undefined` until there are two reports to compare. */
@@ -131,6 +133,8 @@ function groupOf<Peer extends string>(
   const mayLose = working.length - Math.floor(voters.length / 2) - 1;
   // Members whose disks hang still answer their leader, so the group looks online.
   const isStuck = hung.length > 0 && mayLose < 0;
+  const hosts = working.flatMap(([, { peer }]) => reports.get(peer as Peer)?.host ?? []); // any other id is not found
+  const isVital = (host: string): boolean => hosts.filter((one) => one === host).length > mayLose;
   const peers = new Set(members.map(([, { peer }]) => peer));
   const isWhole = nodes.every((node) => !peers.has(node.peer) || hasAnswered(node));
   return {
@@ -140,6 +144,7 @@ function groupOf<Peer extends string>(
     voters: voters.length,
     present,
     mayLose,
+    dependsOnOneHost: mayLose > 0 && hosts.some(isVital),
     canCommit: !isStuck && (!isWhole || all.some(({ online }) => online)),
     commitsPerSecond: commitRate(nodes, id),
     reports,

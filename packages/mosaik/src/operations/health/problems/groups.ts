@@ -213,6 +213,7 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
     for (const [peer, { state, alarms }] of group.reports) {
       if (state !== "running") continue;
       for (const alarm of alarms) {
+        if (alarm.kind === "starved") continue; // It is reported with the faults of nodes.
         const key = `${alarm.peer} ${alarm.reason}`;
         if (alarm.peer === peer && !raised.has(key)) raised.set(key, { ...alarm, group });
       }
@@ -228,14 +229,6 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
         title: `The disk of ${name} hangs`,
         evidence: `${reason}; ${group.name}: ${formatMargin(group)}`,
         remedy: "repair or replace its disk, and stop no other member until then",
-      });
-    }
-    if (kind === "starved") {
-      return found({
-        ...common,
-        title: `The process of ${name} is starved`,
-        remedy:
-          "check its CPU limit, and look for swapping and for code that blocks the event loop",
       });
     }
     const diskRemedy = diskRemedies.get(kind);

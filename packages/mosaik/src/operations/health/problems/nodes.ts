@@ -43,10 +43,33 @@ export function nodeFaults(snapshot: NetworkSnapshot): FoundProblem[] {
   return [
     ...duplicates(snapshot),
     ...clocks(snapshot),
+    ...starved(snapshot),
     ...flapping(snapshot),
     ...versions(snapshot),
     ...forged(snapshot),
   ];
+}
+
+/** Finds starved members. They say so in the catalog too, because they may be too slow to be inspected. */
+function starved(snapshot: NetworkSnapshot): FoundProblem[] {
+  return snapshot.nodes.filter(isStarved).map(({ peer }) =>
+    found({
+      id: `starved ${peer}`,
+      severity: "warning",
+      subject: { kind: "node", id: peer },
+      title: `The process of ${snapshot.nameOf(peer)} is starved`,
+      evidence: "its event loop keeps standing still, and not for writes to its log",
+      remedy: "check its CPU limit, and look for swapping and for code that blocks the event loop",
+      causedBy: [peer],
+    }),
+  );
+}
+
+function isStarved({ offers, groups = {} }: Pick<ObservedNode, "offers" | "groups">): boolean {
+  const alarms = Object.values(groups).flatMap((one) =>
+    one.state === "running" ? one.alarms : [],
+  );
+  return "group.starved" in offers || alarms.some(({ kind }) => kind === "starved");
 }
 
 /** Finds nodes that are missing or unreachable, except those already blamed for another problem. */
@@ -118,6 +141,9 @@ function disappeared(snapshot: NetworkSnapshot, gone: readonly DisappearedNode[]
       ? [`${group.name}: ${formatMargin(group)}`]
       : [],
   );
+  const starving = gone
+    .filter(isStarved)
+    .map(({ peer }) => `the process of ${snapshot.nameOf(peer)} was starved`);
   const isOne = others.length === 0;
   const cause = isOne
     ? "it did not leave gracefully: it crashed, froze or was cut off"
@@ -127,7 +153,7 @@ function disappeared(snapshot: NetworkSnapshot, gone: readonly DisappearedNode[]
     severity: "warning",
     subject: { kind: "node", id: first },
     title: `${names} disappeared`,
-    evidence: [cause, ...effects].join("; "),
+    evidence: [cause, ...starving, ...effects].join("; "),
     remedy: isOne
       ? `start ${names} again, or check its connection`
       : "check their machine and its network, then start them again",
@@ -193,13 +219,18 @@ function absentVoter(snapshot: NetworkSnapshot, peer: string): FoundProblem {
 }
 
 /** Finds nodes that cannot be inspected, except those that are known to be missing. */
-function dark({ nodes, nameOf }: NetworkSnapshot, known: Peers): FoundProblem[] {
+function dark({ nodes, groups, nameOf }: NetworkSnapshot, known: Peers): FoundProblem[] {
   return (["refused", "silent"] as const).flatMap((kind) => {
     const failed = nodes.filter(({ peer, access }) => access === kind && !known.has(peer));
     const [first] = failed;
     if (first === undefined) return [];
     const { failure = "no answer" } = first;
     const isRefused = kind === "refused";
+    // Without the report of a member, the margin of its group is a guess. That must not wait for longer than a command runs.
+    const isMember = groups.some(({ members }) =>
+      members.some(({ peer }) => failed.some((node) => node.peer === peer)),
+    );
+    const silentMs = isMember ? 0 : noticeMs;
     return [
       found({
         id: `access ${kind}`,
@@ -209,9 +240,9 @@ function dark({ nodes, nameOf }: NetworkSnapshot, known: Peers): FoundProblem[] 
         evidence: `${listOf(failed.map(({ peer }) => nameOf(peer)))}: ${failure}`,
         remedy: isRefused
           ? "pass the nodes' read key; until then, their problems cannot be detected"
-          : "other nodes are connected to them, so this machine is overloaded or has a bad connection",
+          : "other nodes are connected to them, so look for a starved or frozen process there, or for overload or a bad connection here",
         causedBy: failed.map(({ peer }) => peer),
-        graceMs: isRefused ? answerMs : noticeMs,
+        graceMs: isRefused ? answerMs : silentMs,
       }),
     ];
   });
