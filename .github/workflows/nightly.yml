@@ -48,6 +48,8 @@ jobs:
             run: pnpm sim contention --seeds 200 --from "$FROM"
           - name: a restarted first node
             run: pnpm sim first-node --seeds 500 --from "$FROM"
+          - name: rollouts beside a sick data node
+            run: pnpm sim rollout --seeds 400 --from "$FROM"
           - name: all workloads in processes
             run: go -C tooling/porcupine test && pnpm soak all --minutes 10 --seed "$FROM"
           - name: operations in processes

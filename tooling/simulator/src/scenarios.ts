@@ -6,6 +6,7 @@ import { definitions } from "../../../packages/store/test/bounds/simulation/work
 import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/test/data-node/simulation/greedy.ts";
 import { liveness } from "../../../packages/store/test/data-node/simulation/liveness.ts";
+import { rollout } from "../../../packages/store/test/data-node/simulation/rollout.ts";
 import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/test/engine/simulation/workload.ts";
 import { events } from "../../../packages/store/test/event-log/simulation/workload.ts";
@@ -54,6 +55,8 @@ const solitary: readonly Workload[] = [
   liveness,
   // It times its faults and its moves itself.
   moveRaces,
+  // It harms one data node itself, and the others must stay healthy.
+  rollout,
   // Their models judge only the faults that they name.
   webClients,
   webStores,

@@ -51,3 +51,22 @@ export const livenessBugs: readonly PlantedBug<{ readonly faults: readonly strin
     seed: 6,
   },
 ];
+
+/** The bugs that the workload `rollout` must find. */
+export const rolloutBugs: readonly PlantedBug[] = [
+  {
+    name: "idle-disk-is-not-probed",
+    bug: "A data node without writes stays ready although its disk hangs.",
+    seed: 4,
+  },
+  {
+    name: "stop-trusts-readiness",
+    bug: "A healthy data node may be stopped in the first seconds in which the disk of another hangs.",
+    seed: 4,
+  },
+  {
+    name: "stalls-blame-the-disk",
+    bug: "The time for which a process stood still counts as time of its disk.",
+    seed: 2,
+  },
+];
