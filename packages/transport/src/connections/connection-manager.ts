@@ -217,7 +217,7 @@ export class ConnectionManager {
       resolve: (address) => this.#resolve(address),
       onExit: (exiting) => addListener(this.#exiting, exiting),
       setAddresses: (peer, addresses) => {
-        if (addresses.length > 0) return void this.#addresses.set(peer, addresses);
+        if (addresses.length > 0) return this.#setAddresses(peer, addresses);
         this.#addresses.delete(peer);
         this.#unreachable.settled(peer);
       },
@@ -400,9 +400,22 @@ export class ConnectionManager {
     return resolving;
   }
 
+  /** Each call dials anew, because a load balancer may have passed a running dial to a node that hangs. */
   async #connect(address: string, signal: AbortSignal): Promise<PeerId> {
-    const managed = await abortable(this.#dial(address, { addresses: [address] }), signal);
-    return managed.connection.peer;
+    const before = this.#open.value;
+    const managed = await abortable(this.#dialAnew(address, { addresses: [address] }), signal);
+    const { peer, address: reached } = managed.connection;
+    // Repeated dials must not use up the connections of the peer.
+    if (before.get(peer)?.address === reached && this.#admitted.get(peer)?.[0] !== managed)
+      void managed.close("idle");
+    return peer;
+  }
+
+  #setAddresses(peer: PeerId, addresses: readonly string[]): void {
+    const isDialOutdated =
+      this.#dialling.has(peer) && this.#addresses.get(peer)?.join() !== addresses.join();
+    this.#addresses.set(peer, addresses);
+    if (isDialOutdated) void this.#dialAnew(peer, { peer, addresses });
   }
 
   /** Closes all connections, then the transport. */
@@ -467,7 +480,15 @@ export class ConnectionManager {
         "no address of the peer is known: it is not in the catalog, or has no address";
       throw new MosaikError("UNAVAILABLE", message, { detail: "no-address", data: { peer } });
     }
-    return abortable(this.#dial(peer, { peer, addresses }), signal);
+    // The dial may hang while the peer connects in another way, such as through a load balancer.
+    const { promise, resolve, reject } = Promise.withResolvers<ManagedConnection>();
+    using _ = this.#open.subscribe(() => {
+      PLANTED: if (globalThis.plantedBug === "waits-for-own-dial") return;
+      const connected = this.#admitted.get(peer)?.[0];
+      if (connected !== undefined) resolve(connected);
+    });
+    this.#dial(peer, { peer, addresses }).then(resolve, reject);
+    return await abortable(promise, signal);
   }
 
   /**
@@ -492,12 +513,15 @@ export class ConnectionManager {
   #dial(target: string, to: DialTarget): Promise<ManagedConnection> {
     const underWay = this.#dialling.get(target);
     if (underWay !== undefined) return underWay;
-    // A socket keeps the context in which it was created, and this connection will serve all requests.
-    const dial = detached(() => this.#dialAndAdmit(to)).finally(() =>
-      this.#dialling.delete(target),
-    );
-    this.#history.dialling(target, dial); // also handles its rejection, as the caller may have aborted
+    const dial = this.#dialAnew(target, to).finally(() => this.#dialling.delete(target));
     this.#dialling.set(target, dial);
+    return dial;
+  }
+
+  #dialAnew(target: string, to: DialTarget): Promise<ManagedConnection> {
+    // A socket keeps the context in which it was created, and this connection will serve all requests.
+    const dial = detached(() => this.#dialAndAdmit(to));
+    this.#history.dialling(target, dial); // also handles its rejection, as the caller may have aborted
     return dial;
   }
 
