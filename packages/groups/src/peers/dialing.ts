@@ -7,6 +7,8 @@ interface Prospect {
   dialAtMs: number;
   /** Failed dials since the last bond. */
   failures: number;
+  /** Its last known addresses, joined. */
+  addresses?: string;
   /** Handshakes since the last bond in which it was not in the group, or had another key. */
   denials: number;
   /** Times of its protocol violations, monotonic ms, oldest first. */
@@ -52,6 +54,15 @@ export class BondDialer {
     for (const [peer, prospect] of this.#prospects) {
       if (isIdle(prospect) && !isRemembered(prospect, nowMs)) this.#prospects.delete(peer);
     }
+  }
+
+  /** Ends the backoff of a peer that has new addresses, because its failures were those of the old addresses. */
+  located(peer: PeerId, addresses: readonly string[], nowMs: number): void {
+    const prospect = this.#prospects.get(peer);
+    if (!prospect || prospect.addresses === addresses.join()) return;
+    prospect.addresses = addresses.join();
+    if (prospect.failures > 0) prospect.dialAtMs = nowMs + this.#firstWaitMs(peer);
+    prospect.failures = 0;
   }
 
   /** The peers that could be dialled now. */

@@ -253,6 +253,10 @@ export class PeerLinks {
       this.#has(this.#toRead, peer) ||
       (this.#toRead.rule === undefined && discovery.info(peer) === undefined);
     this.#plan.wanted([...peers].filter(isWorthDialling), context.clock.monotonic());
+    for (const peer of peers) {
+      const entry = discovery.catalog.value.peers.get(peer);
+      if (entry !== undefined) this.#plan.located(peer, entry.addresses, this.#now);
+    }
     this.#dial();
   }
 
