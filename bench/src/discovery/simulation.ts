@@ -129,6 +129,7 @@ export class SimulatedNode {
       reached: (peer) => replication.meet(peer),
       isKnown: (peer) => hasJoined && this.catalog.catalog.peers.has(peer),
       areKnown: () => false,
+      addressesOf: () => undefined,
       alone: () => {},
     });
     // A running network has nodes that have just repeated their entries, and others that are about to.

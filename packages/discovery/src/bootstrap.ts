@@ -32,6 +32,8 @@ interface Contact {
   isResolved: boolean;
   /** The peer that last answered at these addresses. */
   peer: PeerId | undefined;
+  /** True if that peer announces these addresses itself, so that they are not those of a load balancer. */
+  isDirect: boolean;
   /** The failures since a peer last answered. */
   failures: SeedFailures | undefined;
   /** How often the contact has been dialled since its peer was last in the catalog. */
@@ -65,6 +67,8 @@ export interface BootstrapListener {
   isKnown(peer: PeerId): boolean;
   /** True if these addresses belong to this node or to a peer in the catalog. */
   areKnown(addresses: readonly string[]): boolean;
+  /** The addresses that a peer announces, if it is in the catalog. */
+  addressesOf(peer: PeerId): readonly string[] | undefined;
   /** Called if there is no seed to reach, because none was given or this node is the only seed. */
   alone(): void;
 }
@@ -83,6 +87,8 @@ export class Bootstrap {
   #searchTimer: Timer | undefined;
   #timer: Timer | undefined;
   #staysConnected = false;
+  /** The backoff of {@link redial}, in monotonic milliseconds. */
+  readonly #redials = { count: 0, nextAtMs: 0, askedAtMs: 0 };
   /** How often the tickets of this node have changed. A refusal counts only for the tickets that were shown. */
   #ticketChanges = 0;
   /** The last refusal by a node that the transport has discovered. */
@@ -182,6 +188,31 @@ export class Bootstrap {
     this.review();
   }
 
+  /** See `Discovery.redialSeeds`. */
+  redial(): void {
+    const { clock, random, peer: local } = this.#context;
+    const { redialBackoff, redialQuietMs } = bootstrapLimits;
+    const redials = this.#redials;
+    const nowMs = clock.monotonic();
+    if (nowMs - redials.askedAtMs > redialQuietMs) redials.count = 0;
+    redials.askedAtMs = nowMs;
+    PLANTED: if (globalThis.plantedBug === "redials-without-backoff") redials.count = 0;
+    if (redials.count > 0 && nowMs < redials.nextAtMs) return;
+    redials.nextAtMs = nowMs + backoffMs(redialBackoff, ++redials.count, random);
+    for (const contact of this.#contacts.values()) {
+      const { peer, addresses, failures } = contact;
+      if (!isSeed(contact) || failures?.refusal) continue;
+      PLANTED: if (globalThis.plantedBug === "keeps-old-addresses" && contact.isResolved) continue;
+      contact.nextAtMs = 0;
+      const announced = peer && this.#listener.addressesOf(peer);
+      if (announced) contact.isDirect = areAmong(addresses, announced);
+      // A load balancer may lead to another node this time, even while an earlier dial still hangs.
+      if (peer !== undefined && peer !== local && !contact.isDirect)
+        void this.#dial(contact, "anew");
+    }
+    this.review();
+  }
+
   /** Stops dialling, and withdraws the problems that it has reported. */
   close(): void {
     this.#closed = true;
@@ -220,16 +251,9 @@ export class Bootstrap {
     return [...this.#contacts.values()].filter((contact) => isSeed(contact) && !leadsHere(contact));
   }
 
-  /** True if this node itself listens at these addresses, each of which is a multiaddr or `host:port`. */
+  /** True if this node itself listens at these addresses. */
   #isOwn(addresses: readonly string[]): boolean {
-    const own = this.#context.addresses.value.flatMap((address) => {
-      const [, family, host, port] =
-        /^\/ip([46])\/([^/]+)\/tcp\/(\d+)(\/p2p\/\w+)?$/.exec(address) ?? [];
-      if (host === undefined) return [address];
-      const short = family === "6" ? `[${host}]:${port}` : `${host}:${port}`;
-      return [address, `/ip${family}/${host}/tcp/${port}`, short];
-    });
-    return addresses.every((address) => own.includes(address));
+    return areAmong(addresses, this.#context.addresses.value);
   }
 
   #addSeed(address: string, isAdded = false): void {
@@ -263,6 +287,7 @@ export class Bootstrap {
       isAdded: false,
       isResolved: false,
       peer: undefined,
+      isDirect: false,
       failures: undefined,
       attempts: 0,
       isDialling: false,
@@ -375,11 +400,13 @@ export class Bootstrap {
     for (const address of addresses) this.#add([address], "seed", { name });
   }
 
-  async #dial(contact: Contact): Promise<void> {
-    const { clock, random } = this.#context;
+  async #dial(contact: Contact, how?: "anew"): Promise<void> {
+    const { clock, random, connections } = this.#context;
     contact.isDialling = true;
     contact.attempts += 1;
-    const peer = await this.#connect(contact);
+    // A peer that is still connected has only had no time to compare catalogs.
+    const isConnected = contact.peer !== undefined && connections.value.has(contact.peer);
+    const peer = await (isConnected && how !== "anew" ? contact.peer : this.#connect(contact));
     contact.isDialling = false;
     contact.wasDialled = true;
     const isUrgent = this.#staysConnected && isSeed(contact) && contact.peer !== undefined;
@@ -390,6 +417,10 @@ export class Bootstrap {
       contact.peer = peer;
       answered(contact);
     }
+    // The node may have moved, so its name is resolved sooner, even if no service asks for that.
+    const name = this.#contacts.get(contact.name ?? "");
+    if (peer === undefined && name !== undefined)
+      name.nextAtMs = Math.min(name.nextAtMs, clock.monotonic() + backoff.longestMs);
     if (peer === this.#context.peer) {
       contact.selfDials += 1;
       this.#lookAtSeeds();
@@ -400,9 +431,7 @@ export class Bootstrap {
 
   /** The peer that answers at one of a contact's addresses. */
   async #connect(contact: Contact): Promise<PeerId | undefined> {
-    const { clock, connections, log } = this.#context;
-    const { peer } = contact;
-    if (peer !== undefined && connections.value.has(peer)) return peer; // it had no time to compare catalogs
+    const { clock, log } = this.#context;
     contact.failures ??= { sinceMs: clock.monotonic(), kind: undefined, problem: undefined };
     using deadline = new Deadline(clock, bootstrapLimits.dialTimeoutMs);
     const ticketChanges = this.#ticketChanges;
@@ -451,6 +480,18 @@ export class Bootstrap {
     failures.kind = kind;
     failures.problem = diagnostics.addProblem(name, message, { address, code, detail, error });
   }
+}
+
+/** True if a node has announced all these addresses, each of which is a multiaddr or `host:port`. */
+function areAmong(addresses: readonly string[], announced: readonly string[]): boolean {
+  const own = announced.flatMap((address) => {
+    const [, family, host, port] =
+      /^\/ip([46])\/([^/]+)\/tcp\/(\d+)(\/p2p\/\w+)?$/.exec(address) ?? [];
+    if (host === undefined) return [address];
+    const short = family === "6" ? `[${host}]:${port}` : `${host}:${port}`;
+    return [address, `/ip${family}/${host}/tcp/${port}`, short];
+  });
+  return addresses.every((address) => own.includes(address));
 }
 
 /** A seed as the user has given it, with the address that its name was resolved to. */

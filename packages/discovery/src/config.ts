@@ -321,6 +321,10 @@ export const bootstrapLimits = {
   backoff: { firstMs: 250, longestMs: 5_000 },
   /** The same for a seed that has answered before, after `keepSeedsConnected()`. */
   reconnectBackoff: { firstMs: 250, longestMs: 1_000 },
+  /** The pause between two calls of `redialSeeds()` that have an effect. It bounds the delay after DNS has changed. */
+  redialBackoff: { firstMs: 200, longestMs: 2_000 },
+  /** That backoff starts anew after this many milliseconds without a call. */
+  redialQuietMs: 1_000,
   /**
    * How long a seed may be silent before a node without connections reports it, in milliseconds. If
    * this is too short, nodes that start together report each other.

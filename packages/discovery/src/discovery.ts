@@ -212,6 +212,17 @@ export interface Discovery extends Service {
    */
   keepSeedsConnected(): void;
   /**
+   * Resolves the names among the seeds and dials the seeds now, because the known peers are of no use. A seed that may
+   * be a load balancer is dialled even while it is connected. Call it a few times a second for as long as the need
+   * lasts: it backs off by itself, to one round every one or two seconds. Data nodes and their clients call it.
+   *
+   * @example
+   * ```ts
+   * node.discovery.redialSeeds();
+   * ```
+   */
+  redialSeeds(): void;
+  /**
    * True once the nodes that answered the first query by mDNS are in the catalog, which takes 0.3 to 1.5 seconds.
    * Without mDNS it is true from the start. `joined` does not wait for this, so that a lone node starts at once.
    */

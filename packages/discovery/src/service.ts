@@ -193,6 +193,7 @@ class RunningDiscovery implements Discovery {
       isKnown: (peer) =>
         this.#watcher?.hasSource ?? (this.#joined.value && this.#store.catalog.peers.has(peer)),
       areKnown: (addresses) => this.#watcher?.hasSource === true || this.#store.areKnown(addresses),
+      addressesOf: (peer) => this.#store.catalog.peers.get(peer)?.addresses,
       alone: () => this.#joined.set(true),
     });
     this.#follow();
@@ -239,6 +240,10 @@ class RunningDiscovery implements Discovery {
 
   keepSeedsConnected(): void {
     this.#bootstrap.stayConnected();
+  }
+
+  redialSeeds(): void {
+    this.#bootstrap.redial();
   }
 
   get searched(): Discovery["searched"] {

@@ -69,7 +69,8 @@ export class CatalogSync {
   readonly #wanted = new Map<PeerId, Turn>();
   readonly #timers = new Set<Timer>();
   readonly #served: Disposable;
-  #running = 0;
+  /** The peers whose turn it is. */
+  readonly #running: PeerId[] = [];
   #hasSynced = false;
   #closed = false;
 
@@ -315,20 +316,23 @@ export class CatalogSync {
   }
 
   #takeTurns(): void {
+    const answers = (peer: PeerId) => this.#context.connections.value.get(peer)?.isResponsive;
     for (const [peer, { failures, isMeeting }] of this.#wanted) {
-      if (this.#running >= syncLimits.outboundMax || this.#closed) return;
+      // A seed that has answered must not wait behind the dial of an address that may be outdated.
+      const ahead = isMeeting && answers(peer) ? this.#running.filter(answers) : this.#running;
+      if (ahead.length >= syncLimits.outboundMax || this.#closed) continue;
       this.#wanted.delete(peer);
       if (isMeeting && this.#hasSynced && this.#store.catalog.peers.has(peer)) continue;
-      this.#running += 1;
+      this.#running.push(peer);
       this.sync(peer).then(
         () => {
           this.#context.meter.counter(discoveryMetrics.syncs, "ok").add();
-          this.#tookTurn();
+          this.#tookTurn(peer);
         },
         (error: unknown) => {
           this.#context.meter.counter(discoveryMetrics.syncs, "failed").add();
           this.#context.log.debug("a catalog sync failed", { peer, error });
-          this.#tookTurn();
+          this.#tookTurn(peer);
           if (isRefusal(error)) this.#listener.referred();
           else this.#listener.failed(peer);
           this.#retry(peer, { failures: failures + 1, isMeeting });
@@ -337,8 +341,8 @@ export class CatalogSync {
     }
   }
 
-  #tookTurn(): void {
-    this.#running -= 1;
+  #tookTurn(peer: PeerId): void {
+    this.#running.splice(this.#running.indexOf(peer), 1);
     this.#takeTurns();
   }
 
