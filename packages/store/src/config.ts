@@ -160,6 +160,11 @@ export const turnLimits = {
 export const pingIntervalMs = 400;
 /** A client looks for another data node after this many pings without any message. */
 export const missedPingsMax = 2;
+/**
+ * A client asks a second data node once its requests have had no answer for this long, in milliseconds. It is counted in
+ * pings, and is below the shortest election timeout, so that the link is ready when the others have a new leader.
+ */
+export const stallMs: number = 2 * pingIntervalMs;
 /** For how long after its last request a client still reports that it has found no data node, in milliseconds. */
 export const waitingReportMs = 60_000;
 /** The most data nodes that a client asks at the same time while it looks for one that is ready. */

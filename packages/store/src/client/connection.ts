@@ -21,6 +21,8 @@ interface Candidate {
   status: DataNodeStatus | undefined;
   /** The number of pings since its last message. */
   missedPings: number;
+  /** True if its last status lacked writes that another data node had reported before. */
+  isBehind?: boolean;
 }
 
 /** What a connection tells its client. */
@@ -53,6 +55,10 @@ export interface ConnectionListener {
  * Any data node can serve any request, and requests are safe to repeat. So the client switches
  * freely, and keeps its current link until a better link is ready. An idle client sends nothing and
  * dials nobody.
+ *
+ * A data node may answer pings although it is cut off from the others, or its disk hangs. So while
+ * requests stall, the client keeps a link to a second data node. It switches only if that node knows
+ * a newer leader or newer writes, because repeating requests would not help a cluster that is just busy.
  */
 export class DataNodeConnection {
   readonly #context: ServiceContext;
@@ -69,11 +75,15 @@ export class DataNodeConnection {
   #current: Candidate | undefined;
   /** The number of pings since the client last had a usable link. */
   #pingsWithoutLink = 0;
+  #isStalled = false;
+  /** The highest version that a usable data node had reported before the last ping. */
+  #versionAtPing = 0;
   #lastDialError: unknown;
   #hasBeenServed = false;
   /** True if a data node has refused to admit this node since it was last served. */
   #isRefused = false;
   readonly #disconnects: Disposable;
+  readonly #connects: Disposable;
 
   constructor(
     context: ServiceContext,
@@ -87,6 +97,12 @@ export class DataNodeConnection {
     this.#listener = listener;
     this.#disconnects = context.onDisconnect((peer, { name, by }) => {
       if (name === "not-admitted" && by === "remote") this.#refusedBy(peer);
+    });
+    let before = context.connections.value;
+    this.#connects = context.connections.subscribe((now) => {
+      const added = [...now.keys()].filter((peer) => !before.has(peer));
+      before = now;
+      for (const peer of added) this.#connected(peer);
     });
   }
 
@@ -107,8 +123,16 @@ export class DataNodeConnection {
     return this.#pingsWithoutLink > missedPingsMax;
   }
 
+  /** Whether requests were stalled at the last ping. It takes another ping to close the second link. */
+  get isStalled(): boolean {
+    return this.#isStalled;
+  }
+
   /** Asks all linked data nodes for a sign of life. Call it at regular intervals while the client has work. */
-  ping(): void {
+  ping(isStalled: boolean): void {
+    this.#isStalled = isStalled;
+    PLANTED: if (globalThis.plantedBug === "trusts-own-data-node") this.#isStalled = false;
+    this.#versionAtPing = Math.max(0, ...this.#usable().map(({ status }) => status?.version ?? 0));
     for (const candidate of this.#candidates.values()) {
       if (candidate.link === undefined) continue;
       // Pings are counted rather than time, so a client whose own event loop was blocked blames nobody.
@@ -126,23 +150,25 @@ export class DataNodeConnection {
     if (!this.#hasBeenServed && this.#discovery.refusal && this.#offering().length === 0)
       this.#listener.cannotJoin(this.explain());
     this.review();
+    if (this.#isStalled && this.#usable().length === 1) this.#askAnother();
   }
 
   /** Chooses the best available link, and dials data nodes if a better link may exist. */
   review(): void {
     if (this.#closing.signal.aborted) return;
-    const usable = [...this.#candidates.values()].filter((candidate) => this.#isUsable(candidate));
+    const usable = this.#usable();
     const leader = usable.find(({ peer, status }) => status?.leader === peer);
     const current = usable.find((candidate) => candidate === this.#current);
-    // Two data nodes may both claim to lead for a moment. The client then stays where it is.
+    // Data nodes of two epochs may both claim to lead. The client then stays where it is.
     const isAtLeader = current !== undefined && current.status?.leader === current.peer;
-    const best = isAtLeader ? current : (leader ?? current ?? usable[0]);
+    const ahead = current?.isBehind ? usable.find(({ isBehind }) => !isBehind) : undefined;
+    const best = isAtLeader ? current : (leader ?? ahead ?? current ?? usable[0]);
     if (best === undefined) return this.#search();
     this.#pingsWithoutLink = 0;
     if (best !== this.#current) this.#attach(best);
     const wanted = best.status?.leader;
     for (const other of [...this.#candidates.values()]) {
-      if (other !== best && other.peer !== wanted) this.#drop(other);
+      if (other !== best && other.peer !== wanted && !this.#isStalled) this.#drop(other);
     }
     if (wanted === best.peer) return;
     const next = this.#dataNodes().find((peer) => peer === wanted);
@@ -214,6 +240,7 @@ export class DataNodeConnection {
   close(): void {
     this.#closing.abort();
     this.#disconnects[Symbol.dispose]();
+    this.#connects[Symbol.dispose]();
     for (const candidate of [...this.#candidates.values()]) this.#drop(candidate);
   }
 
@@ -247,6 +274,20 @@ export class DataNodeConnection {
     );
   }
 
+  /** The usable data nodes, except those whose leader has been replaced. */
+  #usable(): Candidate[] {
+    const usable = [...this.#candidates.values()].filter((candidate) => this.#isUsable(candidate));
+    return usable.filter((one) => !usable.some((other) => hasLaterTerm(other, one)));
+  }
+
+  /** A new connection, as through a seed, ends the backoff of its data node. */
+  #connected(peer: PeerId): void {
+    const isWanted = this.#isStalled || (this.#hasBeenServed && !this.#isUsable(this.#current));
+    if (!isWanted || !this.#dataNodes().includes(peer)) return;
+    this.#failed.delete(peer);
+    this.#dial(peer);
+  }
+
   #attach(candidate: Candidate): void {
     if (this.#current !== undefined) this.#drop(this.#current);
     this.#current = candidate;
@@ -273,16 +314,34 @@ export class DataNodeConnection {
     return nodesOffering(this.#discovery.catalog.value, spaceOffer(this.#space));
   }
 
-  /** Dials more data nodes, because none of the linked data nodes is usable. */
-  #search(): void {
-    const { peer: me, connections, random, clock } = this.#context;
+  #isConnected(peer: PeerId): boolean {
+    return peer === this.#context.peer || this.#context.connections.value.has(peer);
+  }
+
+  /** The data nodes that are neither candidates nor in their backoff. */
+  #untried(): PeerId[] {
     const known = this.#dataNodes();
     for (const peer of this.#failed.keys()) if (!known.includes(peer)) this.#failed.delete(peer);
-    const nowMs = clock.monotonic();
-    const untried = known.filter(
+    const nowMs = this.#context.clock.monotonic();
+    return known.filter(
       (peer) => !this.#candidates.has(peer) && (this.#failed.get(peer)?.untilMs ?? nowMs) <= nowMs,
     );
-    const connected = untried.filter((peer) => peer === me || connections.value.has(peer));
+  }
+
+  /** Dials only one more data node, because all clients stall at the same moment. */
+  #askAnother(): void {
+    const untried = this.#untried();
+    const connected = untried.filter((peer) => this.#isConnected(peer));
+    if (connected.length === 0) this.#discovery.redialSeeds();
+    if (this.#candidates.size >= candidatesMax) return;
+    const choice = connected.length > 0 ? connected : untried;
+    for (const peer of sample(this.#context.random, choice, 1)) this.#dial(peer);
+  }
+
+  /** Dials more data nodes, because none of the linked data nodes is usable. */
+  #search(): void {
+    const untried = this.#untried();
+    const connected = untried.filter((peer) => this.#isConnected(peer));
     // A new connection costs far more than a link over an existing connection, so connected data
     // nodes are tried first.
     const hasNearby = connected.length > 0 || this.#candidates.size > 0;
@@ -300,7 +359,17 @@ export class DataNodeConnection {
       this.#pingsWithoutLink = 1;
     }
     const room = Math.max(0, candidatesMax - this.#candidates.size);
-    for (const peer of sample(random, choice, room)) this.#dial(peer);
+    for (const peer of sample(this.#context.random, choice, room)) this.#dial(peer);
+    // The known addresses may be outdated, or out of reach behind a load balancer. But a new client is still
+    // dialling its seeds, and if several data nodes answer, they are probably just electing a leader.
+    const answering = [...this.#candidates.values()].filter(
+      ({ peer, status, missedPings }) =>
+        this.#isConnected(peer) &&
+        missedPings <= missedPingsMax &&
+        (status || this.#pingsWithoutLink === 0),
+    );
+    if (this.isSearching || (this.#hasBeenServed && answering.length < 2))
+      this.#discovery.redialSeeds();
   }
 
   #dial(peer: PeerId): void {
@@ -349,6 +418,7 @@ export class DataNodeConnection {
     candidate.missedPings = 0;
     if (message.kind === "status") {
       candidate.status = message.status;
+      candidate.isBehind = message.status.version < this.#versionAtPing;
       if (candidate === this.#current && this.#isReady(candidate))
         this.#listener.status(message.status);
       this.review();
@@ -372,6 +442,11 @@ export class DataNodeConnection {
     });
     this.#drop(candidate);
   }
+}
+
+/** Terms can be compared only within one epoch. */
+function hasLaterTerm({ status: one }: Candidate, { status: other }: Candidate): boolean {
+  return one !== undefined && one.epoch === other?.epoch && one.term > other.term;
 }
 
 function notAdmitted(): MosaikError {

@@ -2,7 +2,7 @@ import type { MosaikError, Timer } from "@mosaik/primitives";
 import { backoffMs, OncePerTurn } from "@mosaik/primitives/internal";
 import { readsInFlightMax, requestTimeoutMs, retryBackoff } from "../config.ts";
 import { inMessages, type Numbered } from "../engine/wire.ts";
-import { ByteBudget, type PendingRequest, type QueueHost } from "./requests.ts";
+import { ByteBudget, hasStalled, type PendingRequest, type QueueHost } from "./requests.ts";
 
 /**
  * A client's pending reads. The reads of one turn of the event loop share a message, and therefore
@@ -31,6 +31,11 @@ export class ReadQueue {
 
   get isBusy(): boolean {
     return this.#pending > 0;
+  }
+
+  get isStalled(): boolean {
+    const oldest = [...this.#sent.values()].find((read) => read !== undefined) ?? this.#waiting[0];
+    return hasStalled(this.#host, oldest, this.#answeredAtMs);
   }
 
   /** @throws `OVERLOADED` if too many bytes are pending. */

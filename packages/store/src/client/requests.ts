@@ -3,7 +3,9 @@ import {
   bookkeepingBytes,
   pendingBytesMax,
   readBytesMax,
+  requestTimeoutMs,
   reservedPrefix,
+  stallMs,
   writeBytesMax,
 } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
@@ -46,6 +48,16 @@ export interface PendingRequest {
   readonly routed?: RoutedWrite | undefined;
   answered(outcome: Uint8Array): void;
   failed(error: unknown): void;
+}
+
+/** Whether the oldest request of a queue has waited for unusually long, while no other was answered. */
+export function hasStalled(
+  host: QueueHost,
+  oldest: PendingRequest | undefined,
+  answeredAtMs: number,
+): boolean {
+  if (oldest === undefined) return false;
+  return host.waitedMs() >= Math.max(oldest.deadlineMs - requestTimeoutMs, answeredAtMs) + stallMs;
 }
 
 /** A write of the application, which is not bound to a space. */

@@ -482,7 +482,8 @@ export class SpaceClient {
       for (const queue of queues) queue.expire();
       // After a loss the client keeps looking, because the former data nodes or a backup may come back.
       const isBusy = [...queues, this.#subscriptions, this.leases].some((part) => part.isBusy);
-      if (isBusy || this.#loss !== undefined) return this.#connection.ping();
+      if (isBusy || this.#loss !== undefined || this.#connection.isStalled)
+        return this.#connection.ping(queues.some((queue) => queue.isStalled));
       this.#stopPinging?.();
       this.#stopPinging = undefined;
       this.#idleSinceMs = clock.monotonic();

@@ -14,7 +14,13 @@ import { type FrameFailure, joinParts, splitParts } from "../engine/commands.ts"
 import { decodeFailure, isRefusedOutcome } from "../engine/requests.ts";
 import { type MoveNotice, moveNoticeOf } from "../engine/spaces/whereabouts.ts";
 import type { KeyspaceLink } from "../engine/wire.ts";
-import { ByteBudget, type PendingRequest, type QueueHost, type RoutedWrite } from "./requests.ts";
+import {
+  ByteBudget,
+  hasStalled,
+  type PendingRequest,
+  type QueueHost,
+  type RoutedWrite,
+} from "./requests.ts";
 
 /** Writes that have their sequence numbers. They keep them however often they are sent. */
 interface PendingFrame {
@@ -91,6 +97,10 @@ export class WriteSession {
 
   get isBusy(): boolean {
     return this.#waiting.length > 0 || this.#frames.length > 0 || this.#series.size > 0;
+  }
+
+  get isStalled(): boolean {
+    return hasStalled(this.#host, this.#frames[0]?.writes[0], this.#answeredAtMs);
   }
 
   /** When a write was last answered, in terms of {@link QueueHost.waitedMs}. */

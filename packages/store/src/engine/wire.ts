@@ -65,6 +65,8 @@ export interface DataNodeStatus {
   readonly hasFailed: boolean;
   /** The peer id of the leader, if there is one. */
   readonly leader?: string | undefined;
+  /** The Raft term, which tells a new leader from a leader that does not know yet that it was replaced. */
+  readonly term: number;
   /** The id that the key space got when it was first started. Backups keep it. */
   readonly origin: string;
   readonly isDurable: boolean;
@@ -168,6 +170,7 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
       problem: layout.optional(layout.text()),
       hasFailed: layout.flag,
       leader: layout.optional(layout.text()),
+      term: version,
       origin: layout.text(),
       isDurable: layout.flag,
       servedSpaces: layout.list(layout.text()),

@@ -216,6 +216,7 @@ export const rows: readonly Row[] = [
           isDurable: false,
           areWatchesCurrent: true,
           hasFailed: false,
+          term: 1,
           servedSpaces: [],
           missingSpaces: [],
         };

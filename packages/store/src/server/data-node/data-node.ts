@@ -11,11 +11,11 @@ import {
 } from "@mosaik/groups";
 import { peerOf } from "@mosaik/groups/internal";
 import type { LogFacts } from "@mosaik/primitives";
-import { layout, OncePerTurn } from "@mosaik/primitives/internal";
+import { every, layout, OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import type { LocalReader } from "../../client/local-readers.ts";
 import { dataNodeOffer, nodesOffering, spaceOffer } from "../../client/offers.ts";
-import { logMemoryBytes, peerLimits } from "../../config.ts";
+import { logMemoryBytes, peerLimits, pingIntervalMs } from "../../config.ts";
 import type { LoggedChange } from "../../engine/change-log.ts";
 import {
   type CommandResult,
@@ -221,6 +221,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
   #announced = "";
   /** The reservations when the links were last told, and the tokens of those that were held. */
   #told: { readonly state?: ReservationState; readonly tokens: readonly number[] } = { tokens: [] };
+  #stopRedialling: (() => void) | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(init: RunningInit) {
@@ -332,11 +333,12 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
 
   status(): Omit<DataNodeStatus, "areWatchesCurrent"> {
     const { origin, epoch, version, now } = this.machine.head;
-    const { leader } = this.group.overview.value;
+    const { leader, term } = this.group.overview.value;
     return {
       problem: this.#problem(),
       hasFailed: whyFailed(this.group.overview.value, this.#name) !== undefined,
       leader: leader === undefined ? undefined : peerOf(leader),
+      term,
       isDurable: this.isDurable,
       servedSpaces: this.#missing.served,
       missingSpaces: this.#missing.list(),
@@ -455,6 +457,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     }
     this.#epoch = this.machine.head.epoch;
     this.#followWrites();
+    this.#redialSeeds(leader === undefined);
     this.#quota.review();
     const problem = this.#problem();
     if (problem === undefined) this.#others.serving();
@@ -463,6 +466,17 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     if (announced === this.#announced) return;
     this.#announced = announced;
     for (const link of this.#links) link.sendStatus();
+  }
+
+  /** The other data nodes may have new addresses, which DNS did not have yet when this node last asked. */
+  #redialSeeds(isNeeded: boolean): void {
+    if (isNeeded) {
+      const redial = (): void => this.#discovery.redialSeeds();
+      this.#stopRedialling ??= every(this.context.clock, pingIntervalMs, redial);
+    } else {
+      this.#stopRedialling?.();
+      this.#stopRedialling = undefined;
+    }
   }
 
   /** The reason why this data node cannot serve requests, or `undefined` if it can. */
@@ -489,6 +503,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
   }
 
   #stopServing(): void {
+    this.#redialSeeds(false);
     this.#duties.close();
     this.#quota.close();
     this.clock.close();
