@@ -552,3 +552,39 @@ describe("a greedy inspector", () => {
 test("a key that can be guessed is refused", () => {
   expect(() => diagnostics({ readKey: "short" })).toThrow(RangeError);
 });
+
+describe("a forwarded connection", () => {
+  /** The node in the middle is an operator of the last node, knows its read key, and runs on the same machine. */
+  async function chain() {
+    const nodes = new Nodes();
+    const { one, two } = await nodes.pair({ readKey });
+    const three = await nodes.node("three", { readKey });
+    await nodes.world.settle(two.tally.context.connect(three.addresses[0] ?? ""));
+    await appoint(nodes, two.tally, 600_000);
+    const inspect = (key?: string, peer = three.peer) =>
+      one.diagnostics.inspect(peer, { key, via: two.peer });
+    return { world: nodes.world, two, inspect };
+  }
+
+  it("shows the state of a node, but lends no right of the node in the middle", async () => {
+    const { world, two, inspect } = await chain();
+    const refused = { code: "NOT_ALLOWED" };
+    await expect(world.settle(inspect())).rejects.toMatchObject(refused);
+    await expect(world.settle(inspect(undefined, two.peer))).rejects.toMatchObject(refused);
+    const client = await world.settle(inspect(readKey));
+    expect((await world.settle(client.read(NodeSection))).tags).toContain("three");
+    await expect(world.settle(client.read(Content))).rejects.toMatchObject(refused);
+    await expect(world.settle(client.act(Add, 1))).rejects.toMatchObject(refused);
+  });
+
+  it("does not count against the limit of its client, and frees both links when it closes", async () => {
+    const { world, two, inspect } = await chain();
+    for (let round = 0; round < 6; round++) {
+      const opening = Array.from({ length: 12 }, (_, at) =>
+        inspect(readKey, at < 6 ? two.peer : undefined),
+      );
+      for (const client of await world.settle(Promise.all(opening))) client.close();
+      await world.run(100);
+    }
+  });
+});

@@ -1,4 +1,4 @@
-import type { Discovery } from "@mosaik/discovery";
+import type { Discovery, PeerEntry } from "@mosaik/discovery";
 import { type Clock, isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
 import {
   checkInteger,
@@ -8,6 +8,7 @@ import {
   type OptionNames,
   onAbort,
   sleep,
+  waitAtMost,
 } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
@@ -72,6 +73,8 @@ interface WatchedNode {
   readonly stop: AbortController;
   /** False if the node is not read because the limit on nodes has been reached. */
   isRead: boolean;
+  /** True while it is read through another node. This node's catalog may drop it meanwhile, as unreachable. */
+  isForwarded: boolean;
   access: ObservedNode["access"];
   failure: string | undefined;
   report: NodeReport;
@@ -84,6 +87,12 @@ interface WatchedNode {
   /** The number of its last event, and the start of the process that numbered it. */
   lastEvent: number;
   startedAt: number;
+}
+
+function noteEntry(watched: WatchedNode, entry: PeerEntry | undefined): void {
+  if (entry === undefined) return;
+  const offers = [...entry.offers].map(([kind, ids]) => [kind, [...ids]]);
+  watched.entry = { tags: [...entry.tags], offers: Object.fromEntries(offers) };
 }
 
 /** The running watch of a network, from {@link watchNetwork}. */
@@ -137,10 +146,7 @@ export class NetworkWatch implements Disposable {
     const nodes = [...this.#watched].map(([peer, watched]): ObservedNode => {
       const { access, failure, report, before } = watched;
       const entry = peer === this.#node.peer ? me : peers.get(peer);
-      if (entry !== undefined) {
-        const offers = [...entry.offers].map(([kind, ids]) => [kind, [...ids]]);
-        watched.entry = { tags: [...entry.tags], offers: Object.fromEntries(offers) };
-      }
+      noteEntry(watched, entry);
       return {
         ...withEarlier(report, before),
         tags: watched.entry?.tags ?? report.node?.tags ?? [],
@@ -261,6 +267,7 @@ export class NetworkWatch implements Disposable {
     }
     for (const entry of peers.values()) if (!isInspectable(entry)) present.delete(entry.peer);
     for (const [peer, watched] of this.#watched) {
+      if (watched.isForwarded) present.add(peer);
       if (present.has(peer) && watched.goneAt === Number.POSITIVE_INFINITY) continue;
       if (present.has(peer))
         this.#watched.delete(peer); // it is back
@@ -276,6 +283,7 @@ export class NetworkWatch implements Disposable {
       const watched: WatchedNode = this.#watched.get(peer) ?? {
         stop: new AbortController(),
         isRead: false,
+        isForwarded: false,
         access: "opening",
         failure: undefined,
         report: { peer },
@@ -299,7 +307,7 @@ export class NetworkWatch implements Disposable {
     while (!signal.aborted) {
       try {
         if (client === undefined || client.closed) {
-          client = await this.#inTime(signal, (limit) => this.#open(peer, limit));
+          client = await this.#inTime(signal, (limit) => this.#open(peer, watched, limit));
           this.#followEvents(client, watched).catch(() => {}); // the next report fails too
         }
         const open = client;
@@ -318,6 +326,10 @@ export class NetworkWatch implements Disposable {
         const failure = error instanceof Error ? error.message : String(error);
         const access = isMosaikError(error) ? accessAfter(error.code) : "silent";
         Object.assign(watched, { access, failure, report: { peer }, before: undefined });
+        if (watched.isForwarded && access === "silent") {
+          watched.isForwarded = false;
+          this.#follow();
+        }
       }
       if (peer === this.#node.peer && !signal.aborted) this.#keepUp();
       await sleep(this.#clock, this.#everyMs, signal).catch(() => {});
@@ -335,9 +347,38 @@ export class NetworkWatch implements Disposable {
     else this.assess();
   }
 
-  #open(peer: PeerId, signal: AbortSignal): Promise<DiagnosticsClient> {
-    const key = this.#key === undefined ? {} : { key: this.#key };
-    return this.#node.diagnostics.inspect(peer, { signal, ...key });
+  async #open(peer: PeerId, watched: WatchedNode, signal: AbortSignal): Promise<DiagnosticsClient> {
+    const { diagnostics, connections, discovery } = this.#node;
+    const isConnected = () => peer === this.#node.peer || connections.value.has(peer);
+    const direct = diagnostics.inspect(peer, { signal, key: this.#key });
+    const via = isConnected() ? undefined : this.#forwarder();
+    watched.isForwarded = via !== undefined;
+    if (via === undefined) return direct;
+
+    noteEntry(watched, discovery.catalog.value.peers.get(peer));
+    await waitAtMost(this.#clock, networkWatchLimits.directMs, Promise.allSettled([direct]));
+    watched.isForwarded = !isConnected();
+    if (!watched.isForwarded) return direct;
+    const forwarded = diagnostics.inspect(peer, { signal, key: this.#key, via });
+    // The direct dial may only be slow, so the first client counts, and the other is closed.
+    const first = await Promise.any([direct, forwarded]).catch(() => forwarded);
+    for (const opening of [direct, forwarded])
+      opening.then(
+        (client) => client === first || client.close(),
+        () => {},
+      );
+    return first;
+  }
+
+  /** A peer that was reached at an address that it does not announce, as through a port-forward or a load balancer. */
+  #forwarder(): PeerId | undefined {
+    const bare = (address: string): string => address.replace(/\/p2p\/\w+$/, "");
+    for (const [peer, { direction, address, isResponsive }] of this.#node.connections.value) {
+      const announced = this.#node.discovery.catalog.value.peers.get(peer)?.addresses.map(bare);
+      if (direction === "outbound" && isResponsive && announced?.includes(bare(address)) === false)
+        return peer;
+    }
+    return undefined;
   }
 
   async #followEvents(client: DiagnosticsClient, watched: WatchedNode): Promise<void> {

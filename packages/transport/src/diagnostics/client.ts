@@ -49,6 +49,7 @@ export function connectClient(
   link: DiagnosticsLink,
   { network, peer, random }: ServiceContext,
   key: Uint8Array | undefined,
+  to?: PeerId,
 ): Promise<DiagnosticsClient> {
   const nonce = random.bytes(32);
   const pending: PendingRequests = new Map();
@@ -69,7 +70,7 @@ export function connectClient(
           link.send({ kind: "enter", ...proof });
         } else if (!isOpen && message.kind === "welcome") {
           isOpen = true;
-          resolve(new DiagnosticsClient(link, message, pending));
+          resolve(new DiagnosticsClient(link, message, pending, to));
         } else link.close("protocol-violation");
       },
       closed(reason) {
@@ -79,7 +80,7 @@ export function connectClient(
         reject(endedBy(reason)); // without effect once the client is open
       },
     });
-    link.send({ kind: "hello", nonce });
+    link.send({ kind: "hello", nonce, ...(to && { to }) });
   });
 }
 
@@ -88,6 +89,8 @@ export function connectClient(
  * run its actions. `node.diagnostics.inspect()` creates it.
  */
 export class DiagnosticsClient implements AsyncDisposable {
+  /** The node that is inspected. */
+  readonly peer: PeerId;
   /** True if this node had the grant `operate:node` when it connected. The other node checks it again for each action. */
   readonly mayAct: boolean;
   /** False if the other node has let this node in without any key, so that tools must not show the application's data. */
@@ -105,18 +108,15 @@ export class DiagnosticsClient implements AsyncDisposable {
     link: DiagnosticsLink,
     welcome: Extract<DiagnosticsMessage, { kind: "welcome" }>,
     pending: PendingRequests,
+    peer: PeerId = link.peer,
   ) {
+    this.peer = peer;
     this.#link = link;
     this.#pending = pending;
     this.mayAct = welcome.mayAct;
     this.mayReadData = welcome.mayReadData;
     this.sections = new Map(welcome.sections.map(({ name, version }) => [name, version]));
     this.actions = new Map(welcome.actions.map(({ name, version }) => [name, version]));
-  }
-
-  /** The node at the other end. */
-  get peer(): PeerId {
-    return this.#link.peer;
   }
 
   /** True once the connection has ended. */

@@ -1,9 +1,10 @@
-import { type Clock, isMosaikError, type Timer } from "@mosaik/primitives";
+import { type Clock, isMosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { TokenBucket } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import type { ServiceContext } from "../service.ts";
 import { type AccessRules, type Entrance, entranceOf, isLoopback, operating } from "./access.ts";
 import { difference, type Plain } from "./delta.ts";
+import { type Forwarding, forward } from "./forward.ts";
 import type { DiagnosticsRegistry, DiagnosticsResponse } from "./registry.ts";
 import type { DiagnosticsLink, DiagnosticsMessage } from "./wire.ts";
 
@@ -42,6 +43,8 @@ export interface ServerResources {
   /** Finds the key that the programs of a user share on this machine. */
   readonly localKey: () => Promise<Uint8Array | undefined>;
   readonly queue: RequestQueue;
+  /** Counts a link as forwarded from now on. Returns false if there are too many. */
+  readonly countForwarded: (link: DiagnosticsLink) => boolean;
 }
 
 /**
@@ -59,7 +62,9 @@ export class DiagnosticsServer {
   readonly #requestLimit: TokenBucket;
   readonly #open = new Map<number, OpenRequest>();
   readonly #deadline: Timer | undefined;
-  #clientNonce: Uint8Array | undefined;
+  readonly #countForwarded: ServerResources["countForwarded"];
+  #hello: Request<"hello"> | undefined;
+  #onward: Forwarding | undefined;
   #hasEntered = false;
   /** `undefined` for a client that was let in only because it is an operator. */
   #entrance: Entrance | undefined;
@@ -73,6 +78,7 @@ export class DiagnosticsServer {
     this.#rules = resources.rules;
     this.#localKey = resources.localKey;
     this.#queue = resources.queue;
+    this.#countForwarded = resources.countForwarded;
     const { clock, random } = this.#context;
     this.#nonce = random.bytes(32);
     const { requestsPerSecond: perSecond, requestsBurst: burst } = diagnosticsLimits;
@@ -91,12 +97,14 @@ export class DiagnosticsServer {
         this.#reviewing?.[Symbol.dispose]();
         for (const request of this.#open.values()) this.#end(request);
         this.#open.clear();
+        this.#onward?.close();
         ended();
       },
     });
   }
 
   #receive(message: DiagnosticsMessage): void {
+    if (this.#onward !== undefined) return this.#onward.send(message);
     if (!this.#hasEntered) return this.#authorize(message);
     if (message.kind === "stop") return this.#stop(message.id);
     if (!("id" in message)) return this.#link.close("protocol-violation");
@@ -125,21 +133,23 @@ export class DiagnosticsServer {
   }
 
   #authorize(message: DiagnosticsMessage): void {
-    if (message.kind === "hello" && this.#clientNonce === undefined) {
-      this.#clientNonce = message.nonce;
+    if (message.kind === "hello" && this.#hello === undefined) {
+      this.#hello = message;
+      if (message.to !== undefined && !this.#countForwarded(this.#link))
+        return this.#link.close("overloaded");
       this.#link.send({ kind: "challenge", nonce: this.#nonce });
       return;
     }
-    if (message.kind !== "enter" || this.#clientNonce === undefined || this.#isDeciding) {
+    if (message.kind !== "enter" || this.#hello === undefined || this.#isDeciding) {
       return this.#link.close("protocol-violation");
     }
     this.#isDeciding = true;
-    void this.#enter(message, this.#clientNonce);
+    void this.#enter(message, this.#hello);
   }
 
   async #enter(
     { proof }: Extract<DiagnosticsMessage, { kind: "enter" }>,
-    diallerNonce: Uint8Array,
+    { nonce: diallerNonce, to, isForwarded }: Request<"hello">,
   ): Promise<void> {
     const { network, peer, connections, gate } = this.#context;
     const challenge = {
@@ -150,21 +160,36 @@ export class DiagnosticsServer {
       acceptorNonce: this.#nonce,
     };
     const connection = connections.value.get(this.#link.peer);
-    const isHere = connection?.isFromHere || isLoopback(connection?.address ?? "");
+    const isHere =
+      !isForwarded && (connection?.isFromHere || isLoopback(connection?.address ?? ""));
     const localKey = isHere && proof !== undefined ? await this.#localKey() : undefined;
     // A client that has only just shown its ticket must not be refused while that is being verified.
     await gate.decide({ peer: this.#link.peer }, operating);
     if (this.#link.closed) return;
     this.#entrance = entranceOf(this.#rules, { proof, isHere, localKey }, challenge);
-    const mayAct = this.#isOperator() || this.#isSecretEnough();
-    if (this.#entrance === undefined && !mayAct) return this.#refuse();
+    const mayAct = !isForwarded && (this.#isOperator() || this.#isSecretEnough());
+    if (!this.#mayRead()) return this.#refuse();
     this.#deadline?.cancel();
+    if (to !== undefined) return this.#forward(to as PeerId); // an invalid id has no address
     this.#hasEntered = true;
     this.#reviewing = gate.onReview(() => this.#review());
     const { sections, actions } = this.#registry;
     // Where grants are checked, they alone decide, for each request.
     const mayReadData = mayAct || gate.checksGrants || this.#entrance !== "same-machine";
     this.#link.send({ kind: "welcome", mayAct, mayReadData, sections, actions });
+  }
+
+  async #forward(to: PeerId): Promise<void> {
+    const key = this.#entrance === "read-key" ? this.#rules.readKey : undefined;
+    try {
+      this.#onward = await forward(this.#context, this.#link, to, key);
+    } catch {
+      this.#link.close("going-away");
+    }
+  }
+
+  #mayRead(): boolean {
+    return this.#entrance !== undefined || this.#isOperator() || this.#isSecretEnough();
   }
 
   #refuse(): void {
@@ -174,6 +199,7 @@ export class DiagnosticsServer {
 
   /** The program that runs this node holds all its data and services anyway, so it may operate it. */
   #isOperator(): boolean {
+    if (this.#hello?.isForwarded) return false;
     const { peer, gate } = this.#context;
     return this.#link.peer === peer || gate.allows({ peer: this.#link.peer }, operating);
   }
@@ -188,8 +214,7 @@ export class DiagnosticsServer {
 
   /** Ends what the client may no longer read, because a ticket has expired or was revoked. */
   #review(): void {
-    const mayStay = this.#entrance !== undefined || this.#isOperator() || this.#isSecretEnough();
-    if (!mayStay) return this.#refuse();
+    if (!this.#mayRead()) return this.#refuse();
     for (const [id, { followed }] of this.#open) {
       const refusal = followed && this.#refusalOf(followed);
       if (refusal !== undefined) this.#fail(id, refusal);
@@ -199,6 +224,7 @@ export class DiagnosticsServer {
   /** The answer to a client that may not read a section at this moment; `undefined` if it may. */
   #refusalOf({ name, query }: SectionRequest): DiagnosticsResponse | undefined {
     if (!this.#registry.isContent(name) || this.#isOperator()) return undefined;
+    if (this.#hello?.isForwarded) return refused("reading this data");
     if (this.#isSecretEnough() && !this.#registry.isRestrictedQuery(name, query)) return undefined;
     // Every node that has the read key could use it on the others, so it opens no content. If grants are checked, the
     // key of this machine's user does not count either.
@@ -238,7 +264,7 @@ export class DiagnosticsServer {
     const isAllowed =
       this.#isOperator() ||
       (this.#isSecretEnough() && !this.#registry.isRestrictedAction(name, input));
-    if (!isAllowed) return this.#answer(id, refused("acting"));
+    if (!isAllowed || this.#hello?.isForwarded) return this.#answer(id, refused("acting"));
     void this.#registry.act(name, version, input).then((answer) => this.#answer(id, answer));
   }
 

@@ -57,10 +57,15 @@ export interface InspectPeerOptions {
    * node's seeds, then this node's own `readKey`, then the local key.
    */
   readonly key?: string | undefined;
+  /**
+   * @internal A peer that forwards the connection, which then allows neither actions nor application data. It needs the
+   * read key of both peers, unless the network's secret is their only key.
+   */
+  readonly via?: PeerId | undefined;
   readonly signal?: AbortSignal;
 }
 
-const inspectNames: OptionNames<InspectPeerOptions> = { key: true, signal: true };
+const inspectNames: OptionNames<InspectPeerOptions> = { key: true, via: true, signal: true };
 
 /**
  * The diagnostics service for `composeNode`. It lets the command line and the inspector read the
@@ -103,6 +108,9 @@ export class DiagnosticsService implements Service {
   readonly #serving: Disposable;
   readonly #serverLinks = new Map<PeerId, Set<DiagnosticsLink>>();
   readonly #clients = new Set<DiagnosticsClient>();
+  readonly #forwarded = new Set<DiagnosticsLink>();
+  /** Settles when the last forwarded link that this node has asked for is open. */
+  #opening: Promise<unknown> = Promise.resolve();
   #serverCount = 0;
   #closed = false;
 
@@ -120,6 +128,11 @@ export class DiagnosticsService implements Service {
       context,
       registry: scope.registry,
       queue: new RequestQueue(clock),
+      // One client needs a link for each node of the network, so these links have a limit of their own.
+      countForwarded: (link) => {
+        this.#release(link);
+        return this.#forwarded.add(link).size <= diagnosticsLimits.clientsMax;
+      },
       ...access,
     };
     this.#ownKey = ownKey;
@@ -142,15 +155,19 @@ export class DiagnosticsService implements Service {
    * ```
    */
   async inspect(peer: PeerId, options: InspectPeerOptions = {}): Promise<DiagnosticsClient> {
-    checkOptions("inspect()", options, inspectNames);
-    const { signal } = options;
+    checkOptions("inspect()", options, hideOptions(inspectNames, ["via"]));
+    const { signal, via } = options;
     const { context, registry } = this.#resources;
     const given = proofKey(options.key ?? registry.invitedKey ?? this.#ownKey);
     const key = given ?? (await this.#resources.localKey());
     signal?.throwIfAborted();
     if (this.#closed) throw new MosaikError("CLOSED", "the node is closed");
-    const link = await context.open(DiagnosticsProtocol, peer, signal ? { signal } : {});
-    const client = await abortable(connectClient(link, context, key), signal, () =>
+    const open = () => context.open(DiagnosticsProtocol, via ?? peer, signal ? { signal } : {});
+    // Forwarded links are opened in turn, because each counts against `clientsPerPeerMax` until its hello.
+    const opening = via === undefined ? open() : this.#opening.then(open, open);
+    if (via !== undefined) this.#opening = opening;
+    const link = await opening;
+    const client = await abortable(connectClient(link, context, key, via && peer), signal, () =>
       link.close("cancelled"),
     );
     for (const other of this.#clients) if (other.closed) this.#clients.delete(other);
@@ -164,7 +181,7 @@ export class DiagnosticsService implements Service {
     this.#closed = true;
     this.#serving[Symbol.dispose]();
     for (const client of this.#clients) client.close();
-    for (const links of this.#serverLinks.values()) {
+    for (const links of [...this.#serverLinks.values(), this.#forwarded]) {
       for (const link of links) link.close("going-away");
     }
   }
@@ -179,9 +196,14 @@ export class DiagnosticsService implements Service {
     this.#serverCount += 1;
     this.#serverLinks.set(link.peer, links.add(link));
     new DiagnosticsServer(link, this.#resources, () => {
-      this.#serverCount -= 1;
-      links.delete(link);
-      if (links.size === 0) this.#serverLinks.delete(link.peer);
+      if (!this.#forwarded.delete(link)) this.#release(link);
     });
+  }
+
+  #release(link: DiagnosticsLink): void {
+    const links = this.#serverLinks.get(link.peer);
+    this.#serverCount -= 1;
+    links?.delete(link);
+    if (links?.size === 0) this.#serverLinks.delete(link.peer);
   }
 }

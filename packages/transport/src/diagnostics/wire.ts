@@ -53,7 +53,14 @@ export const failures = [
 const id = { id: count };
 const schema = v.variant("kind", [
   // The client begins, and the node answers with a nonce of its own.
-  v.object({ kind: v.literal("hello"), nonce: bytes32 }),
+  v.object({
+    kind: v.literal("hello"),
+    nonce: bytes32,
+    // The client wants the diagnostics of this other peer.
+    to: v.optional(v.pipe(v.string(), v.length(64))),
+    // The sender speaks for such a client.
+    isForwarded: v.optional(v.boolean()),
+  }),
   v.object({ kind: v.literal("challenge"), nonce: bytes32 }),
   v.object({ kind: v.literal("enter"), proof: v.optional(bytes32) }),
   v.object({
