@@ -12,6 +12,8 @@ export interface Conditions {
   readonly isDurable: boolean;
   /** Whether the first data node has no seeds and starts the key space alone, while all others have it as their only seed. */
   readonly seedsPointOneWay: boolean;
+  /** What the seeds are: fixed addresses, or one DNS name. With a `balancer`, clients can reach nothing else. */
+  readonly seeds: "addresses" | "name" | "balancer";
   /** The length of the log after which a data node takes a checkpoint, or in memory a snapshot. Default: as in production. */
   readonly snapshotEntries: number | undefined;
   /** A message takes between one and this many milliseconds. */
@@ -31,6 +33,7 @@ const defaults: Conditions = {
   dataNodes: 3,
   isDurable: true,
   seedsPointOneWay: false,
+  seeds: "addresses",
   snapshotEntries: undefined,
   latencyMsMax: 8,
   faults: [],
@@ -53,6 +56,7 @@ export function combineConditions(
     dataNodes: Math.max(...all.map((one) => one.dataNodes)),
     isDurable: all.some((one) => one.isDurable),
     seedsPointOneWay: all.some((one) => one.seedsPointOneWay),
+    seeds: wishes.find((one) => one.seeds)?.seeds ?? defaults.seeds,
     snapshotEntries: snapshots.length === 0 ? undefined : Math.min(...snapshots),
     latencyMsMax: Math.max(...all.map((one) => one.latencyMsMax)),
     faults: faults.filter((fault) => !excludedFaults.includes(fault)),

@@ -106,7 +106,7 @@ export class Machine {
   }
 
   get address(): string {
-    return `/memory/${this.number + 1}`;
+    return this.#sim.routes.addressOf(this);
   }
 
   get isListening(): boolean {
@@ -171,7 +171,7 @@ export class Machine {
     // Even good clocks differ by some milliseconds, and no two machines have been up for the same time.
     const skewMs = errorAtStartMs + 40 * (dice.next() - 0.5);
     const clock = sim.world.clock({ skewMs, uptimeMs: 1e6 * dice.next() });
-    const transport = sim.network.transport({ address: this.address });
+    const transport = sim.routes.transportOf(this);
     const { admit } = sim.conditions;
     const started = await NodeProcess.start({
       name: this.name,

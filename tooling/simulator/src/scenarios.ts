@@ -3,6 +3,7 @@ import { webStores } from "../../../packages/adapters/test/simulation/stores-wor
 import { webClients } from "../../../packages/adapters/test/simulation/workload.ts";
 import { verdict } from "../../../packages/cli/test/simulation/workload.ts";
 import { definitions } from "../../../packages/store/test/bounds/simulation/workload.ts";
+import { reconnect } from "../../../packages/store/test/client/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/test/data-node/simulation/greedy.ts";
 import { liveness } from "../../../packages/store/test/data-node/simulation/liveness.ts";
@@ -57,6 +58,8 @@ const solitary: readonly Workload[] = [
   moveRaces,
   // It harms one data node itself, and the others must stay healthy.
   rollout,
+  // It measures what each single fault costs.
+  reconnect,
   // Their models judge only the faults that they name.
   webClients,
   webStores,

@@ -8,6 +8,7 @@ import { Machine, type MachineOptions } from "./machine.ts";
 import type { MovableSet, MoveStep } from "./movable-set.ts";
 import { type FaultRecord, type InflictOptions, Nemesis } from "./nemesis.ts";
 import type { Period } from "./period.ts";
+import { balancerAddress, Routes, seedName } from "./routes.ts";
 import type { SimulatedCluster } from "./test-kit.ts";
 
 /** The time in which everything must work again once the faults have ended, in milliseconds. */
@@ -19,6 +20,7 @@ export class Simulation {
   readonly world: World;
   readonly network: MemoryNetwork;
   readonly nemesis: Nemesis;
+  readonly routes: Routes = new Routes(this);
   /** When an operator was restoring or recovering a space, until all its data nodes had followed. */
   readonly restores: (Period & { readonly space: string })[] = [];
   /** What may be moved from space to space. A workload adds its sets when it is created. */
@@ -132,6 +134,8 @@ export class Simulation {
 
   /** The addresses that a machine dials first: those of the data nodes, or without data nodes those of the first clients. */
   seedsOf(machine: Machine): string[] {
+    if (this.routes.isBehindBalancer(machine)) return [balancerAddress];
+    if (this.conditions.seeds !== "addresses") return [seedName];
     const known = this.conditions.dataNodes > 0 ? this.dataNodes : this.machines;
     const seeds = this.conditions.seedsPointOneWay ? known.slice(0, 1) : known;
     const others = seeds.filter((other) => other !== machine && other.isListening);

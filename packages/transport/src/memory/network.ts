@@ -29,6 +29,8 @@ export interface MemoryNetwork {
   partitionOneWay(from: readonly PeerId[], to: readonly PeerId[]): Disposable;
   /** Blocks all traffic between two peers. Their connections stay open but silent. */
   stall(a: PeerId, b: PeerId): Disposable;
+  /** Breaks all connections of a node, as a load balancer or a firewall may. Both ends notice, and can dial again. */
+  reset(peer: PeerId): void;
   /** Removes all partitions and stalls. */
   heal(): void;
   /**
@@ -117,6 +119,10 @@ export function createMemoryNetwork(options: MemoryNetworkOptions): MemoryNetwor
     partitionOneWay: (from, to) =>
       fault("partition one way", from.join(), to.join(), faults.oneWay(from, to)),
     stall: (a, b) => fault("stall", a, b, faults.stall(a, b)),
+    reset(peer) {
+      links.recordFault("reset", peer);
+      for (const transport of table.of(peer)) transport.reset();
+    },
     heal() {
       links.recordFault("heal");
       faults.heal();

@@ -118,6 +118,11 @@ export class MemoryTransport implements Transport, ConnectionOwner {
     return this.#closed;
   }
 
+  /** Breaks all its connections. */
+  reset(): void {
+    for (const connection of [...this.#connections]) connection.abort();
+  }
+
   /** Simulates the death of the process, after which no listener is called. */
   vanish(): void {
     this.#closed ??= Promise.resolve();

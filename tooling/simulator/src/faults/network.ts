@@ -10,6 +10,8 @@ export const networkFaults = {
   "isolate-leader": { victim: "leader", inflict: isolate },
   "isolate-leader-with-client": { victim: "several", inflict: isolateLeaderWithClient },
   "cut-off-leader": { victim: "leader", inflict: cutOff },
+  reset: { victim: "any", inflict: async ({ sim, victim }) => sim.network.reset(victim.peer) },
+  "new-addresses": { victim: "several", inflict: newAddresses },
   mute: { victim: "any", inflict: mute },
   deafen: { victim: "any", inflict: deafen },
   stall: { victim: "any", inflict: stall },
@@ -39,6 +41,18 @@ function cutOff(strike: Strike): Promise<void> {
   const { sim, victim, space } = strike;
   const others = peersOf(sim.dataNodesOf(space), victim);
   return keep(strike, ...others.map((other) => sim.network.stall(victim.peer, other)));
+}
+
+/** All data nodes restart at new addresses, as pods do. DNS and the load balancer follow when the fault ends. */
+async function newAddresses(strike: Strike): Promise<void> {
+  const { sim, nemesis, dice } = strike;
+  if (sim.conditions.seeds === "addresses") return; // nobody could find them again
+  const moves = sim.dataNodes.map(async (machine) => {
+    const outdated = sim.routes.move(machine);
+    await nemesis.restart(machine, dice.pick(["killed", "close"]), 100);
+    await keep(strike, outdated);
+  });
+  await Promise.all(moves);
 }
 
 /** The victim hears everybody, but nobody hears it. */
