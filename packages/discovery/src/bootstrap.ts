@@ -190,7 +190,7 @@ export class Bootstrap {
 
   /** See `Discovery.redialSeeds`. */
   redial(): void {
-    const { clock, random, peer: local } = this.#context;
+    const { clock, random } = this.#context;
     const { redialBackoff, redialQuietMs } = bootstrapLimits;
     const redials = this.#redials;
     const nowMs = clock.monotonic();
@@ -207,7 +207,7 @@ export class Bootstrap {
       const announced = peer && this.#listener.addressesOf(peer);
       if (announced) contact.isDirect = areAmong(addresses, announced);
       // A load balancer may lead to another node this time, even while an earlier dial still hangs.
-      if (peer !== undefined && peer !== local && !contact.isDirect)
+      if (peer !== undefined && !contact.isDirect && !this.#isOwn(addresses))
         void this.#dial(contact, "anew");
     }
     this.review();
