@@ -86,6 +86,17 @@ export const stories: Readonly<Record<string, Story>> = {
     alarm: fails("The consumer group billing of failing_event"),
     play: (stage) => consume(stage, stage.callProvider),
   },
+  hanging_schedule: {
+    alarm: {
+      title: "The schedule hanging_schedule waits for a run that does not end",
+      withinMs: 8 * minute,
+    },
+    play: (stage) => schedule(stage, () => stage.mended),
+  },
+  failing_schedule: {
+    alarm: fails("The schedule failing_schedule"),
+    play: (stage) => schedule(stage, stage.callProvider),
+  },
   no_worker: {
     alarm: { title: "The queue no_worker has jobs but no worker", withinMs: 6 * minute },
     async play({ node, name, mended }) {
@@ -96,6 +107,7 @@ export const stories: Readonly<Record<string, Story>> = {
   },
 
   slow_backlog: { play: (stage) => work(stage, () => stage.sleep(4 * minute), { jobs: 4 }) },
+  slow_schedule: { play: (stage) => schedule(stage, () => stage.sleep(4 * minute)) },
   long_and_alone: { play: (stage) => work(stage, () => stage.mended, { jobs: 1 }) },
   long_with_limit: { play: (stage) => work(stage, () => stage.mended, { timeoutMs: day }) },
   long_step_with_limit: {
@@ -181,6 +193,10 @@ async function work(
   for (let job = 0; job < jobs; job++) await queue.add(job, { key, delayMs });
   queue.work(handler, { concurrency });
   return queue;
+}
+
+async function schedule({ node, name }: Stage, run: () => unknown): Promise<void> {
+  void node.schedule(name, "* * * * *", run);
 }
 
 async function consume({ node, name }: Stage, handler: () => unknown): Promise<void> {

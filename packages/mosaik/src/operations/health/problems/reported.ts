@@ -20,8 +20,8 @@ const explanations: ReadonlyMap<string, readonly string[]> = new Map([
   ["clock.differs", ["clock"]],
   ["group.halted", ["halted"]],
   ["group.split", ["split"]],
-  ["group.alarm", ["alarm", "halted"]],
-  ["group.offline", ["stopped", "lag"]],
+  ["group.alarm", ["alarm", "halted", "starved"]],
+  ["group.offline", ["stopped"]],
   ["data.split", ["split", "mixed data nodes"]],
   ["data.lost", ["data lost"]],
   ["data.full", ["data full"]],
@@ -58,9 +58,12 @@ function reportsOf(node: ObservedNode): Report[] {
   return problems.map((problem) => ({ ...problem, peer, since: problem.since - aheadMs }));
 }
 
-function explains({ id, causedBy }: FoundProblem, { name, facts: { peer = "" } }: Report): boolean {
+function explains({ id, causedBy }: FoundProblem, report: Report): boolean {
+  const { name, facts } = report;
+  const { peer = "", group } = facts;
+  if (name === "group.offline" && id === `lag ${group} ${report.peer}`) return true;
   if (name === "peer.unreachable") return id === `dials ${peer}` || causedBy.includes(peer);
-  return explanations.get(name)?.some((start) => id.startsWith(start)) ?? false;
+  return explanations.get(name)?.some((start) => `${id} `.startsWith(`${start} `)) ?? false;
 }
 
 /** Makes one problem of the reports that have the same title, such as those of all workers of a queue. */
@@ -87,7 +90,7 @@ function describe(
   { nameOf }: NetworkSnapshot,
   { name, peer, facts }: Report,
 ): Pick<FoundProblem, "severity" | "title" | "remedy"> {
-  const { table, queue = "", view, stream, group, log } = facts;
+  const { table, queue = "", view, stream, group, log, schedule } = facts;
   const remedy = "read the log of the node that reports it";
   const error = (title: string) => ({ severity: "error", title, remedy }) as const;
   const warning = (title: string) => ({ severity: "warning", title, remedy }) as const;
@@ -107,6 +110,10 @@ function describe(
     case "worker.full":
     case "thread.failed":
       return warning(`${queueInTitle(queue)} has a worker that takes no jobs`);
+    case "schedule.failing":
+      return warning(`The schedule ${schedule} keeps failing`);
+    case "schedule.stalled":
+      return warning(`The schedule ${schedule} waits for a run that does not end`);
     case "view.stopped":
       return error(`The view ${view} has stopped`);
     case "recorder.stalled":

@@ -1,9 +1,17 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { abortable, backoffMs, detached, inspectable, sleep } from "@mosaik/primitives/internal";
+import {
+  abortable,
+  backoffMs,
+  detached,
+  every,
+  inspectable,
+  sleep,
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { Leadership } from "../../../client/lock/lock.ts";
 import { clockRoundMs, dialBackoff, scheduleAttemptsMax } from "../../../config.ts";
 import { type Call, type CollectionRef, call } from "../../../engine/operation.ts";
+import { stallCheckMs, stallMs } from "../config.ts";
 import { advanceSchedule, finishRun, type ScheduleUpdate, storeSchedule } from "./operations.ts";
 import {
   type ScheduleProgress,
@@ -35,6 +43,8 @@ export class ScheduleRunner {
   /** When this node's latest run began and ended, in agreed wall-clock time. */
   #latestRun = { fromMs: 0, untilMs: 0 };
   #running: PromiseWithResolvers<void> | undefined;
+  /** The runs that have failed in a row while this node was elected. */
+  #failures: { readonly sinceMs: number; problem?: Disposable } | undefined;
 
   constructor(
     client: KeyspaceClient,
@@ -58,6 +68,7 @@ export class ScheduleRunner {
   /** Follows the schedule until the leadership's signal aborts. `stopped` aborts when this node leaves the schedule. */
   async lead(leadership: Leadership, stopped: AbortSignal): Promise<never> {
     const { signal } = leadership;
+    using _ = { [Symbol.dispose]: () => this.#forgetFailures() };
     let record: StoredSchedule | null = null;
     for (;;) {
       signal.throwIfAborted();
@@ -125,12 +136,17 @@ export class ScheduleRunner {
     const fromMs = this.#client.at(this.#records).time().wallMs;
     this.#running = Promise.withResolvers();
     try {
+      using _ = this.#reportIfOverdue(Math.max(fromMs, started.nextMs) + stallMs, stopped);
       await detached(() => this.#run({ ...leadership, at, attempt }));
+      this.#forgetFailures();
     } catch (error) {
       if (!lease.isHeld || signal.aborted) return null; // it was interrupted, and stays unfinished
       const { name } = this.#terms;
       const message = `the run of the schedule "${name}" for ${new Date(atMs).toISOString()} failed`;
       this.#client.context.log.error(message, { name, error: inspectable(error) });
+      this.#failures ??= { sinceMs: atMs };
+      if (atMs - this.#failures.sinceMs >= stallMs)
+        this.#failures.problem ??= this.#report("schedule.failing", "keeps failing");
     } finally {
       this.#running.resolve();
       this.#running = undefined;
@@ -140,6 +156,39 @@ export class ScheduleRunner {
     if (attempts === 0) return started;
     // A closing node waits for this before it releases the lease. After the lease is lost, it continues by itself.
     return abortable(this.#recordEnd(atMs, stopped), lease.signal);
+  }
+
+  /** Reports a problem from a wall-clock time on, until the result is disposed of. */
+  #reportIfOverdue(overdueMs: number, stopped: AbortSignal): Disposable {
+    let problem: Disposable | undefined;
+    const stop = every(this.#client.context.clock, stallCheckMs, () => {
+      if (this.#client.at(this.#records).time().wallMs >= overdueMs)
+        problem ??= this.#report(
+          "schedule.stalled",
+          "is overdue, because its last run has not ended",
+        );
+    });
+    const end = (): void => {
+      stop();
+      problem?.[Symbol.dispose]();
+      stopped.removeEventListener("abort", end);
+    };
+    // A run that hangs may outlive its node, and the timer must not.
+    stopped.addEventListener("abort", end);
+    return { [Symbol.dispose]: end };
+  }
+
+  #report(problem: string, what: string): Disposable {
+    const { log, diagnostics } = this.#client.context;
+    const schedule = this.#terms.name;
+    const message = `the schedule "${schedule}" ${what}`;
+    log.warn(message, { schedule });
+    return diagnostics.addProblem(problem, message, { schedule });
+  }
+
+  #forgetFailures(): void {
+    this.#failures?.problem?.[Symbol.dispose]();
+    this.#failures = undefined;
   }
 
   /** Tries to record the end of a run until that succeeds or this node leaves the schedule. It never rejects. */
