@@ -57,3 +57,29 @@ it("a watch on a log reports low space once, and a damaged log within a day", as
     { withinMs: 100 * hourMs },
   );
 });
+
+it("an idle disk that refuses every probe counts as hanging until a probe succeeds", async () => {
+  const world = new World({ seed: 1 });
+  const alarms = new Set<string>();
+  let isWritable = false;
+  const watch = new StorageWatch({
+    storage: { verify: async () => {}, probe: async () => isWritable },
+    clock: world.clock(),
+    host: { id: undefined, watchEventLoop: () => ({ stalls: () => [], close() {} }) },
+    log: silentLogger,
+    peer: "a" as PeerId,
+    announceStarvation: () => expect.unreachable(),
+    writingMs: () => 0,
+    alarms: {
+      raiseAlarm: (_, kind) => alarms.add(kind),
+      clearAlarm: (kind) => alarms.delete(kind),
+    },
+    failed: () => expect.unreachable(),
+  });
+  await world.run(20_000);
+  expect([...alarms]).toEqual(["hung-disk"]);
+  isWritable = true;
+  await world.run(20_000);
+  expect([...alarms]).toEqual([]);
+  watch.close();
+});

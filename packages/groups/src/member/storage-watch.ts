@@ -17,7 +17,7 @@ import type { GroupStatusSource } from "./status.ts";
 
 /** The alarms that say what holds a member up. At most one of them is raised. */
 const delays = {
-  "hung-disk": `a write to the disk has not finished in ${hungWriteMs / 1_000} s`,
+  "hung-disk": `a write to the disk has not succeeded in ${hungWriteMs / 1_000} s`,
   starved: `the event loop stood still for more than ${starvation.stalledMs / 1_000} of the last ${starvation.withinMs / 1_000} s`,
   "slow-disk": `writing to the disk takes more than ${slowWriteMs / 1_000} s`,
 } as const;
@@ -55,7 +55,9 @@ export class StorageWatch {
   #announcement: Disposable | undefined;
   #slowAtMs = Number.NEGATIVE_INFINITY;
   #writtenAtMs: number;
+  /** When the first probe since the last successful write began. A disk that refuses every probe counts as hanging. */
   #probingSinceMs: number | undefined;
+  #isProbing = false;
   #writes = 0;
   #isClosed = false;
 
@@ -91,6 +93,7 @@ export class StorageWatch {
   /** Handles the duration of a write. */
   written(tookMs: number): void {
     this.#writes++;
+    this.#probingSinceMs = undefined;
     this.#writtenAtMs = this.#init.clock.monotonic();
     if (tookMs < slowWriteMs || this.#diskShareMs(tookMs) < slowWriteMs) return;
     this.#slowAtMs = this.#writtenAtMs;
@@ -137,11 +140,12 @@ export class StorageWatch {
     PLANTED: if (globalThis.plantedBug === "idle-disk-is-not-probed") return;
     const { clock, storage, writingMs } = this.#init;
     const fromMs = clock.monotonic();
-    const isBusy = writingMs() > 0 || this.#probingSinceMs !== undefined;
-    if (isBusy || fromMs - this.#writtenAtMs < probeAfterMs) return;
-    this.#probingSinceMs = fromMs;
-    const isWritten = await storage.probe?.();
-    this.#probingSinceMs = undefined;
+    const isBusy = writingMs() > 0 || this.#isProbing;
+    if (storage.probe === undefined || isBusy || fromMs - this.#writtenAtMs < probeAfterMs) return;
+    this.#probingSinceMs ??= fromMs;
+    this.#isProbing = true;
+    const isWritten = await storage.probe();
+    this.#isProbing = false;
     if (isWritten) this.written(clock.monotonic() - fromMs);
   }
 

@@ -191,7 +191,8 @@ export class NetworkWatch implements Disposable {
       await sleep(this.#clock, networkWatchLimits.pollMs, signal);
       health = this.assess();
     }
-    return health;
+    // A short time limit must not hide the problems that there was no time to confirm.
+    return health.inDoubt && until === endMs ? assessNetwork(this.#state()) : health;
   }
 
   /**

@@ -30,8 +30,12 @@ export class StopCheck {
       .flatMap(spacesOffered)
       .find((space) => !all.some(({ name }) => spaceOfMachine(name) === space));
     if (unseen !== undefined) return "the data nodes do not answer, or do not allow inspection";
-    const groups = all.filter(({ members }) => members.some(isIt));
-    if (groups.length === 0) return "no data node of that name is known";
+    const its = all.filter(({ members }) => members.some(isIt));
+    if (its.length === 0) return "no data node of that name is known";
+    // A member whose disk hangs confirms no write anyway. If two disks hang, one has to be replaced first.
+    const groups = its.filter(({ members }) =>
+      members.filter(isIt).some(({ own }) => own === undefined || !hasHungDisk(own)),
+    );
 
     const [unready] = groups.flatMap((group) => this.#shortage(snapshot, group, whyNotReady) ?? []);
     if (unready !== undefined) {

@@ -4,7 +4,9 @@ import { keyspaceMachineName } from "@mosaik/store/internal";
 import { expect, test } from "vitest";
 import { consumedStream, membership, producedStream } from "../../../test/operations/sections.ts";
 import type { ObservedEvent } from "../snapshot/network-snapshot.ts";
+import { snapshotOf } from "../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../snapshot/observed-node.ts";
+import { StopCheck } from "./stop-check.ts";
 import { assessNetwork, type NetworkHealth } from "./verdict.ts";
 
 const now = 1_000_000;
@@ -500,4 +502,21 @@ test("a member that does not answer is reported at once, and as starved if the c
   };
   expect(beside({})).toEqual(["1 of 3 nodes cannot be inspected"]);
   expect(beside({ "group.starved": ["g"] })).toEqual(["The process of aggregator-3 is starved"]);
+});
+
+test("a starved member is listed once, although its own status names the alarm too", () => {
+  const problems = [{ name: "group.alarm", message: "it stood still", facts: {}, since: 0 }];
+  const starved = node("db", { offers: { "group.starved": ["g"] }, problems });
+  expect(titles(assess([starved]))).toEqual(["The process of db is starved"]);
+});
+
+test("if two of three disks hang, their data nodes can be stopped, and the third cannot", () => {
+  const nodes = trio.flatMap((peer, at) => {
+    const alarms = at < 2 ? [{ peer, kind: "hung-disk", reason: "it hangs", count: 1 }] : [];
+    return members(trio, [], { alarms, machine: "mosaik/keyspace" })[at] ?? [];
+  });
+  const obstacles = trio.map((name) =>
+    new StopCheck(name).obstacle(snapshotOf({ at: now, nodes })),
+  );
+  expect(obstacles).toEqual([undefined, undefined, expect.stringContaining("a disk that hangs")]);
 });

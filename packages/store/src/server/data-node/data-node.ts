@@ -489,6 +489,9 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
       const remedy = this.#remedy ?? this.#whyNotJoined();
       return this.#others.refusal ?? this.context.names.inText(whyOffline(status, remedy));
     }
+    // A client that only watches has no request by which it could notice that. A leader commits without its disk.
+    if (status.role !== "leader" && status.alarms.some(({ kind }) => kind === "hung-disk"))
+      return `the disk of the data node ${this.#name} hangs`;
     if (this.#others.problem !== undefined) return this.#others.problem;
     if (this.clock.stamp() === undefined)
       return "the data nodes have not compared their clocks yet";
