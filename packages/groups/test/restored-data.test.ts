@@ -56,6 +56,11 @@ class Members {
     await this.cluster.until(isSettled, 60_000);
   }
 
+  /** A restored member that is back in time for the election may keep its data instead of giving it up (R19). */
+  async electedWithout(place: number): Promise<void> {
+    await at(this.handles, (place + 1) % 3).execute({ add: 0 });
+  }
+
   async totals(): Promise<number[]> {
     const asked = this.handles.map((one) => one.query("total", { consistency: "strong" }));
     return (await Promise.all(asked)).map(({ value }) => value);
@@ -110,6 +115,7 @@ describe("a member whose folder was restored to an older state", () => {
           await members.write(30);
           const before = at(members.handles, place).me;
           members.kill(place);
+          await members.electedWithout(place);
           at(members.disks, place).restore(backup);
           await members.start(place);
           await members.settled();
@@ -120,6 +126,20 @@ describe("a member whose folder was restored to an older state", () => {
         { seed },
       ),
   );
+
+  it("loses nothing if it was the leader and is back at once", () =>
+    inCluster(async (cluster) => {
+      const members = new Members(cluster);
+      await members.begin();
+      const place = members.handles.indexOf(leaderOf(members.handles));
+      const backup = at(members.disks, place).fork();
+      await members.write(30);
+      members.kill(place);
+      at(members.disks, place).restore(backup);
+      await members.start(place);
+      await members.settled();
+      expect(await members.totals()).toEqual([30, 30, 30]);
+    }));
 
   it("has no vote while the leader is away, so that no command is lost", () =>
     inCluster(async (cluster) => {
@@ -157,6 +177,7 @@ describe("a member whose folder was restored to an older state", () => {
       const backup = at(members.disks, 0).fork();
       await members.write(9);
       members.kill(0);
+      await members.electedWithout(0);
       at(members.disks, 0).restore(backup);
       await members.start(0);
       const { id } = at(members.handles, 0);
