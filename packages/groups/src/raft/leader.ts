@@ -244,9 +244,14 @@ function isVoter(core: Core, id: MemberId): boolean {
  */
 function isHeldUp(core: Core, leader: Leader): boolean {
   const { durability, limits, now } = core;
-  if (durability.waitingMs(now) <= diskTimeoutElections * limits.electionMaxMs) return false;
-  // Unless the others have committed something without us, their disks may be no better.
-  if (core.commit <= durability.durableIndex) return false;
+  const limitMs = diskTimeoutElections * limits.electionMaxMs;
+  const waitingMs = durability.waitingMs(now);
+  if (waitingMs <= limitMs) return false;
+  // Unless another member has stored more than we have, its disk may be no better.
+  const isOvertaken = [...leader.progress.values()].some(
+    ({ match }) => match > durability.durableIndex,
+  );
+  if (!isOvertaken && waitingMs <= limitMs * limits.timeoutFactorMax) return false;
   const isThere = (id: MemberId): boolean =>
     now - (leader.progress.get(id)?.lastContactMs ?? Number.NEGATIVE_INFINITY) <
     limits.electionMinMs;
@@ -295,7 +300,12 @@ export function onLeaderTick(core: Core, leader: Leader): void {
   // Silence can also allow a commit: a silent set of voters leaves a pending change to the other
   // set (R2).
   advanceCommit(core);
-  if (core.role === leader && isHeldUp(core, leader)) leader.isLeaving = true;
+  if (core.role === leader && isHeldUp(core, leader)) {
+    // An orderly hand-over is worth waiting for only while the others commit without us. Otherwise they may be
+    // waiting for entries that we cannot read.
+    if (core.commit > core.durability.durableIndex) leader.isLeaving = true;
+    else stepDown(core, leader);
+  }
   if (core.role === leader && leader.isLeaving) handOver(core, leader);
   if (core.role === leader) reviewMembers(core, leader);
 }

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { diskTimeoutElections } from "../../src/raft/limits.ts";
 import { genesis, instance, leader, limits, me, NodeFixture, one, two } from "./node-fixture.ts";
 
 const { heartbeatMs, electionMinMs, electionMaxMs } = limits;
@@ -49,6 +50,33 @@ it("a leader whose own write is slow waits longer for silent followers, but not 
   fixture.node.take(); // the write begins, and never ends
   expect(roleAfter(fixture, electionMinMs + heartbeatMs)).toBe("leader");
   expect(roleAfter(fixture, (limits.timeoutFactorMax - 1) * electionMinMs)).toBe("follower");
+});
+
+it.each([
+  ["one follower has stored more", 3, 1],
+  ["no follower has stored more", 1, limits.timeoutFactorMax],
+])("a leader whose disk hangs steps down although nothing commits, if %s", (_, stored, factor) => {
+  const fixture = new NodeFixture(me, [genesis]);
+  fixture.advance(electionMaxMs);
+  for (const pre of [true, false]) grant(fixture, pre);
+  fixture.node.step({ kind: "propose", id: 1, commands: [new Uint8Array(1)] }, fixture.now);
+  fixture.node.take(); // the write begins, and never ends
+  const reply = {
+    kind: "append-reply",
+    instance,
+    term: 2,
+    accepted: true,
+    hintIndex: 0,
+    hintTerm: 0,
+  } as const;
+  const endMs = fixture.now + factor * diskTimeoutElections * electionMaxMs;
+  while (fixture.now <= endMs) {
+    expect(fixture.node.status().role).toBe("leader");
+    for (const voter of [leader, one, two])
+      fixture.receive(voter, { ...reply, index: voter === one ? stored : 1 });
+    fixture.advance(heartbeatMs);
+  }
+  expect(fixture.node.status().role).toBe("follower");
 });
 
 it("of two members whose pre-votes cross, only the member with the lower id goes on", () => {
