@@ -71,6 +71,25 @@ export const stories: Readonly<Record<string, Story>> = {
     alarm: fails("The queue failing_job"),
     play: (stage) => work(stage, stage.callProvider),
   },
+  few_attempts: {
+    alarm: fails("The queue few_attempts"),
+    async play(stage) {
+      const queue = await work(stage, stage.callProvider, { retry: { attempts: 2 } });
+      void repeat(stage, minute, () => queue.add(0));
+    },
+  },
+  hanging_through_deploys: {
+    alarm: fails("The queue hanging_through_deploys"),
+    async play(stage) {
+      const queue = await stage.node.open(defineQueue(stage.name, { schema: z.number() }));
+      await queue.add(0);
+      let worker = queue.work(() => stage.mended);
+      void repeat(stage, minute, async () => {
+        await worker.close({ timeoutMs: 0 });
+        worker = queue.work(() => stage.mended);
+      });
+    },
+  },
   failing_step: {
     alarm: fails("The queue failing_step"),
     async play(stage) {
@@ -176,7 +195,7 @@ export const stories: Readonly<Record<string, Story>> = {
   },
 };
 
-interface Work extends Pick<QueueOptions<number, void>, "timeoutMs" | "rate"> {
+interface Work extends Pick<QueueOptions<number, void>, "timeoutMs" | "rate" | "retry"> {
   readonly jobs?: number;
   readonly concurrency?: number;
   readonly key?: string;
@@ -193,6 +212,15 @@ async function work(
   for (let job = 0; job < jobs; job++) await queue.add(job, { key, delayMs });
   queue.work(handler, { concurrency });
   return queue;
+}
+
+/** Does something again and again, and a last time when the trouble is mended. */
+async function repeat(stage: Stage, everyMs: number, act: () => Promise<unknown>): Promise<void> {
+  for (let isMended = false; !isMended; await act())
+    isMended = await Promise.race([
+      stage.mended.then(() => true),
+      stage.sleep(everyMs).then(() => false),
+    ]);
 }
 
 async function schedule({ node, name }: Stage, run: () => unknown): Promise<void> {

@@ -69,7 +69,7 @@ export class StopCheck {
     ];
     for (const member of group.members) {
       if (!member.voting || this.#is(snapshot, member.peer)) continue;
-      const reason = whyNot(member);
+      const reason = hasLostFiles(snapshot, member) ? "has lost its files" : whyNot(member);
       if (reason === undefined) fit.push(member);
       else reasons.push(`${snapshot.nameOf(member.peer)} ${reason}`);
     }
@@ -87,6 +87,12 @@ export class StopCheck {
     this.#writes.set(key, before);
     return own.diskWrites === before ? "has not finished a write to its disk" : undefined;
   }
+}
+
+/** Such a node goes on writing to the files that it has open, but they end with its process. */
+function hasLostFiles({ nodes }: NetworkSnapshot, { peer }: ObservedMember): boolean {
+  const { problems = [] } = nodes.find((node) => node.peer === peer) ?? {};
+  return problems.some(({ name }) => name === "data.removed");
 }
 
 function whyNotReady({ own }: ObservedMember): string | undefined {

@@ -520,3 +520,19 @@ test("if two of three disks hang, their data nodes can be stopped, and the third
   );
   expect(obstacles).toEqual([undefined, undefined, expect.stringContaining("a disk that hangs")]);
 });
+
+test("a voter whose files were removed does not allow another to be stopped", () => {
+  const problems = [{ name: "data.removed", message: "they are gone", facts: {}, since: 0 }];
+  const nodes = members(trio, [], { ready: true, machine: "mosaik/keyspace" }).map((one, at) =>
+    at === 0 ? { ...one, problems } : one,
+  );
+  const obstacleOf = (name: string) => new StopCheck(name).obstacle(snapshotOf({ at: now, nodes }));
+  expect(obstacleOf("aggregator-1")).toBeUndefined();
+  expect(obstacleOf("aggregator-2")).toContain("aggregator-1 has lost its files");
+});
+
+test("a client that cannot be dialled is named, and leaves the network healthy", () => {
+  const problems = [{ name: "node.unreachable", message: "no answer", facts: {}, since: 0 }];
+  const health = assess([node("web", { problems })]);
+  expect(health).toMatchObject({ state: "healthy", problems: [{ severity: "notice" }] });
+});

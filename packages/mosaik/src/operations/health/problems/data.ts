@@ -300,7 +300,7 @@ function stalled(queue: string, stall: "failing" | "idle"): Details & { readonly
         what: "keeps failing",
         subject,
         evidence:
-          "its attempts have been failing for more than 5 minutes, and nothing has completed",
+          "its attempts have failed or been interrupted for more than 5 minutes, and nothing has completed",
         remedy:
           "read the errors in the workers' logs, and mend their cause before the attempts run out",
       };

@@ -122,6 +122,10 @@ function describe(
     case "stream.item-failing":
     case "stream.unreadable":
       return warning(`The consumer group ${group} of ${stream} is held up by an item`);
+    // A client behind a load balancer works without these connections. Other checks report what does not work.
+    case "node.unreachable":
+    case "peer.unreachable":
+      return { severity: "notice", title: `${nameOf(peer)} reports ${name}`, remedy };
     case "data.removed":
     case "data.refused":
     case "data.split":

@@ -47,7 +47,7 @@ export function failAttempt(
   return { ...storeAttempt(table, job, end), error: end.error };
 }
 
-/** Notes that an attempt of a running job, or of one of its steps, has failed and will be retried. */
+/** Notes that an attempt of a running job, or of one of its steps, has failed or was interrupted, and will be retried. */
 export function noteRetry(head: QueueHead, job: JobRecord, now: number): void {
   const series = head.failing !== null && now < head.failing.endsAt ? head.failing : undefined;
   // The next attempt may take as long to fail as this one has.

@@ -1,6 +1,6 @@
 import type { EndedLease } from "../../../../engine/operation.ts";
 import { type Key, prefixRange } from "../../../../engine/table.ts";
-import { failAttempt } from "./attempts.ts";
+import { failAttempt, noteRetry } from "./attempts.ts";
 import { idInIndex, runningPrefix } from "./job-index.ts";
 import { finalError, type JobRecord, withoutRun } from "./job-record.ts";
 import { holdKey, reviewHolds } from "./key-holds.ts";
@@ -45,6 +45,8 @@ function* runningJobs(queue: QueueWrite, worker: number): Generator<readonly [Ke
 
 /** A job that waits again keeps the token of its run, so that a result which is on its way still counts. */
 function giveBack(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease): void {
+  // A handler that hangs is never reported by its worker if each deploy replaces that worker in time.
+  noteRetry(queue.head, job, queue.context.now);
   const isLost = lease.reason !== "released";
   const returned = { ...job, ...queue.dueIn(0), output: null, leaseMs: nextLeaseMs(job, lease) };
   if (!isLost) return queue.move(id, job, { ...returned, isResuming: true });

@@ -59,10 +59,10 @@ export function readStall(
   const head = readQueueHead(table);
   if (head.workers === 0 || isPaused(table, head, now)) return undefined;
   const { failing, stuck } = head;
-  const { waiting, delayed, running, sleeping } = head.counts;
+  const { running } = head.counts;
   const isFailing =
     failing !== null && failing.lastAt - failing.firstAt >= stallMs && now < failing.endsAt;
-  if (isFailing && waiting + delayed + running + sleeping > 0) return "failing";
+  if (isFailing) return "failing";
   const isOverdue = backlog.waitedMs >= stallMs && (hasReadyJobs(head) || backlog.hasSupply);
   return isOverdue && running + stuck === 0 && startsNothing(table, head, now) ? "idle" : undefined;
 }
