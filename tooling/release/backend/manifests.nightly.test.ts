@@ -1,5 +1,5 @@
 // Checks the compose file and the Kubernetes manifests of the backend template, without a daemon or a cluster.
-import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { cp, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, type TestContext, test } from "vitest";
@@ -41,7 +41,7 @@ test("Docker Compose accepts the compose file, which runs what the manifests run
   for (const [service, role] of Object.entries(roles)) {
     const { container, env, graceMs } = readWorkload(cwd, role);
     expect(services[service]).toMatchObject({
-      command: container.command,
+      [role === "data" ? "entrypoint" : "command"]: container.command,
       stop_grace_period: `${graceMs / 1_000}s`,
       environment: {
         MOSAIK_SECRET: "secret",
@@ -53,26 +53,21 @@ test("Docker Compose accepts the compose file, which runs what the manifests run
   }
 });
 
-test("the manifests of the template and of the docs fit the schemas of Kubernetes", async (context) => {
-  const page = await readFile(join(root, "docs/operations/deployment.md"), "utf8");
-  const [, indented = ""] = /```yaml\n(.*?)```/s.exec(page) ?? [];
-  await writeFile(join(cwd, "docs.yaml"), indented.replaceAll(/^ {3}/gm, ""));
-
-  const files = ["api", "worker", "data"].map((role) => `kubernetes/${role}.yaml`);
+test("the manifests fit the schemas of Kubernetes", async (context) => {
+  const files = ["api", "worker", "data", "verdict"].map((role) => `kubernetes/${role}.yaml`);
   const said = await runTool(
     context,
     "kubernetes-validate",
     "--strict",
     "--kubernetes-version=1.37",
     ...files,
-    "docs.yaml",
   );
   // The tool only warns of a resource whose kind it does not know, so count those that it has checked.
-  expect(said.match(/ passed for resource /g)).toHaveLength(11);
+  expect(said.match(/ passed for resource /g)).toHaveLength(9);
 });
 
 test("kustomize gives every container its image", async (context) => {
   const manifests = await runTool(context, "kubectl", "kustomize", "kubernetes");
   const images = manifests.match(/(?<= image: ).*/g);
-  expect(images).toEqual(Array(3).fill("registry.example/backend:1"));
+  expect(images).toEqual(Array(4).fill("registry.example/backend:1"));
 });

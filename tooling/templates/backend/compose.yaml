@@ -23,7 +23,7 @@ x-node: &node
 
 x-data: &data
   <<: *node
-  command: [mosaik, node, --dir=/data/node, "--listen=0.0.0.0:4180", --log-format=json]
+  entrypoint: [mosaik, node, --dir=/data/node, "--listen=0.0.0.0:4180", --log-format=json]
 
 x-client: &client
   <<: *node
@@ -45,9 +45,17 @@ services:
     <<: *client
     command: [node, src/worker.ts]
     deploy: { replicas: 2 }
-  data-1: { <<: *data, volumes: ["data-1:/data"] }
-  data-2: { <<: *data, volumes: ["data-2:/data"] }
-  data-3: { <<: *data, volumes: ["data-3:/data"] }
+  data-1: { <<: *data, command: [--tag=name=data-1], volumes: ["data-1:/data"] }
+  data-2: { <<: *data, command: [--tag=name=data-2], volumes: ["data-2:/data"] }
+  data-3: { <<: *data, command: [--tag=name=data-3], volumes: ["data-3:/data"] }
+  verdict: # the metrics that the alerts of mosaik use
+    <<: *client
+    command: [mosaik, status, "--metrics=0.0.0.0:9465"]
+    healthcheck:
+      test: [CMD, node, -e, "fetch('http://127.0.0.1:9465/metrics')"]
+      interval: 10s
+      start_period: 30s
+    ports: ["127.0.0.1:9465:9465"]
   jaeger:
     image: jaegertracing/jaeger:2.10.0
     ports: ["127.0.0.1:16686:16686"]

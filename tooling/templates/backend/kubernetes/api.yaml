@@ -20,7 +20,9 @@ spec:
   strategy: { rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } }
   selector: { matchLabels: { app: api } }
   template:
-    metadata: { labels: { app: api } }
+    metadata:
+      labels: { app: api }
+      annotations: { prometheus.io/scrape: "true", prometheus.io/port: "9464" }
     spec:
       terminationGracePeriodSeconds: 40 # longer than the graceful shutdown in src/service.ts
       securityContext: { runAsUser: 1000, runAsGroup: 1000 }
@@ -37,7 +39,11 @@ spec:
             - { name: DRAIN_MS, value: "5000" } # until no load balancer sends requests here
             # - { name: OTEL_EXPORTER_OTLP_ENDPOINT, value: "http://collector:4318" }
           startupProbe:
-            { httpGet: { path: /healthz, port: 8080 }, periodSeconds: 2, failureThreshold: 30 }
+            httpGet: { path: /healthz, port: 8080 }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 30
           livenessProbe: { httpGet: { path: /healthz, port: 8080 }, timeoutSeconds: 5 }
-          readinessProbe: { httpGet: { path: /readyz, port: 8080 }, periodSeconds: 2 }
+          readinessProbe:
+            { httpGet: { path: /readyz, port: 8080 }, periodSeconds: 2, timeoutSeconds: 5 }
           resources: { requests: { cpu: 250m, memory: 256Mi } }

@@ -21,17 +21,21 @@ spec:
   serviceName: data
   replicas: 3
   podManagementPolicy: Parallel # the first pod is ready only when all three are running
+  # A rolling update would stop a healthy pod while another is sick. Use scripts/restart-data.sh.
+  updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: data } }
   template:
-    metadata: { labels: { app: data } }
+    metadata:
+      labels: { app: data }
+      annotations: { prometheus.io/scrape: "true", prometheus.io/port: "9464" }
     spec:
       terminationGracePeriodSeconds: 40
       securityContext: { runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector: { matchLabels: { app: data } }
+      affinity:
+        podAntiAffinity: # a pod waits for a machine of its own
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: { matchLabels: { app: data } }
       containers:
         - name: data
           image: backend-data
@@ -44,9 +48,10 @@ spec:
             - { name: MOSAIK_HEALTH, value: "0.0.0.0:8080" }
             - { name: MOSAIK_METRICS, value: "0.0.0.0:9464" }
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-          # Ready means that another data node may be stopped now. There is no liveness probe,
-          # because a restart would not help a data node that is loading or catching up.
-          readinessProbe: { httpGet: { path: /readyz, port: 8080 }, periodSeconds: 5 }
+          # There is no liveness probe, because a restart would not help a data node that is
+          # loading or catching up.
+          readinessProbe:
+            { httpGet: { path: /readyz, port: 8080 }, periodSeconds: 5, timeoutSeconds: 5 }
           resources: { requests: { cpu: 500m, memory: 512Mi } }
           volumeMounts: [{ name: data, mountPath: /data }]
   volumeClaimTemplates:

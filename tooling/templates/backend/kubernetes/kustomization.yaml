@@ -2,8 +2,8 @@
 # kubectl apply --kustomize kubernetes
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-resources: [data.yaml, api.yaml, worker.yaml]
+resources: [data.yaml, api.yaml, worker.yaml, verdict.yaml]
 images:
   - { name: backend, newName: registry.example/backend, newTag: "1" }
-  # Change this tag only to upgrade mosaik, so that your own releases do not restart the data nodes.
+  # Change this tag only to upgrade mosaik, and then run scripts/restart-data.sh.
   - { name: backend-data, newName: registry.example/backend, newTag: "1" }

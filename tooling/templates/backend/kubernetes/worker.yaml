@@ -13,7 +13,9 @@ spec:
   strategy: { rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } }
   selector: { matchLabels: { app: worker } }
   template:
-    metadata: { labels: { app: worker } }
+    metadata:
+      labels: { app: worker }
+      annotations: { prometheus.io/scrape: "true", prometheus.io/port: "9464" }
     spec:
       terminationGracePeriodSeconds: 40 # longer than the graceful shutdown in src/service.ts
       securityContext: { runAsUser: 1000, runAsGroup: 1000 }
@@ -29,7 +31,11 @@ spec:
             - { name: MOSAIK_METRICS, value: "0.0.0.0:9464" }
             # - { name: OTEL_EXPORTER_OTLP_ENDPOINT, value: "http://collector:4318" }
           startupProbe:
-            { httpGet: { path: /healthz, port: 8080 }, periodSeconds: 2, failureThreshold: 30 }
+            httpGet: { path: /healthz, port: 8080 }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 30
           livenessProbe: { httpGet: { path: /healthz, port: 8080 }, timeoutSeconds: 5 }
-          readinessProbe: { httpGet: { path: /readyz, port: 8080 }, periodSeconds: 2 }
+          readinessProbe:
+            { httpGet: { path: /readyz, port: 8080 }, periodSeconds: 2, timeoutSeconds: 5 }
           resources: { requests: { cpu: 250m, memory: 256Mi } }
