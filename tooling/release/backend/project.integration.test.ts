@@ -77,17 +77,12 @@ test("no request fails and no job is lost in a rolling restart, or when the lead
     console.error(lines.map(({ pod, text }) => `${pod} ${text}`).join("\n"));
   });
   await deployment.startAll();
-  const traffic = new Traffic(deployment);
+  const apis = deployment.of("api").map((pod) => ({
+    url: `http://127.0.0.1:${pod.port}`,
+    isReady: () => deployment.isReady(pod),
+  }));
+  const traffic = new Traffic(apis, 8);
   onTestFinished(() => traffic.stop());
-
-  /** Waits until the load balancer uses all APIs, and some more orders have been answered. */
-  async function keepServing(): Promise<void> {
-    await expect.poll(() => deployment.of("api").every((pod) => traffic.uses(pod))).toBe(true);
-    const answered = () => traffic.accepted.length + traffic.failures.length;
-    const before = answered();
-    await expect.poll(answered).toBeGreaterThan(before + 40);
-    expect(traffic.failures).toEqual([]);
-  }
 
   async function findLeader(): Promise<Pod> {
     type Status = { dataNodes: { name: string; role: string }[] };
@@ -98,31 +93,24 @@ test("no request fails and no job is lost in a rolling restart, or when the lead
     return pod;
   }
 
-  await keepServing();
+  await traffic.expectServing();
   for (const pod of deployment.pods) {
     traffic.phase = `restart of ${pod.name}`;
     expect(await deployment.stop(pod, "SIGTERM"), `exit code of ${pod.name}`).toBe(0);
     await deployment.start(pod);
-    await keepServing();
+    await traffic.expectServing();
   }
 
   const leader = await findLeader();
   traffic.phase = "kill of the leader";
   await deployment.stop(leader, "SIGKILL");
-  await keepServing(); // with two data nodes
+  await traffic.expectServing(); // with two data nodes
   await deployment.start(leader);
-  await keepServing();
+  await traffic.expectServing();
   await traffic.stop();
   expect(traffic.failures).toEqual([]);
 
-  traffic.phase = "audit";
-  const unchecked = traffic.accepted.values(); // the loops below share this iterator
-  const audits = Array.from({ length: 16 }, async () => {
-    for (const id of unchecked) {
-      await expect.poll(() => traffic.request("GET", id)).toMatchObject({ state: "shipped" });
-    }
-  });
-  await Promise.all(audits);
+  await traffic.expectShipped();
   // Jobs run at least once in general. But no worker was killed here, so none may have been interrupted.
   const shipped = () =>
     deployment.log.filter(isShipment).map(({ text }) => JSON.parse(text).orderId);
@@ -137,8 +125,7 @@ test("no request fails and no job is lost in a rolling restart, or when the lead
   );
   expect(complete).toHaveLength(traffic.accepted.length);
 
-  const slowest = [...traffic.slowestMs].map(([phase, ms]) => `${phase} ${ms} ms`);
-  await annotate(`${traffic.accepted.length} orders; slowest requests: ${slowest.join(", ")}`);
+  await annotate(traffic.summary);
 });
 
 interface ExportedSpans {

@@ -1,11 +1,16 @@
 import { setTimeout } from "node:timers/promises";
-import type { Deployment, Pod } from "./deployment.ts";
+import { expect } from "vitest";
 
-/** Each client waits for its answers before it orders again, so the load adapts to a slow machine. */
-const clients = 8;
 const pauseMs = 100;
 const probeIntervalMs = 250;
 const requestTimeoutMs = 30_000;
+
+/** An address at which the API is served. */
+export interface Api {
+  readonly url: string;
+  /** The readiness probe. An address without a probe always gets requests. */
+  readonly isReady?: () => Promise<boolean>;
+}
 
 /**
  * Places orders and reads them back, through a load balancer that sends each request to the next API that passed its
@@ -16,26 +21,47 @@ export class Traffic {
   readonly accepted: string[] = [];
   readonly failures: string[] = [];
   /** The longest time that a request took in each phase, in milliseconds. */
-  readonly slowestMs = new Map<string, number>();
+  readonly #slowestMs = new Map<string, number>();
   /** What the test is doing, for the reports. */
   phase = "start";
-  readonly #deployment: Deployment;
+  readonly #apis: readonly Api[];
   readonly #loops: Promise<unknown>;
-  #ready: readonly Pod[];
-  #orders = 0;
+  #ready: readonly Api[];
   #requests = 0;
   #isStopped = false;
 
-  constructor(deployment: Deployment) {
-    this.#deployment = deployment;
-    this.#ready = deployment.of("api");
+  /** @param clients - Each waits for its answers before it orders again, so the load adapts to a slow machine. */
+  constructor(apis: readonly Api[], clients: number) {
+    this.#apis = apis;
+    this.#ready = apis;
     const ordering = Array.from({ length: clients }, () => this.#placeOrders());
     this.#loops = Promise.all([this.#probe(), ...ordering]);
   }
 
-  /** True if the load balancer sends requests to this API. */
-  uses(pod: Pod): boolean {
-    return this.#ready.includes(pod);
+  /** Waits until the load balancer uses all APIs and some more orders have been answered. No request may have failed. */
+  async expectServing(): Promise<void> {
+    await expect.poll(() => this.#ready).toEqual(this.#apis);
+    const answered = () => this.accepted.length + this.failures.length;
+    const before = answered();
+    await expect.poll(answered).toBeGreaterThan(before + 40);
+    expect(this.failures).toEqual([]);
+  }
+
+  /** Waits until every accepted order has been shipped. */
+  async expectShipped(): Promise<void> {
+    this.phase = "audit";
+    const unchecked = this.accepted.values(); // the loops below share this iterator
+    const audits = Array.from({ length: 16 }, async () => {
+      for (const id of unchecked) {
+        await expect.poll(() => this.#request("GET", id)).toMatchObject({ state: "shipped" });
+      }
+    });
+    await Promise.all(audits);
+  }
+
+  get summary(): string {
+    const slowest = [...this.#slowestMs].map(([phase, ms]) => `${phase} ${ms} ms`);
+    return `${this.accepted.length} orders; slowest requests: ${slowest.join(", ")}`;
   }
 
   /** Places no more orders, and waits for those under way. */
@@ -45,44 +71,43 @@ export class Traffic {
   }
 
   /** Sends one request, and returns the order in the answer. Throws if the status is not the expected one. */
-  async request(method: "GET" | "PUT", id: string): Promise<{ readonly state: string }> {
-    const pod = this.#ready[this.#requests++ % this.#ready.length];
-    if (pod === undefined) throw new Error("no API is ready");
+  async #request(method: "GET" | "PUT", id: string): Promise<{ readonly state: string }> {
+    const api = this.#ready[this.#requests++ % this.#ready.length];
+    if (api === undefined) throw new Error("no API is ready");
     const { phase } = this;
     const began = performance.now();
-    const response = await fetch(`http://127.0.0.1:${pod.port}/orders/${id}`, {
+    const response = await fetch(`${api.url}/orders/${id}`, {
       method,
       body: method === "PUT" ? JSON.stringify({ sku: "nail", quantity: 2 }) : null,
       signal: AbortSignal.timeout(requestTimeoutMs),
     });
     const text = await response.text();
     const ms = Math.round(performance.now() - began);
-    this.slowestMs.set(phase, Math.max(ms, this.slowestMs.get(phase) ?? 0));
+    this.#slowestMs.set(phase, Math.max(ms, this.#slowestMs.get(phase) ?? 0));
     if (response.status === (method === "PUT" ? 202 : 200)) return JSON.parse(text);
-    throw new Error(`${pod.name} answered ${method} with ${response.status} ${text}`);
+    throw new Error(`${api.url} answered ${method} with ${response.status} ${text}`);
   }
 
   async #probe(): Promise<void> {
     while (!this.#isStopped) {
-      const pods = this.#deployment.of("api");
-      const verdicts = await Promise.all(pods.map((pod) => this.#deployment.isReady(pod)));
-      this.#ready = pods.filter((_, index) => verdicts[index]);
+      const verdicts = await Promise.all(this.#apis.map((api) => api.isReady?.() ?? true));
+      this.#ready = this.#apis.filter((_, index) => verdicts[index]);
       await setTimeout(probeIntervalMs);
     }
   }
 
   async #placeOrders(): Promise<void> {
     while (!this.#isStopped) {
-      await this.#order(`order-${this.#orders++}`);
+      await this.#order(crypto.randomUUID());
       await setTimeout(pauseMs);
     }
   }
 
   async #order(id: string): Promise<void> {
     try {
-      await this.request("PUT", id);
+      await this.#request("PUT", id);
       this.accepted.push(id);
-      await this.request("GET", id);
+      await this.#request("GET", id);
     } catch (error) {
       const cause = error instanceof Error && error.cause ? ` (${error.cause})` : "";
       this.failures.push(`${this.phase}: ${id}: ${error}${cause}`);
