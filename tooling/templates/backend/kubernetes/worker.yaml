@@ -34,7 +34,7 @@ spec:
             httpGet: { path: /healthz, port: 8080 }
             periodSeconds: 2
             timeoutSeconds: 5
-            failureThreshold: 30
+            failureThreshold: 150 # the first start waits for the data nodes
           livenessProbe: { httpGet: { path: /healthz, port: 8080 }, timeoutSeconds: 5 }
           readinessProbe:
             { httpGet: { path: /readyz, port: 8080 }, periodSeconds: 2, timeoutSeconds: 5 }
