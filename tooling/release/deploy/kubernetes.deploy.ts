@@ -83,7 +83,8 @@ test("Prometheus finds every pod by its annotations, and gets a verdict without 
   });
   await expect.poll(() => query("up == 1")).toHaveLength(8);
   await expectNoAlert();
-  await shell("kubectl exec data-0 -- mosaik status --timeout 1m");
+  // A program that started before the data nodes may have exited, and is then missed for a while.
+  await expect.poll(() => shell("kubectl exec data-0 -- mosaik status")).toMatch(/^healthy/);
 });
 
 test("no request fails while the data nodes get a new image", (context) =>

@@ -26,10 +26,10 @@ export async function query(expression: string): Promise<Labels[]> {
   return data.result.map(({ metric }: { metric: Labels }) => metric);
 }
 
-/** Waits until Prometheus has the verdict, and no alert is pending or firing. */
+/** Waits until Prometheus has a verdict without problems, and no alert is pending or firing. */
 export async function expectNoAlert(): Promise<void> {
   await expect.poll(() => query("mosaik_problems")).not.toEqual([]);
-  await expect.poll(() => query("ALERTS")).toEqual([]);
+  await expect.poll(() => query("mosaik_problem == 1 or ALERTS")).toEqual([]);
 }
 
 /** Waits until an alert fires that names a node. */
