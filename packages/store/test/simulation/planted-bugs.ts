@@ -15,7 +15,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "stale-read",
     bug: "a data node answers a read from its own state, without asking a majority",
     needs: seedsWith(["registers"], ["isolate-leader-with-client", "pause-leader", "partition"]),
-    seed: 6,
+    seed: 48,
   },
   {
     name: "unsynced-journal",
@@ -26,7 +26,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
         plan,
         conditions,
       ),
-    seed: 31,
+    seed: 34,
   },
   {
     name: "lost-update",
@@ -56,6 +56,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "revoked-at-once",
     bug: "a lease that an operator ends without force passes on before its holder has been told",
     needs: (plan, conditions) => plan.endsLeases && seedsWith(["elect"])(plan, conditions),
-    seed: 14,
+    seed: 39,
   },
 ];

@@ -17,7 +17,7 @@ export const reconnectBugs: readonly PlantedBug[] = [
   {
     name: "trusts-own-data-node",
     bug: "A client asks no other data node while its own answers pings.",
-    seed: 10,
+    seed: 14,
   },
   {
     name: "redials-without-backoff",

@@ -44,7 +44,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "rewind-drops-pending",
     bug: "moving a group back forgets its unfinished events",
-    seed: 1,
+    seed: 2,
   },
   {
     name: "write-not-awaited",

@@ -18,7 +18,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "overtakes-detour",
     bug: "a client sends new writes while earlier ones are waiting for the move",
     needs: seedsWith("line", "log"),
-    seed: 12,
+    seed: 24,
   },
 ];
 

@@ -33,6 +33,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "silent-removal",
     bug: "a removal does not report the waiting jobs that it discards",
     needs: ({ hasOperator }) => hasOperator,
-    seed: 17,
+    seed: 100,
   },
 ];

@@ -13,7 +13,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "retry-keeps-failure",
     bug: "a retry does not run the failed step again",
     needs: ({ kind }) => kind === "retries",
-    seed: 23,
+    seed: 7,
   },
   {
     name: "cancel-undoes-nothing",
