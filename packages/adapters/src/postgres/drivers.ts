@@ -95,7 +95,7 @@ export function senderOf(owner: string, queryable: Queryable): Sender {
   }
   if (typeof raw === "function") {
     const sender = holdingBack(db, ["commit", "rollback"], eagerly(db, raw));
-    rejectFailedCommit(db);
+    if (sender.keepsOrder) rejectFailedCommit(db);
     return sender;
   }
   // This comes last, because the objects of Postgres.js and knex are functions too. The caller awaits such a call.
