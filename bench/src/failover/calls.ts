@@ -15,7 +15,7 @@ export interface Site {
   readonly program: string;
 }
 
-export interface Server {
+interface Server {
   readonly pid: number;
   /** It is `none` until the server is a voter that knows a leader. */
   role(): Promise<"leader" | "follower" | "none">;

@@ -14,7 +14,7 @@ export const minute = 60_000;
 const day = 1_440 * minute;
 
 /** What a story is played with. */
-export interface Stage {
+interface Stage {
   readonly node: Node;
   /** The name of the story, and of its queue, log or table. */
   readonly name: string;
