@@ -146,6 +146,8 @@ export const reachabilityLimits = {
   asksMax: 4,
   /** How long to wait for an answer, in milliseconds. It is longer than a dial takes. */
   answerMs: 10_000,
+  /** How often the peers that could not dial this node are asked again, in milliseconds. */
+  askAgainMs: 30_000,
   /** How many peers this node dials at a time at their request. Further requests are refused. */
   dialsMax: 8,
 } as const;

@@ -1,5 +1,5 @@
 import { defineMessage, type Infer, type PeerId } from "@mosaik/primitives";
-import { Deadline } from "@mosaik/primitives/internal";
+import { Deadline, every } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 import { reachabilityLimits as limits } from "../config.ts";
 import { ReachabilitySection } from "../diagnostics/sections.ts";
@@ -96,6 +96,7 @@ export class Reachability implements ReachabilityWatch {
     init.relays.onExhausted((ends, resumesInMs) => this.#tellExhausted(ends, resumesInMs));
     this.#ends = [
       this.#holePunching,
+      { [Symbol.dispose]: every(init.clock, limits.askAgainMs, () => this.#askAgain()) },
       connections.serve(ReachProtocol, (link) => this.#serve(link)),
       connections.connections.subscribe((open) => this.#look(open)),
       transport.addresses.subscribe(() => this.#look(connections.connections.value)),
@@ -130,7 +131,7 @@ export class Reachability implements ReachabilityWatch {
 
   /** Asks peers, as long as too few have answered. */
   #look(open: ReadonlyMap<PeerId, ConnectionInfo>): void {
-    const own = this.#init.transport.addresses.value.filter((one) => pathOf(one) === "direct");
+    const own = this.#directAddresses();
     if (own.join() !== this.#own) this.#answers.clear();
     this.#own = own.join();
     for (const [peer, since] of this.#askedOn) {
@@ -147,6 +148,16 @@ export class Reachability implements ReachabilityWatch {
       this.#askedOn.set(peer, since);
       void this.#ask(peer, own.slice(0, 16));
     }
+  }
+
+  /** A dial also fails if this node is too busy to answer it, as it often is while its program starts. */
+  #askAgain(): void {
+    for (const [peer, answer] of this.#answers)
+      if (answer === "failed") void this.#ask(peer, this.#directAddresses().slice(0, 16));
+  }
+
+  #directAddresses(): string[] {
+    return this.#init.transport.addresses.value.filter((one) => pathOf(one) === "direct");
   }
 
   async #ask(peer: PeerId, addresses: readonly string[]): Promise<void> {
@@ -176,7 +187,8 @@ export class Reachability implements ReachabilityWatch {
   /** Reports a node that others can reach neither directly nor through a relay. */
   #report(): void {
     const answers = [...this.#answers.values()];
-    const isLost = answers.includes("failed") && !answers.includes("relays");
+    const isStillInDoubt = this.#problem !== undefined && answers.includes("asked");
+    const isLost = (answers.includes("failed") || isStillInDoubt) && !answers.includes("relays");
     if (!isLost) {
       this.#problem?.[Symbol.dispose]();
       this.#problem = undefined;

@@ -121,3 +121,33 @@ it("a node forgets the punched address of a peer that is no longer connected", a
   await world.settle(punching.connect("another peer" as PeerId));
   expect(punching.hasOpened(address)).toBe(false);
 });
+
+it("a node that could not be dialled at first stops reporting that once it can be", async () => {
+  const { world, node, context, ports } = await pair();
+  node.holder.context.setAddresses(context.peer, context.addresses.value); // an idle connection is closed
+  let isBusy = true;
+  const start = (at: ServiceContext, connections: ServiceContext["connections"]) =>
+    new Reachability({
+      ...ports,
+      connections: { ...at, connections },
+      diagnostics: at.diagnostics,
+      transport: { addresses: at.addresses },
+      relays: { isAutomatic: true, offer: async () => false, onExhausted: () => {}, use: () => {} },
+      dialSimultaneously: async () => undefined,
+      dial: async () => {
+        if (isBusy) throw new Error("no answer in time");
+        return { abort() {} } as Connection; // it is only aborted
+      },
+    });
+  // These fields decide whether a peer is asked.
+  const outside = { direction: "outbound", address: others[0], since: 1 } as ConnectionInfo;
+  const open = new WatchSource(new Map<PeerId, ConnectionInfo>());
+  const ends = [start(context, new WatchSource(new Map())), start(node.holder.context, open)];
+  open.set(new Map([[context.peer, outside]]));
+  await world.run(1.5 * reachabilityLimits.askAgainMs);
+  expect(node.status.value.problems).toMatchObject([{ name: "node.unreachable" }]);
+  isBusy = false;
+  await world.run(reachabilityLimits.askAgainMs);
+  expect(node.status.value.problems).toEqual([]);
+  for (const end of ends) end.close();
+});
