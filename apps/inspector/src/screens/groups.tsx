@@ -52,7 +52,9 @@ const columns: readonly Column<ObservedGroup>[] = [
     name: "margin",
     title: "Fault tolerance",
     by: ({ mayLose }) => mayLose,
-    cell: (group) => <span class={hasMargin(group) ? "" : "short"}>{formatMargin(group)}</span>,
+    cell: (group) => (
+      <span class={hasMargin(group) ? "wraps" : "wraps short"}>{formatMargin(group)}</span>
+    ),
   },
   countColumn("learners", "Learners", learnersOf),
   countColumn("observers", "Observers", ({ observers }) => observers),
