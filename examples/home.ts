@@ -17,7 +17,7 @@ const secret = readFileSync("secret", "utf8").trim();
 // The first start needs all three machines. After that, any two are enough.
 const node = await createNode({ network: "home", secret, seeds, mdns: true, dir, founders: 3 });
 console.log(`if the others do not find this machine: node home.mts data ${node.invite()}`);
-await node.dataNode?.group.when.online(); // waits for the others, without a time limit
+await node.dataNode?.when.ready(); // waits for the others, without a time limit
 const list = await node.open(ShoppingList);
 
 createInterface({ input: process.stdin })

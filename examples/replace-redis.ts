@@ -18,7 +18,7 @@ declare module "express-session" {
 
 const { PORT = "3000", SESSION_SECRET = "for development only" } = process.env;
 const node = await createNode({ ...optionsFromEnv({ network: "chat" }), closeOnSignals: true });
-await node.dataNode?.group.when.online();
+await node.dataNode?.when.ready();
 
 const app = express();
 const server = createServer(app);

@@ -6,7 +6,7 @@ import type { GroupKey } from "./group-key.ts";
 import type { MachineDefinition } from "./machine-definition.ts";
 import type { GroupSettings } from "./raft/limits.ts";
 import type { MemberId, MemberKind } from "./raft/membership.ts";
-import type { RoleName } from "./raft/node.ts";
+import type { Placement, RoleName } from "./raft/node.ts";
 import type { LogStorage } from "./storage/port.ts";
 
 /** Joins groups, which replicate a state machine. Available as `node.groups`. */
@@ -138,6 +138,13 @@ export interface MemberWiring {
    * Default: the younger instance joins the older one, and proposes its commands again there.
    */
   readonly givesWay?: (other: { readonly isOlder: boolean }) => boolean;
+  /**
+   * Makes the group a placed one, whose leader adds only the members that `Group.place` names (R23). While `exists` is
+   * true, this node takes no part in a bootstrap. Default: every node that joins becomes a member.
+   */
+  readonly placed?: { readonly exists: Watch<boolean> } | undefined;
+  /** True if the caller answers for the readiness of this member, so that `Groups.unready` leaves it out. */
+  readonly answersProbes?: boolean | undefined;
   /** Facts that this member adds to its log lines and problems, such as `{ shard: 3 }`. Default: none. */
   readonly logFacts?: LogFacts | undefined;
 }
@@ -496,6 +503,10 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * @param to - The voter's `id` from {@link GroupStatus.members}.
    */
   transferLeadership(to: MemberId): void;
+  /** @internal Tells the leader of a placed group whom to admit and whom to dismiss. Other members ignore it. */
+  place(placement: Placement): void;
+  /** @internal True if the list of members in the status is known to be committed. */
+  readonly areMembersCommitted: boolean;
   /**
    * Changes the settings of all members at once, and resolves when the change is committed.
    * Settings that you leave out stay as they are.

@@ -18,6 +18,7 @@ export {
   StepDownAction,
 } from "./diagnostics.ts";
 export type { MachineVersion } from "./machine-definition.ts";
+export { failureDomainOf } from "./member/failure-domains.ts";
 export { groupsMetrics } from "./member/metrics.ts";
 export { writerOf } from "./peers/frames.ts";
 export { peerOf } from "./raft/membership.ts";

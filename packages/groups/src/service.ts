@@ -115,7 +115,9 @@ class GroupsService implements Groups {
   }
 
   get unready(): readonly GroupId[] {
-    return this.joined.filter((id) => !this.#memberships.get(id)?.present?.status.value.ready);
+    return [...this.#memberships]
+      .filter(([, { answersProbes, present }]) => !answersProbes && !present?.status.value.ready)
+      .map(([id]) => id);
   }
 
   join<Command, Result, Query, Answer, Input = Command>(
@@ -202,7 +204,7 @@ class GroupsService implements Groups {
     identity: GroupIdentity,
     limits: RaftLimits,
     preference: Preference,
-    { givesWay, logFacts }: MemberWiring,
+    { givesWay, placed, answersProbes = false, logFacts }: MemberWiring,
   ): JoinedGroup {
     const { storage, machine: definition, allow, prefer } = options;
     const preferred = prefer === undefined ? undefined : new PreferredPeers(prefer);
@@ -217,6 +219,7 @@ class GroupsService implements Groups {
       level: this.#protocol.version,
       openMachine: definition.open,
       givesWay,
+      answersProbes,
       hash: systemSha256,
       create: ({ log, stored, crashNote }, predecessor, joinsOnly) =>
         new code.GroupNode({
@@ -230,6 +233,7 @@ class GroupsService implements Groups {
           isVolatile: !storage.durable,
           predecessor,
           joinsOnly,
+          placed,
           limits,
           allow: { ...definition.allow, ...(read && { read }) },
           grant: options.grant,

@@ -22,9 +22,6 @@ export async function openDataFolder(): Promise<never> {
 }
 
 /** @throws TypeError always. */
-export const openSpaceRecord: () => Promise<never> = openDataFolder;
-
-/** @throws TypeError always. */
 export function fileStorage(): never {
   return needsFiles("fileStorage()", "memoryStorage(), and keep the durable members on servers");
 }

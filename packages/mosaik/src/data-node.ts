@@ -11,9 +11,11 @@ import {
 } from "@mosaik/primitives/internal";
 import type { DataEngine, DataNode } from "@mosaik/store";
 import {
+  checkHeldSpaces,
   checkServedSpaces,
   type DataNodeWiring,
   defaultSpace,
+  readNodeFile,
   wiredDataNode,
 } from "@mosaik/store/internal";
 import type { ComposeNodeOptions, ServiceContext, ServiceFactory } from "@mosaik/transport";
@@ -36,9 +38,12 @@ export interface DataOptions {
    */
   readonly data?: "memory" | false | undefined;
   /**
-   * The key space that this data node serves, or a list of up to 16. Each space has its own leader,
-   * and only its own data nodes store it. A name has up to 32 lower-case letters, digits and hyphens.
-   * `founders` applies to each of the spaces, and they share `quotaBytes` equally.
+   * The key space that this data node may hold, or a list of up to 16. Each space has its own leader.
+   * A name has up to 32 lower-case letters, digits and hyphens.
+   *
+   * Give all machines the same list. Data nodes on disk decide among themselves which of them hold
+   * a space, and move its replicas when machines come and go. The others are clients of that space.
+   * Every network needs the default space. A data node in memory holds every space that it lists.
    *
    * A node whose folder holds a space that is not listed here refuses to start.
    *
@@ -47,9 +52,15 @@ export interface DataOptions {
    */
   readonly space?: string | readonly string[] | undefined;
   /**
-   * The data nodes that bootstrap the key space together. The option is ignored once the key space
-   * exists. Data nodes that join later become voters until there are three voters (or as many as
-   * there were founders), and spares after that.
+   * How many data nodes hold each of the spaces that this node lists, from 1 to 7. If the data nodes
+   * of a space disagree, the highest value counts. It needs `dir`.
+   *
+   * Default: 3, and 5 for the default space once there are five data nodes.
+   */
+  readonly replicas?: number | undefined;
+  /**
+   * The data nodes that bootstrap the default space together. The option is ignored once that
+   * exists. A named space on disk starts when as many data nodes list it, but at most `replicas`.
    *
    * - A number `n`: the first `n` data nodes that meet. **Start at most `2 * n - 1` data nodes at
    *   once**, or two halves that cannot reach each other may each start a key space (split brain).
@@ -63,9 +74,10 @@ export interface DataOptions {
    */
   readonly founders?: number | readonly string[] | undefined;
   /**
-   * How much shared data this data node can hold, in bytes. **The smallest value among the data
-   * nodes is the quota of the key space**, because each data node holds all the data. To raise the
-   * quota, restart the data nodes one by one with the new value.
+   * How much shared data this data node can hold, in bytes. The spaces that it holds get equal
+   * shares, except that a space which needs more keeps what it needs. **The smallest share among the
+   * voters of a space is its quota.** To raise a quota, start more data nodes, or restart them one by
+   * one with a higher value. A data node that is too small for a space is given no copy of it.
    *
    * Each entry counts with its key, its value and an overhead of 352 bytes in memory or 64 bytes on
    * disk. The data nodes warn at 80% of the quota. At the quota, writes that grow the data fail
@@ -85,6 +97,11 @@ export interface DataTuning {
    * to 1.5 seconds of silence.
    */
   readonly timings?: Partial<GroupTimings> | undefined;
+  /**
+   * How long a data node may be away before its spaces are copied to others, in milliseconds. Make it
+   * longer than a reboot. Default: 120,000.
+   */
+  readonly replaceAfterMs?: number | undefined;
   /** Limits for experts, such as how often snapshots are taken. */
   readonly group?: GroupTuning | undefined;
 }
@@ -115,7 +132,7 @@ export interface LocalRegistration {
 type Founding = Pick<DataNodeWiring, "founders" | "remedy">;
 type Dependencies = { discovery: Discovery; groups: Groups };
 
-const tuningNames: OptionNames<DataTuning> = { timings: true, group: true };
+const tuningNames: OptionNames<DataTuning> = { timings: true, replaceAfterMs: true, group: true };
 const foundersDefault = 3;
 /** How long a starting data node tries to reach the others on its machine, in milliseconds. */
 const neighbourWaitMs = 5_000;
@@ -131,7 +148,7 @@ interface HostOptions
   readonly tuning?: { readonly data?: DataTuning | undefined } | undefined;
 }
 
-/** @throws `TypeError` or `RangeError` if `data`, `space`, `founders`, `quotaBytes` or `tuning.data` is not valid. */
+/** @throws `TypeError` or `RangeError` if `data`, `space`, `replicas`, `founders`, `quotaBytes` or `tuning.data` is not valid. */
 export function checkDataOptions(options: HostOptions): void {
   const { data, founders, tuning } = options;
   if (data !== undefined && data !== false && data !== "memory") {
@@ -141,7 +158,7 @@ export function checkDataOptions(options: HostOptions): void {
     );
   }
   checkOptions("tuning.data", tuning?.data, tuningNames);
-  const name = (["space", "founders", "quotaBytes"] as const).find(
+  const name = (["space", "replicas", "founders", "quotaBytes"] as const).find(
     (one) => options[one] !== undefined,
   );
   if (name !== undefined && !isDataNode(options)) {
@@ -152,7 +169,7 @@ export function checkDataOptions(options: HostOptions): void {
           : 'dir or data: "memory"'),
     );
   }
-  checkServedSpaces(options);
+  checkServedSpaces({ ...options, replaceAfterMs: tuning?.data?.replaceAfterMs });
   if (founders === undefined) return;
   if (typeof founders === "number") return checkInteger("founders", founders, 1);
   const isList = Array.isArray(founders) && founders.every((tag) => typeof tag === "string");
@@ -196,6 +213,8 @@ export function dataNodeOf(
     const common: DataNodeWiring = {
       ...start,
       space,
+      replicas: options.replicas,
+      replaceAfterMs: tuning?.data?.replaceAfterMs,
       standsIn: isOnLaptop && space === undefined,
       mayBeSeed: [options.listen ?? []].flat().some(hasFixedPort),
       storage: isInMemory ? memoryStorage() : undefined,
@@ -205,7 +224,7 @@ export function dataNodeOf(
       timings: tuning?.data?.timings,
       tuning: tuning?.data?.group,
     };
-    return dir === undefined ? wiredDataNode(common) : dataNodeIn(dir, common);
+    return wiredDataNode(common);
   };
   const hasMdns = options.transport === undefined && usesMdns(others, hasSeeds);
   if (!isOnLaptop) {
@@ -219,9 +238,10 @@ export function dataNodeOf(
   return {
     ...alone,
     create: async (context, dependencies) => {
-      const { registerDataNode, openSpaceRecord } = await import("#platform");
+      const { registerDataNode } = await import("#platform");
       // The register must not record spaces for a node that will refuse to start.
-      if (dir !== undefined) await openSpaceRecord(dir, spaces, () => {});
+      const { storage } = dependencies.groups;
+      if (dir !== undefined) await checkHeldSpaces(storage, await readNodeFile(storage), spaces);
       const { peer, addresses } = context;
       const local = { network: options.network, peer, addresses: addresses.value, dir };
       const registrations = new Map<string, LocalRegistration>();
@@ -242,31 +262,6 @@ export function dataNodeOf(
         await closeAll(registrations);
         throw error;
       }
-    },
-  };
-}
-
-/** A data node on disk, whose folder remembers its spaces. */
-function dataNodeIn(dir: string, options: DataNodeWiring): ServiceFactory<DataNode, Dependencies> {
-  return {
-    ...wiredDataNode(options),
-    create: async (context, dependencies) => {
-      const { openSpaceRecord } = await import("#platform");
-      const failed = (error: unknown): void =>
-        context.log.warn("cannot update the file data.json in this node's folder", { error });
-      const record = await openSpaceRecord(dir, checkServedSpaces(options), failed);
-      const node = await wiredDataNode({
-        ...options,
-        standsIn: options.standsIn && !record.hasMetOtherSpace,
-        onStandInEnded: record.metOtherSpace,
-      }).create(context, dependencies);
-      // A space that never starts, perhaps because its name is misspelt, must not bind the folder.
-      for (const [space, { group }] of node.spaces)
-        Promise.resolve(group.when.online()).then(
-          () => record.holds({ space, group: group.id }),
-          () => {}, // the data node has closed first
-        );
-      return node;
     },
   };
 }
@@ -327,11 +322,20 @@ function keepRegistered(
     );
   }
   return {
-    group: node.group,
-    spaces: node.spaces,
+    when: node.when,
+    get group() {
+      return node.group;
+    },
+    get spaces() {
+      return node.spaces;
+    },
     get settled() {
       return node.settled;
     },
+    get unreadySpace() {
+      return node.unreadySpace;
+    },
+    leave: (options) => node.leave(options),
     close: () => node.close().finally(() => closeAll(registrations)),
   };
 }

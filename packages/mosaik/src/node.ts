@@ -203,6 +203,7 @@ export async function startNode(
     tuning,
     data: _data,
     space: _space,
+    replicas: _replicas,
     founders: _founders,
     quotaBytes: _quotaBytes,
     ...rest
@@ -287,6 +288,7 @@ const optionNames: OptionNames<AllOptions> = {
   dir: true,
   data: true,
   space: true,
+  replicas: true,
   founders: true,
   quotaBytes: true,
   tags: true,

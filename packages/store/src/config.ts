@@ -263,6 +263,8 @@ export const quotaBytesDefault: { readonly memory: number; readonly disk: number
 };
 /** The most spaces of one data node. Each has a group, a change log and caches of its own. */
 export const servedSpacesMax = 16;
+/** The most replicas of a space, which is the most voters that a group allows. */
+export const replicasMax = 7;
 /** The smallest quota, in bytes. */
 export const quotaBytesMin: number = 64 * KiB;
 /**
@@ -436,8 +438,32 @@ export const inquiryLimits = {
   /** The subjects in one message. */
   subjects: 128,
 } as const;
-/** How long data nodes tell their clients of a space that has no data nodes any more, in milliseconds: a day. */
-export const missingSpaceMs = 86_400_000;
+/** How data nodes place the replicas of spaces. Times are in milliseconds. */
+export const placement = {
+  /** The voters of a space, unless `replicas` says otherwise. */
+  replicas: 3,
+  /** The voters of the default space once there are as many data nodes. Everything else is created through it. */
+  defaultSpaceReplicas: 5,
+  /** How long a holder may be away before its spaces are copied elsewhere. It must outlast the reboot of a machine. */
+  replaceAfterMs: 120_000,
+  /** How long no data node must have come or gone before the load is spread, so that new machines count together. */
+  calmMs: 10_000,
+  /** The room that a space needs, as a multiple of its data. With less, a move would raise the warning about the quota. */
+  headroom: 1.3,
+  /** The load of an empty space, as a share of a quota. Spaces that are smaller than this are spread by their number. */
+  spaceWeight: 1 / 16,
+  /** The pause between two rounds of the planner while it has work, and while it has none. */
+  busyRoundMs: 200,
+  idleRoundMs: 1_000,
+  /** How long a round waits for a data node. */
+  answerMs: 3_000,
+  /** How long an obstacle must last to become a problem. Data nodes that start together need some seconds. */
+  obstacleReportMs: 15_000,
+  /** How long the founders of a named space wait for each other before each attempt. */
+  bootstrapDelayMs: 500,
+} as const;
+/** How many drained data nodes the default space remembers. Beyond that, it forgets the oldest. */
+export const drainedNodesMax = 1_024;
 /** How often those who wait for a move look whether it is over, in milliseconds. */
 export const movePollMs = 25;
 /** The pauses between the repetitions of a request that a move has held up. */

@@ -57,6 +57,21 @@ export {
   type MoveResult,
   moveData,
 } from "./server/mover/mover.ts";
+export { checkHeldSpaces, readNodeFile } from "./server/placement/node-file.ts";
+export type {
+  Drain,
+  NodeReport,
+  Obstacle,
+  ReplicaReport,
+} from "./server/placement/planner/reports.ts";
+export {
+  DrainAction,
+  type PlacementReport,
+  PlacementSection,
+  RefoundAction,
+  RetireAction,
+} from "./server/placement/sections.ts";
+export { placementOffer } from "./server/placement/wire.ts";
 export {
   describeCollection,
   describeListed,

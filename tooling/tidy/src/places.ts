@@ -38,6 +38,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   // It uses `Sessions`, which is pure code of the groups.
   "packages/store/src/engine/machine.ts": ["@mosaik/groups", "@mosaik/primitives"],
   "packages/store/src/server/kinds.ts": [],
+  "packages/store/src/server/placement/planner/": ["@mosaik/primitives", "valibot"],
   "packages/store/src/work/queue-kind.ts": [],
   "packages/mosaik/src/operations/connectivity.ts": ["@mosaik/primitives"],
   // These two use the names by which spaces appear in the catalog and among the groups.

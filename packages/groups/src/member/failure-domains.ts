@@ -24,7 +24,7 @@ export class FailureDomains {
     const domains = new Map<string, string>();
     for (const peer of [...members, me.peer]) {
       const entry = peer === me.peer ? me : peers.get(peer);
-      const domain = entry === undefined ? this.#domains.get(peer) : domainOf(entry.tags);
+      const domain = entry === undefined ? this.#domains.get(peer) : failureDomainOf(entry.tags);
       if (domain !== undefined) domains.set(peer, domain);
     }
     const isSame =
@@ -36,7 +36,7 @@ export class FailureDomains {
 }
 
 /** The failure domain that tags name: the first of several. */
-function domainOf(tags: ReadonlySet<string>): string | undefined {
+export function failureDomainOf(tags: ReadonlySet<string>): string | undefined {
   const [first] = [...tags].filter((tag) => tag.startsWith(domainTag)).sort();
   return first?.slice(domainTag.length);
 }

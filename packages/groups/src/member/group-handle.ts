@@ -22,6 +22,7 @@ import { MachineUpgrade, VersionCommand } from "../machine-versions.ts";
 import { commandFrameSize } from "../peers/frames.ts";
 import type { GroupSettings } from "../raft/limits.ts";
 import { type MemberId, peerOf } from "../raft/membership.ts";
+import type { Placement } from "../raft/node.ts";
 import type { Outcome } from "../replica/replica.ts";
 import type { GroupNode } from "./group-node.ts";
 import type { JoinedGroup } from "./joined-group.ts";
@@ -169,6 +170,14 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   transferLeadership(to: MemberId): void {
     this.#member.transfer(to);
+  }
+
+  place(placement: Placement): void {
+    this.#member.place(placement);
+  }
+
+  get areMembersCommitted(): boolean {
+    return this.#member.areMembersCommitted;
   }
 
   async configure(settings: Partial<GroupSettings>, options: Wait = {}): Promise<void> {

@@ -27,7 +27,7 @@ import {
   votersOf,
 } from "../raft/membership.ts";
 import type { InstallSnapshot } from "../raft/messages.ts";
-import type { Input, ProposalOutcome, RaftEvent, ReadOutcome } from "../raft/node.ts";
+import type { Input, Placement, ProposalOutcome, RaftEvent, ReadOutcome } from "../raft/node.ts";
 import { ApplyQueue } from "../replica/apply-queue.ts";
 import { Checkpoints } from "../replica/checkpoints.ts";
 import { ConsistencyCheck } from "../replica/consistency-check.ts";
@@ -43,6 +43,7 @@ import { commandTime, countStorageError, GroupStatusSource, logWriteTime } from 
 import { StorageWatch } from "./storage-watch.ts";
 
 const snapshotAlarm = "taking snapshots fails";
+const existsObstacle = "it exists on other nodes, and this node has not been given a copy";
 
 /**
  * A running member of a group: connects the Raft core with storage, bonds, sessions and the
@@ -265,6 +266,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     const look = (): void => this.#updateObstacle();
     const { connections } = init.context; // each of them may have another clock
     this.#watching = [catalog, joined, connections].map((watch) => watch.subscribe(look));
+    if (init.placed) this.#watching.push(init.placed.exists.subscribe(look));
     look();
     this.#duplicates = new DuplicateWatch({
       duplicate: init.discovery.duplicate,
@@ -363,6 +365,17 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   /** Asks the leader to transfer leadership to a voter. */
   transfer(to: MemberId): void {
     this.#leaderClient.transfer(to);
+  }
+
+  /** Replaces the placement, if this member leads. */
+  place(placement: Placement): void {
+    this.#driver.post({ kind: "place", placement });
+  }
+
+  /** True if the latest configuration is known to be committed. */
+  get areMembersCommitted(): boolean {
+    const { configurationIndex, commit } = this.#driver.status;
+    return configurationIndex <= commit;
   }
 
   /** True if an in-memory group has had no leader for long, and may start again (R22). */
@@ -668,12 +681,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   #updateObstacle(): void {
     this.#domains.review(this.#statusSource.peers);
     if (this.#hasStopped || this.#driver.status.lastIndex > 0) return;
-    const { obstacle } = this.bonds;
+    const exists = this.#init.placed?.exists.value === true;
+    const obstacle = exists ? existsObstacle : this.bonds.obstacle;
     if (obstacle === this.#obstacle) return;
     this.#obstacle = obstacle;
     this.#init.context.log.debug("before the group begins", { obstacle });
     const { wallMs } = this.#init.discovery.clock;
-    this.#driver.post({ kind: "surroundings", obstacle, wallMs });
+    this.#driver.post({ kind: "surroundings", obstacle, exists, wallMs });
   }
 
   #carryOver({ logs, instance, position }: Predecessor, retryMs: number): Carryover {

@@ -59,6 +59,8 @@ export interface JoinedGroupInit {
   /** Opens the machine in files, if it is a persistent one. */
   readonly openMachine: OpenMachine | undefined;
   readonly givesWay: Mover["givesWay"];
+  /** As in `MemberWiring`. */
+  readonly answersProbes: boolean;
   readonly hash: Hash;
   readonly create: (
     opened: OpenedStorage,
@@ -77,6 +79,7 @@ export class JoinedGroup {
   readonly storage: LogStorage;
   readonly preference: Preference;
   readonly machineName: string;
+  readonly answersProbes: boolean;
   /** The first member; resolves once the storage is open. */
   readonly opened: Promise<AnyMember>;
   readonly #init: JoinedGroupInit;
@@ -100,6 +103,7 @@ export class JoinedGroup {
     this.storage = init.storage;
     this.preference = init.preference;
     this.machineName = init.machineName;
+    this.answersProbes = init.answersProbes;
     this.#problems = new GroupProblems(init.context, init.group);
     this.opened = this.#open(undefined);
     this.opened.catch(() => {}); // callers of `join` handle it

@@ -2,6 +2,7 @@ import type { Clock, Logger, Timer } from "@mosaik/primitives";
 import { encodeHex } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { loopDelayMinMs } from "../config.ts";
+import type { MemberWiring } from "../groups.ts";
 import { encodeFrame, encodeSharedFrame } from "../peers/frames.ts";
 import type { Company } from "../raft/bootstrap.ts";
 import type { RaftLimits } from "../raft/limits.ts";
@@ -390,6 +391,7 @@ export interface RaftNodeInit {
   readonly hash: Hash;
   /** True if the former data of this node is damaged: it joins the group, and never bootstraps it. */
   readonly joinsOnly: boolean;
+  readonly placed?: MemberWiring["placed"];
   /** The member that it replaces: its last term, and the instance to join. */
   readonly predecessor:
     | {
@@ -423,6 +425,7 @@ export function createRaftNode(init: RaftNodeInit, id: MemberId): RaftNode {
     term: isNewcomer ? 0 : (predecessor?.term ?? 0),
     joins: predecessor?.joins,
     joinsOnly: init.joinsOnly,
+    isPlaced: init.placed !== undefined,
     obstacle: "the network has not been checked yet",
     nowMs: clock.monotonic(),
     hash,

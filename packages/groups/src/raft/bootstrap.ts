@@ -147,7 +147,8 @@ export class GroupBootstrap implements Bootstrapping {
       return;
     }
     // A node that already knows of a group must not help to found a second instance (R18).
-    if (core.kind === "observer" || core.namedFounders?.place === 0 || hasJoined(core)) return;
+    if (core.kind === "observer" || core.namedFounders?.place === 0) return;
+    if (hasJoined(core) || core.knowsOfGroup) return;
     const { acceptor } = core;
     this.#latest = Math.max(this.#latest, ballot.number);
     // Keep our promise to refuse earlier ballots. A later proposer relies on what we told it, and
@@ -257,6 +258,7 @@ export class GroupBootstrap implements Bootstrapping {
     const { ballot, genesis, asked, answers } = round;
     // We have promised a later ballot meanwhile, so we may no longer accept our own.
     if (!core.acceptor || !isSame(core.acceptor.promised, ballot)) return this.#giveUp(core);
+    if (core.knowsOfGroup) return this.#giveUp(core);
     if (!isQuorum(core, this.#identities(core, answers.keys()))) return;
     if (genesis) return this.#chosen(core, round, genesis);
     // Waits briefly for all nodes in sight, so that fewer proposals collide.
@@ -620,8 +622,14 @@ export function onHello(core: Core, from: MemberId, message: Hello): void {
     !message.isCopy &&
     kind !== "observer" &&
     !core.membership.find(from);
-  if (role.state === "leader" && isRoom && joins) {
+  if (role.state === "leader" && isRoom && joins && admits(core, role, peerOf(from))) {
     // A newcomer starts as a learner. With an empty log, its vote would only raise the majority.
     role.joins.set(from, { id: from, kind, voting: false, ...(isVolatile && { isVolatile }) });
   }
+}
+
+/** A node that has lost its log still has its place in a placed group, and takes it again unasked (R23). */
+function admits({ isPlaced, membership }: Core, { placement }: Leader, peer: string): boolean {
+  if (!isPlaced || placement.admit === peer) return true;
+  return membership.latest.members.some(({ id }) => peerOf(id) === peer);
 }

@@ -38,6 +38,8 @@ export interface RaftInit {
    * bootstraps another. Default: false.
    */
   readonly joinsOnly?: boolean | undefined;
+  /** True if a leader adds only the newcomers that a {@link Placement} names. Default: false. */
+  readonly isPlaced?: boolean | undefined;
   /** The latest feature level that this member knows (R20). Default: 0, none. */
   readonly level?: number;
   /** A random id for the instance that this node may bootstrap. */
@@ -71,6 +73,14 @@ export interface RaftInit {
  * stay.
  */
 export type LeaveRequest = "removed" | "retired" | "stays";
+
+/** The changes of its members that a leader has been asked for, by peer id. They end with its term. */
+export interface Placement {
+  /** The node that may join as a learner. */
+  readonly admit?: string | undefined;
+  /** The node to remove. A voter is removed only once the group has all its voters without it (R23). */
+  readonly dismiss?: string | undefined;
+}
 
 /** An input of a Raft node. */
 export type Input =
@@ -118,6 +128,8 @@ export type Input =
   | { readonly kind: "transfer"; readonly to: MemberId | undefined }
   /** Changes settings of the group, at its leader. */
   | { readonly kind: "configure"; readonly settings: Partial<GroupSettings> }
+  /** Replaces the placement, at the leader. */
+  | { readonly kind: "place"; readonly placement: Placement }
   /** A member asks to leave, or withdraws that. */
   | { readonly kind: "leave"; readonly member: MemberId; readonly wish: LeaveRequest }
   /**
@@ -137,6 +149,8 @@ export type Input =
   | {
       readonly kind: "surroundings";
       readonly obstacle: string | undefined;
+      /** True if the group is known to exist. This node then helps nobody to bootstrap it either. */
+      readonly exists?: boolean;
       /** The wall clock, in milliseconds since 1970. */
       readonly wallMs: number;
     };
@@ -279,6 +293,8 @@ export interface RaftStatus {
    * too.
    */
   readonly isChanging: boolean;
+  /** The position of `configuration` in the log. */
+  readonly configurationIndex: number;
   readonly lastIndex: number;
   readonly commit: number;
   /** The last commit index that a leader sent, even if its entries are missing here. */

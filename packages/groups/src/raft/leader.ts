@@ -1,8 +1,8 @@
-import type { LeaveRequest, ReadFollower } from "./effects.ts";
+import type { LeaveRequest, Placement, ReadFollower } from "./effects.ts";
 import { diskTimeoutElections, type GroupSettings, settingsProblem } from "./limits.ts";
 import { entryBytes, entryBytesMin, noData, type RaftEntry } from "./log.ts";
-import { type Configuration, hasMajority, type MemberId, reachedBy } from "./membership.ts";
-import { planChange, planRollback } from "./membership-changes.ts";
+import { type Configuration, hasMajority, type MemberId, peerOf, reachedBy } from "./membership.ts";
+import { isReplaced, planChange, planRollback } from "./membership-changes.ts";
 import type { AppendReply, HeartbeatReply } from "./messages.ts";
 import { Progress } from "./progress.ts";
 import { askForEnd, committedIndex, sendHeartbeat } from "./replication.ts";
@@ -39,6 +39,7 @@ export function becomeLeader(core: Core): void {
     joins: new Map(),
     throttle: new WriteThrottle(core),
     wanted: {},
+    placement: {},
   };
   core.acceptCopy();
   core.logFetch = undefined;
@@ -318,7 +319,8 @@ function reviewMembers(core: Core, leader: Leader): void {
   if (leader.isLeaving || leader.transfer) return;
   const change = planChange(core, leader);
   if (change) appendConfiguration(core, leader, change);
-  else if (core.leaving.has(core.id)) onTransfer(core, undefined);
+  else if (core.leaving.has(core.id) || isReplaced(core, leader, core.id))
+    onTransfer(core, undefined);
 }
 
 /** Handles a request to leave. It is sent to all members, since any of them may become leader. */
@@ -355,6 +357,15 @@ function confirmLeaves(core: Core, leader: Leader, members: Iterable<MemberId>):
     if (!member) core.leaving.delete(id);
   }
   reviewMembers(core, leader);
+}
+
+/** Replaces the placement. A newcomer that has asked to join and is no longer wanted stays outside (R23). */
+export function onPlace({ role }: Core, placement: Placement): void {
+  if (role.state !== "leader") return;
+  const { admit } = role.placement;
+  for (const id of role.joins.keys())
+    if (peerOf(id) === admit && admit !== placement.admit) role.joins.delete(id);
+  role.placement = placement;
 }
 
 /** Handles a request for other settings. The member repeats it until they are committed. */

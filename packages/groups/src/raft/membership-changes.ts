@@ -7,6 +7,7 @@ import {
   isMajority,
   isMemoryInstance,
   type Member,
+  type MemberId,
   peerOf,
   votersOf,
   withMember,
@@ -24,7 +25,8 @@ import type { Core, Leader } from "./state.ts";
  * 2. A spare becomes a voter if there are too few, or if a voter is about to leave. In-memory
  *    members vote only in a group that such members bootstrapped. A node that runs twice has one
  *    vote. With `minVoters: 1`, a lone voter waits for two spares.
- * 3. A member that asks to leave is removed or demoted.
+ * 3. A member that asks to leave is removed or demoted. A dismissed member is removed, but a voter only
+ *    once its successor votes (R23).
  * 4. A silent voter becomes a learner, as long as `minVoters` remain; one in memory that cannot be
  *    reached does so at once if another member wants to leave. The third of three durable voters
  *    keeps its vote until a spare replaces it.
@@ -74,6 +76,7 @@ export function planChange(core: Core, leader: Leader): Configuration | undefine
     superseded,
     promoted,
     leaving,
+    dismissed,
     demoted,
     joining,
     forgotten,
@@ -144,7 +147,7 @@ const promoted: Plan = function* (core, leader, current) {
   const { minVoters, votersMax } = core.limits;
   if (staying.length >= votersMax) return;
   const spares = sparesFor(core, leader, current, staying);
-  const needsSuccessor = core.leaving.get(core.id) === "removed";
+  const needsSuccessor = core.leaving.get(core.id) === "removed" || isDismissed(leader, core.id);
   if (staysAlone(voters.length, spares.length, minVoters) && !needsSuccessor) return;
   for (const spare of spares) yield [withMember(current, { ...spare, voting: true }), minVoters];
 };
@@ -167,6 +170,7 @@ function sparesFor(
   const spares = current.members.filter(({ id, kind, voting, isVolatile }) => {
     const progress = leader.progress.get(id);
     if (!progress || voting || kind === "observer" || core.leaving.has(id)) return false;
+    if (isDismissed(leader, id)) return false;
     // In-memory members come and go. With votes, they could take a durable group's majority away.
     if (isVolatile && !isMemoryInstance(core.instance)) return false;
     // A voter that is still catching up would raise the majority without helping to reach it.
@@ -199,10 +203,11 @@ const spread: Plan = function* (core, leader, current) {
   }
 };
 
-/** True if a voter is leaving, was replaced, or is silent: a spare may take its place. */
+/** True if a voter is leaving, dismissed, superseded or silent: a spare may take its place. */
 function isGoing(core: Core, leader: Leader, current: Configuration, voter: Member): boolean {
   const progress = leader.progress.get(voter.id);
-  if (core.leaving.has(voter.id) || isSuperseded(core, leader, current, voter)) return true;
+  if (core.leaving.has(voter.id) || isDismissed(leader, voter.id)) return true;
+  if (isSuperseded(core, leader, current, voter)) return true;
   return progress !== undefined && isSilent(core, progress);
 }
 
@@ -215,6 +220,29 @@ const leaving: Plan = function* (core, _leader, current) {
       yield [withMember(current, { ...member, voting: false }), closingVotersMin];
   }
 };
+
+const dismissed: Plan = function* (core, leader, current) {
+  for (const { id, voting } of current.members) {
+    if (id === core.id || !isDismissed(leader, id)) continue;
+    if (!voting || isReplaced(core, leader, id)) yield [withoutMember(current, id), 1];
+  }
+};
+
+function isDismissed({ placement }: Leader, id: MemberId): boolean {
+  return placement.dismiss === peerOf(id);
+}
+
+/** True if a member is dismissed, and the group has all its voters without it (R23). */
+export function isReplaced(core: Core, leader: Leader, id: MemberId): boolean {
+  if (!isDismissed(leader, id)) return false;
+  PLANTED: if (globalThis.plantedBug === "dismissed-before-successor-votes") return true;
+  const current = core.membership.latest;
+  const staying = current.members.filter(
+    (member) =>
+      member.voting && !isGoing(core, leader, current, member) && !core.unreachable.has(member.id),
+  );
+  return staying.length >= core.limits.votersMax;
+}
 
 const superseded: Plan = function* (core, leader, current) {
   for (const old of current.members) {

@@ -41,6 +41,7 @@ import {
   onHeartbeatReply,
   onLeaderTick,
   onLeave,
+  onPlace,
   onPropose,
   onRead,
   onTransfer,
@@ -259,6 +260,8 @@ export class RaftNode {
         return onTransfer(core, input.to);
       case "configure":
         return onConfigure(core, input.settings);
+      case "place":
+        return onPlace(core, input.placement);
       case "leave":
         return onLeave(core, input.member, input.wish);
       case "continue-alone":
@@ -273,6 +276,7 @@ export class RaftNode {
         return;
       case "surroundings":
         core.obstacle = input.obstacle;
+        core.knowsOfGroup = input.exists === true;
         core.wallOffsetMs = Math.max(core.wallOffsetMs, input.wallMs - core.now);
         return;
       default:
@@ -493,6 +497,7 @@ function statusOf(core: Core): RaftStatus {
     settings: membership.committed(commit).settings,
     limits: core.limits,
     isChanging: membership.voterSets(commit).length > 1,
+    configurationIndex: membership.latestIndex,
     lastIndex: log.lastIndex,
     commit,
     sentCommit,

@@ -6,6 +6,7 @@ import type {
   LogRead,
   NamedFounders,
   Outgoing,
+  Placement,
   ProposalOutcome,
   RaftEvent,
   RaftInit,
@@ -125,6 +126,10 @@ export class Core {
   readonly joins: InstanceId | undefined;
   /** True if this node never bootstraps the group, since it has given up its former data. */
   joinsOnly: boolean;
+  /** True if the owner of this node knows that the group exists, although no member may be in sight. */
+  knowsOfGroup = false;
+  /** True if a leader adds only the newcomers that its placement names. */
+  readonly isPlaced: boolean;
   /** Promises and acceptances before the group exists. */
   acceptor: Acceptor | undefined;
   /** The external reason against a bootstrap here. */
@@ -179,6 +184,7 @@ export class Core {
     const wasSuspect = init.stored?.hard.mayHaveLostData === true;
     this.mayHaveLostData = wasSuspect || (init.isCopy === true && init.stored !== undefined);
     this.namedFounders = init.named;
+    this.isPlaced = init.isPlaced ?? false;
     this.term = init.term ?? 0;
     this.obstacle = init.obstacle;
     this.now = init.nowMs;
@@ -550,6 +556,7 @@ export interface Leader {
   readonly throttle: Throttling;
   /** Settings that were asked for in its term. */
   wanted: Partial<GroupSettings>;
+  placement: Placement;
 }
 
 /** The role of a node, with the data that only this role needs. */

@@ -39,6 +39,16 @@ export interface LogStorage {
   archive?(group: GroupId, label: string): Promise<string>;
   /** True if an archive of the group with this label exists. A storage with `archive` should have it too. */
   hasArchive?(group: GroupId, label: string): Promise<boolean>;
+  /** True if the storage has a log of the group. A data node needs this of a durable storage. */
+  has?(group: GroupId): Promise<boolean>;
+  /**
+   * Opens or creates a folder beside the logs, which is as durable as they are. A data node needs this of a durable
+   * storage, to remember which logs it has.
+   *
+   * @param name - Lower-case letters and hyphens.
+   * @throws `STORAGE_LOCKED` if the folder is open, or `STORAGE_FAILED`.
+   */
+  openFolder?(name: string): Promise<Directory>;
 }
 
 /** Options for opening a log. */

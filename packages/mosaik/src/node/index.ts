@@ -7,4 +7,3 @@ export { joinRule } from "./join-rule.ts";
 export { registerDataNode } from "./local-data-nodes.ts";
 export { Rendezvous } from "./rendezvous.ts";
 export { closeOnSignals } from "./signals.ts";
-export { openSpaceRecord } from "./space-record.ts";

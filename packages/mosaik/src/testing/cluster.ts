@@ -236,6 +236,10 @@ export class SimulatedCluster implements TestCluster {
         await cluster.#addMachine(dataNodeOf(number));
       const ready = cluster.#machines.map(({ node }) => node.data.list());
       await cluster.#finish("the start of the data nodes", Promise.all(ready));
+      // The named spaces are founded after the default space.
+      await driver.advance("the start of the spaces", joinMs, () =>
+        cluster.#machines.every(hasItsSpaces),
+      );
       await driver.advance("the start", Math.max(0, settings.startMs - cluster.now()));
       return cluster;
     } catch (error) {
@@ -290,7 +294,9 @@ export class SimulatedCluster implements TestCluster {
 
   async leader(space: string = defaultSpace): Promise<TestNode> {
     checkOpen(this.#driver, "leader()");
-    if (!this.#machines.some(({ node }) => node.dataNode?.spaces.has(space)))
+    const lists = ({ isDataNode, init }: Machine): boolean =>
+      isDataNode && checkServedSpaces({ space: init.space }).includes(space);
+    if (!this.#machines.some(lists))
       throw new RangeError(`leader(): no data node was started with the space "${space}"`);
     await this.#driver.advance(
       "leader()",
@@ -410,11 +416,11 @@ export class SimulatedCluster implements TestCluster {
 
   /** Waits until a node that has started knows the others and they know it, and then runs its `setup`. */
   async #join(machine: Machine): Promise<void> {
-    const { node, init } = machine;
+    const { init } = machine;
     const knows = (one: Machine, other: Machine): boolean =>
       one === other || one.node.discovery.info(other.node.peer) !== undefined;
     const hasJoined = (): boolean =>
-      [...(node.dataNode?.spaces.values() ?? [])].every(({ group }) => group.status.value.online) &&
+      hasItsSpaces(machine) &&
       this.#running().every((other) => knows(machine, other) && knows(other, machine));
     await this.#driver.advance(`the start of ${init.name}`, joinMs, hasJoined);
     if (init.setup === undefined) return;
@@ -473,6 +479,15 @@ export class SimulatedCluster implements TestCluster {
     this.#driver.disturbed();
     return machine;
   }
+}
+
+/** True if a node has caught up with the spaces that it holds, and is not about to be given another. */
+function hasItsSpaces({ node: { dataNode }, init }: Machine): boolean {
+  if (dataNode === undefined || dataNode.settled) return true;
+  const { spaces } = dataNode;
+  return checkServedSpaces({ space: init.space }).every(
+    (space) => spaces.get(space)?.group.status.value.online,
+  );
 }
 
 /** Tests provoke failures on purpose, so the warnings about them are only shown with `DEBUG`. */

@@ -1,7 +1,8 @@
 import { ByteReader, type Layout, layout, writeBytes } from "@mosaik/primitives/internal";
 import { frameWritesMax } from "../config.ts";
-import type { Capacity, OtherSpace } from "./head.ts";
+import type { Capacity } from "./head.ts";
 import { type CollectionRef, collectionLayout, keyLayout, type WriteLimits } from "./operation.ts";
+import { type RecordsChange, recordsChangeFields } from "./spaces/records.ts";
 import type { Key } from "./table.ts";
 
 /**
@@ -109,9 +110,9 @@ export type KeyspaceCommand =
       readonly kind: "capacity";
       readonly capacity: Capacity;
       readonly gone: readonly string[];
-      /** If present, it replaces the list in the head. */
-      readonly otherSpaces?: readonly OtherSpace[] | undefined;
-    };
+    }
+  /** Changes what the default space stores about the network. */
+  | ({ readonly kind: "records" } & RecordsChange);
 
 type TimedCommand = Stamp &
   (
@@ -184,8 +185,8 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
   capacity: {
     capacity,
     gone: layout.list(layout.text()),
-    otherSpaces: layout.optional(layout.list(layout.tuple(layout.text(), layout.float))),
   },
+  records: recordsChangeFields,
 });
 
 /** What a command has done. */

@@ -1,4 +1,5 @@
 import type { Move, PastMoves } from "./spaces/move.ts";
+import type { NetworkRecords } from "./spaces/records.ts";
 import type { KeySpan } from "./transaction/range-set.ts";
 
 /** How much one data node can hold, as it has told the others through the log. */
@@ -48,9 +49,6 @@ export interface ReservationState {
   readonly dueAt: number | null;
 }
 
-/** Another space, and since when it has had no data node, or 0 while it has one. */
-export type OtherSpace = readonly [name: string, missingSinceMs: number];
-
 /** The state of the key space, apart from its collections and sessions. */
 export interface Head {
   /** The instance of the group in which the key space first began. It is empty until then. */
@@ -68,6 +66,6 @@ export interface Head {
   /** The move in which this space is taking part. */
   move: Move | null;
   pastMoves: PastMoves;
-  /** The other spaces that the leader has seen lately, by name. See `MissingSpaces`. */
-  otherSpaces: readonly OtherSpace[];
+  /** Which spaces exist, and which data nodes are drained. Only the default space has any. */
+  records: NetworkRecords;
 }

@@ -64,6 +64,7 @@ import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
 import { noPastMoves } from "./spaces/move.ts";
 import { Moves, type WithMoves } from "./spaces/moves.ts";
 import type { Subject } from "./spaces/names.ts";
+import { changeRecords, noRecords } from "./spaces/records.ts";
 import { type DueEntry, Store } from "./store.ts";
 import type { ReadonlyTable } from "./table.ts";
 import { TableView } from "./tables.ts";
@@ -139,7 +140,7 @@ export class KeyspaceMachine
     reservations: noReservations,
     move: null,
     pastMoves: noPastMoves,
-    otherSpaces: [],
+    records: noRecords,
   };
   readonly #target: WriteTarget;
   /** The wall-clock time in the stamp of the command that is being applied. */
@@ -202,9 +203,12 @@ export class KeyspaceMachine
   }
 
   #apply(command: KeyspaceCommand): CommandResult {
+    if (command.kind === "records") {
+      this.#head.records = changeRecords(this.#head.records, command);
+      return noOutcomes;
+    }
     if (command.kind === "capacity") {
-      const { capacity, gone, otherSpaces = this.#head.otherSpaces } = command;
-      this.#head.otherSpaces = otherSpaces;
+      const { capacity, gone } = command;
       const others = this.#head.quota.capacities.filter(
         ({ peer }) => peer !== capacity.peer && !gone.includes(peer),
       );

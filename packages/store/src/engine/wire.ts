@@ -72,7 +72,7 @@ export interface DataNodeStatus {
   readonly isDurable: boolean;
   /** The other spaces that have data nodes in its catalog. */
   readonly servedSpaces: readonly string[];
-  /** The spaces that this data node has seen lately, and that have no data node in its catalog now. */
+  /** The spaces that this data node remembers, and that have no data node in its catalog now. */
   readonly missingSpaces: readonly string[];
   readonly epoch: number;
   readonly version: number;

@@ -1,4 +1,4 @@
-import { MosaikError } from "@mosaik/primitives";
+import { digest, MosaikError } from "@mosaik/primitives";
 import {
   checkOptions,
   hideOptions,
@@ -73,6 +73,8 @@ function diskStorage(disk: MemoryDisk, segmentBytesMax: number): LogStorage {
     destroy: async (group) => orFail(() => disk.destroy(group)),
     archive: async (group, label) => orFail(() => disk.archive(group, label)),
     hasArchive: async (group, label) => disk.hasArchive(group, label),
+    has: async (group) => disk.files(group).length > 0,
+    openFolder: async (name) => orFail(() => disk.open(digest("mosaik/folder", name))),
   };
 }
 

@@ -73,6 +73,8 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
     destroy: (group) => orFail(() => deleteDirectory(pathOf(group))),
     archive: (group, label) => orFail(() => archiveDirectory(pathOf(group), label)),
     hasArchive: async (group, label) => existsSync(`${pathOf(group)}.${label}`),
+    has: async (group) => existsSync(pathOf(group)),
+    openFolder: (name) => orFail(() => openDirectory(join(root, name))),
   };
 }
 

@@ -2,6 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import type { Groups } from "@mosaik/groups";
 import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import type { DataNode } from "@mosaik/store";
+import { defaultSpace } from "@mosaik/store/internal";
 import type { NodeHandle } from "@mosaik/transport";
 import { defaultAddresses } from "../config.ts";
 import { checkNode } from "../node.ts";
@@ -13,7 +14,7 @@ import type { HttpResponse, HttpServer } from "./http.ts";
 export interface ProbedNode extends Pick<NodeHandle, "closing"> {
   readonly discovery: Pick<Discovery, "joined">;
   readonly groups?: Pick<Groups, "unready">;
-  readonly dataNode?: Pick<DataNode, "spaces"> | undefined;
+  readonly dataNode?: Pick<DataNode, "unreadySpace"> | undefined;
 }
 
 /** Options of {@link serveHealth}. */
@@ -33,7 +34,8 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
  *
  * - `GET /healthz` answers 200 as long as the process is running.
  * - `GET /readyz` answers 200 if the node has joined its network, is not closing, and all its
- *   groups are ready. On a data node, that includes the groups that hold its shared data. A group
+ *   groups are ready. On a data node, that includes the spaces that it holds, and
+ *   it must have reached the other spaces that it lists. A group
  *   is ready if this node has caught up, knows a leader, and has no disk that hangs. The answer is
  *   about this node alone, so a rolling restart also runs `mosaik data can-stop` before each stop.
  *
@@ -87,20 +89,11 @@ function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpRe
   // Check this first: a closing node has left its groups, so none of them would count as unready.
   if (closing.aborted) return textResponse(503, "the node is closing");
   if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
-  const spaces = [...(dataNode?.spaces ?? [])];
-  // A rolling restart that adds a space must get past its first node, because the space starts only with the others.
-  const unstarted = spaces.flatMap(([, { lacksFounders, group }]) =>
-    lacksFounders ? [group] : [],
-  );
-  const excused = unstarted.length < spaces.length ? unstarted.map(({ id }) => id) : [];
-  for (const [space, { ready, group }] of spaces) {
-    if (ready || excused.includes(group.id)) continue;
-    return textResponse(
-      503,
-      `the data node is not ready${spaces.length === 1 ? "" : ` in the space ${space}`}`,
-    );
+  const space = dataNode?.unreadySpace;
+  if (space !== undefined) {
+    const where = space === defaultSpace ? "" : ` in the space ${space}`;
+    return textResponse(503, `the data node is not ready${where}`);
   }
-  if (groups?.unready.some((id) => !excused.includes(id)))
-    return textResponse(503, "a group is not ready");
+  if (groups?.unready.length) return textResponse(503, "a group is not ready");
   return textResponse(200, "ready");
 }

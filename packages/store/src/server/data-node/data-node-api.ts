@@ -1,10 +1,11 @@
 import type { GroupTimings, GroupTuning, LogStorage } from "@mosaik/groups";
+import type { Condition } from "@mosaik/primitives";
 import type { Service } from "@mosaik/transport";
 import type { DataEngine } from "../../engine/disk/disk-machine.ts";
 import type { KeyspaceGroup } from "./member.ts";
 
 /** How a space that does not exist yet is started. */
-interface Founding {
+export interface Founding {
   /**
    * The data nodes that start the key space together: their number, or their tags or peer ids (see `groups.join`).
    *
@@ -22,8 +23,18 @@ interface Founding {
 
 /** Options of `dataNode`. */
 export interface DataNodeOptions extends Pick<Founding, "founders"> {
-  /** The space that this data node serves, or a list of up to 16. Each has its own group. Default: `"default"`. */
+  /**
+   * The space that this data node may hold, or a list of up to 16. On disk, the data nodes decide among themselves
+   * which of them hold a space. In memory, a data node holds all that it lists. Default: `"default"`.
+   */
   readonly space?: string | readonly string[] | undefined;
+  /**
+   * How many data nodes on disk hold each of those spaces, from 1 to 7. The highest value among them counts. Default:
+   * 3, and 5 for the default space once there are five data nodes.
+   */
+  readonly replicas?: number | undefined;
+  /** How long a data node may be away before its spaces are copied to others, in milliseconds. Default: two minutes. */
+  readonly replaceAfterMs?: number | undefined;
   /** Where this data node keeps its log. Default: the storage of the node's groups. */
   readonly storage?: LogStorage | undefined;
   /**
@@ -32,8 +43,8 @@ export interface DataNodeOptions extends Pick<Founding, "founders"> {
    */
   readonly engine?: DataEngine | undefined;
   /**
-   * How much data this node can hold, in bytes. Its spaces get equal shares, and the smallest share among the data
-   * nodes of a space is the quota of that space. Default: 8 GiB with an `engine` on disk, and otherwise 256 MiB.
+   * How much data this node can hold, in bytes. The spaces that it holds share this, and the smallest share among
+   * the voters of a space is the quota of that space. Default: 8 GiB with an `engine` on disk, and otherwise 256 MiB.
    */
   readonly quotaBytes?: number | undefined;
   /** The timings of a new key space. Default: a heartbeat every 250 ms, and an election after 1 to 1.5 s of silence. */
@@ -44,15 +55,13 @@ export interface DataNodeOptions extends Pick<Founding, "founders"> {
 
 /** The options of a data node, with what `createNode` derives from its other options and from the machine. */
 export interface DataNodeWiring extends DataNodeOptions, Founding {
-  /** Replaces `founders` and `remedy` for some of the spaces. Default: all spaces are started alike. */
+  /** Replaces `founders` and `remedy` for some of the spaces that it founds by itself. Default: all spaces are started alike. */
   readonly foundingBySpace?: ReadonlyMap<string, Founding> | undefined;
   /**
    * Whether the default space also keeps the data of every other space, so that definitions run unchanged on a laptop.
    * That ends when the node sees a data node of another space, and cannot be combined with `space`. Default: false.
    */
   readonly standsIn?: boolean | undefined;
-  /** Called when the node stops standing in. It should be started without `standsIn` from then on. */
-  readonly onStandInEnded?: (() => void) | undefined;
   /**
    * Whether running data nodes may have this node's address as their seed. A data node in memory cannot know that it
    * has run before, so it then waits three seconds for them before it serves a key space alone. Default: false.
@@ -60,30 +69,60 @@ export interface DataNodeWiring extends DataNodeOptions, Founding {
   readonly mayBeSeed?: boolean | undefined;
 }
 
-/** The part of a node that keeps the key space and serves it to clients: `node.dataNode`. */
+/** The part of a node that keeps shared data and serves it to clients: `node.dataNode`. */
 export interface DataNode extends Service {
   /**
-   * True if this data node serves requests, has caught up, reaches every voter, and has no disk that hangs. With
-   * several spaces, that holds for all of them. Before you stop a data node, ask them all with `mosaik data can-stop`.
+   * True if every replica here serves requests, has caught up, reaches every voter, and has no disk that hangs, and no
+   * other space that this node may hold is being moved. Before you stop a data node, ask them all with `mosaik data can-stop`.
    */
   readonly settled: boolean;
-  /** This node's membership of the group that replicates the key space. With several spaces, it is that of the first. */
-  readonly group: ServedSpace["group"];
-  /** The spaces that it serves, by name and in the order of the option `space`. */
+  /**
+   * A space that keeps this data node from being ready, or `undefined` if it is ready. A space that it holds must have
+   * caught up here, and any other that it may hold must have answered once. `/readyz` reports this.
+   */
+  readonly unreadySpace: string | undefined;
+  /** The spaces that it holds at the moment, by name and in the order of the option `space`. */
   readonly spaces: ReadonlyMap<string, ServedSpace>;
+  /** @internal The group of the first space that it holds, for tests. @throws `RangeError` if it holds none. */
+  readonly group: ServedSpace["group"];
+  /** Conditions that you can wait for. They reject with `CLOSED` once the node is closed. */
+  readonly when: {
+    /**
+     * Waits, without a time limit, until {@link DataNode.unreadySpace} is `undefined`.
+     *
+     * @example
+     * ```ts
+     * await node.dataNode?.when.ready(); // the other founders may take longer than a call waits
+     * ```
+     */
+    ready(options?: { readonly signal?: AbortSignal | undefined }): Condition;
+  };
+  /**
+   * Moves all replicas of this data node to others, as `mosaik data drain` does, and resolves when it is a member of no
+   * space. The node goes on as a client. It is given no replica again, even after a restart, until an operator runs
+   * `mosaik data drain --undo`. Aborting `signal` ends only the wait. A data node in memory simply leaves its groups.
+   *
+   * @throws `REJECTED` if the other data nodes cannot take its replicas. The message says why, and nothing has changed.
+   * @throws `UNAVAILABLE` if the default space does not answer for ten seconds. It is safe to call `leave` again.
+   * @throws `NO_QUORUM` in memory, if a space would lose its majority.
+   * @example
+   * ```ts
+   * const retireThisMachine = async () => {
+   *   await node.dataNode?.leave();
+   *   await node.close();
+   * };
+   * ```
+   */
+  leave(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
 }
 
-/** One of the spaces of a data node. */
+/** One of the spaces that a data node holds. */
 export interface ServedSpace {
   /** As {@link DataNode.settled}, for this space alone. */
   readonly settled: boolean;
-  /** True if it has been settled, serves requests, and has no disk that hangs. `/readyz` waits for it. */
-  readonly ready: boolean;
-  /** True while the space has not started, and too few data nodes serve it to start it. */
-  readonly lacksFounders: boolean;
-  /** This node's membership of the group that replicates the key space. */
+  /** This node's membership of the group that replicates the space. It is closed when the space moves away. */
   readonly group: Pick<
     KeyspaceGroup,
-    "id" | "me" | "status" | "when" | "configure" | "leave" | "transferLeadership"
+    "id" | "me" | "status" | "when" | "configure" | "transferLeadership"
   >;
 }

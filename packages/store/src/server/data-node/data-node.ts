@@ -10,12 +10,12 @@ import {
   type MachineDefinition,
 } from "@mosaik/groups";
 import { peerOf } from "@mosaik/groups/internal";
-import type { LogFacts } from "@mosaik/primitives";
+import type { LogFacts, Watch } from "@mosaik/primitives";
 import { every, layout, OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import type { LocalReader } from "../../client/local-readers.ts";
 import { dataNodeOffer, nodesOffering, spaceOffer } from "../../client/offers.ts";
-import { logMemoryBytes, peerLimits, pingIntervalMs } from "../../config.ts";
+import { logMemoryBytes, peerLimits, pingIntervalMs, placement } from "../../config.ts";
 import type { LoggedChange } from "../../engine/change-log.ts";
 import {
   type CommandResult,
@@ -41,7 +41,7 @@ import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
 import { ClientRights } from "./client-rights.ts";
 import { CrashedHolders } from "./crashed-holders.ts";
-import type { DataNodeWiring, ServedSpace } from "./data-node-api.ts";
+import type { DataNodeWiring, Founding, ServedSpace } from "./data-node-api.ts";
 import { FailoverLog } from "./failover-log.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseAudits } from "./lease-audits.ts";
@@ -49,7 +49,7 @@ import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
 import { MissingSpaces } from "./missing-spaces.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
-import { whyFailed, whyOffline } from "./outages.ts";
+import { whyBlank, whyFailed, whyOffline } from "./outages.ts";
 import { PeerLoads } from "./peer-loads.ts";
 import { QuotaKeeper } from "./quota-keeper.ts";
 import { ReadSlices } from "./read-slices.ts";
@@ -63,6 +63,9 @@ const keyspaceTimings: Partial<GroupTimings> = {
   electionMinMs: 1_000,
   electionMaxMs: 1_500,
 };
+
+/** Founders that the default space has committed need not look around for others. */
+const committedTimings: Partial<GroupTimings> = { bootstrapDelayMs: placement.bootstrapDelayMs };
 
 /**
  * The name of the only founder, for `"this-node"` and `"another-node"`. Both must use the same name, because nodes that
@@ -84,24 +87,41 @@ export interface DataNodeInit {
 }
 
 /** What one space of a data node is started with. */
-interface SpaceInit extends DataNodeInit {
+interface SpaceInit extends DataNodeInit, Founding {
   readonly space: string;
   /** What names the space in log lines and problems. */
   readonly logFacts: LogFacts | undefined;
-  /** Its share of the capacity of the data node. */
+  /** Its share of the capacity of the data node, until `setShare` is called. */
   readonly quotaBytes: number;
+  /** On disk, whether the space is known to exist, so that this data node must not help to found it. */
+  readonly exists: Watch<boolean>;
+  /** The names of the spaces that this data node remembers. */
+  readonly knownSpaces: () => readonly string[];
+  /** Called when the status of the member has changed. */
+  readonly changed: () => void;
   /** The reporters of the spaces that are running, which it joins. */
   readonly reporters: Set<Reporter>;
 }
 
 /** A space that a data node serves. */
-export type RunningSpace = ServedSpace & KeyspaceMember & { close(): Promise<void> };
+export interface RunningSpace extends Omit<ServedSpace, "group">, KeyspaceMember {
+  /** True if it serves requests. */
+  readonly isServing: boolean;
+  /** True if it has been settled, serves requests, and has no disk that hangs. */
+  readonly ready: boolean;
+  readonly hasBeenReady: boolean;
+  /** True while the space has not started, and too few data nodes serve it to start it. */
+  readonly lacksFounders: boolean;
+  /** Sets its share of the capacity of the data node, in bytes. */
+  setShare(bytes: number): void;
+  close(): Promise<void>;
+}
 
 /** Joins the group of a space, and serves it. */
 export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
-  const { discovery, groups, options, storage, key, space, context } = init;
+  const { discovery, groups, options, storage, key, space, context, founders, exists } = init;
   // The member starts to apply its log before `join` resolves. The running node then loads what it has missed.
-  let running: RunningDataNode | undefined;
+  let running: RunningReplica | undefined;
   const host: MachineHost = {
     changed: (source, changes) => running?.changed(source, changes),
     settled: (source) => running?.applied(source),
@@ -113,12 +133,12 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
     },
   };
   const machine = keyspaceMachine(space, host, options.engine);
-  const { founders, remedy } = options.foundingBySpace?.get(space) ?? options;
   // The spaces of a node start side by side, and it may be the founder of only some of them.
   const loneFounder = space === defaultSpace ? loneFounderTag : `${loneFounderTag}-${space}`;
   const named = typeof founders === "string" ? [loneFounder] : founders;
   const founderCount = typeof named === "number" ? named : named.length;
   const hasOneFounder = founderCount === 1;
+  const hasCommittedFounders = storage.durable && space !== defaultSpace;
   const joining: JoinOptions<KeyspaceCommand, CommandResult, null, KeyspaceMachine> = {
     key,
     machine,
@@ -126,13 +146,19 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
     founders: named,
     preference: "normal",
     grant: keepData.grant,
-    timings: { ...keyspaceTimings, ...options.timings },
+    timings: {
+      ...keyspaceTimings,
+      ...(hasCommittedFounders && committedTimings),
+      ...options.timings,
+    },
     tuning: { logMemoryBytes, ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
   };
   // The group reads the tags when it is joined, and nobody else needs this tag.
   if (founders === "this-node") discovery.addTags(loneFounder);
   const group = await groups.join(joining, {
     givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
+    placed: storage.durable ? { exists } : undefined,
+    answersProbes: true,
     logFacts: init.logFacts,
   });
   if (founders === "this-node") discovery.removeTags(loneFounder);
@@ -146,13 +172,12 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
       return new KeyspaceMachine(memoryEngine(), new Registry(builtInKinds), host);
     },
   );
-  running = new RunningDataNode({
+  running = new RunningReplica({
     ...init,
     group,
     machine: current,
     isDurable: storage.durable,
     founderCount,
-    remedy,
     mayBeSeed: options.mayBeSeed ?? false,
   });
   return running;
@@ -178,12 +203,11 @@ interface RunningInit extends SpaceInit {
   readonly group: KeyspaceGroup;
   readonly machine: KeyspaceMachine;
   readonly isDurable: boolean;
-  readonly remedy: string | undefined;
   readonly mayBeSeed: boolean;
   readonly founderCount: number;
 }
 
-class RunningDataNode implements RunningSpace, Server, ReportedNode {
+class RunningReplica implements RunningSpace, Server, ReportedNode {
   readonly space: string;
   readonly context: ServiceContext;
   readonly group: KeyspaceGroup;
@@ -198,9 +222,12 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
   machine: KeyspaceMachine;
   watches: Watches;
   predecessor: ReplacedState = { version: 0, longLocks: [], longestLeaseMs: 0 };
-  readonly capacity: Capacity;
+  capacity: Capacity;
+  hasBeenReady = false;
   readonly isDurable: boolean;
   readonly #remedy: string | undefined;
+  readonly #exists: Watch<boolean>;
+  readonly #changed: () => void;
   readonly #founderCount: number;
   readonly #name: string;
   readonly #discovery: Discovery;
@@ -235,6 +262,8 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     this.capacity = { peer: context.peer, bytes: quotaBytes };
     this.#name = context.names.of(context.peer);
     this.#remedy = remedy;
+    this.#exists = init.exists;
+    this.#changed = init.changed;
     this.#founderCount = init.founderCount;
     this.#discovery = discovery;
     this.watches = new Watches(machine);
@@ -245,8 +274,8 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     this.schedules = new ScheduleTimers(context);
     this.#loadTimers();
     this.#duties = new LeaderDuties(context, this);
-    this.#missing = new MissingSpaces(context, discovery, this, () => this.#quota.review());
-    this.#quota = new QuotaKeeper(context, this, () => this.#missing.known());
+    this.#missing = new MissingSpaces(context, discovery, space, init.knownSpaces);
+    this.#quota = new QuotaKeeper(context, this);
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
     this.#afterWrites = new OncePerTurn(context.clock, () => this.#followWrites());
     this.clock = new AgreedClock(context, space, () => this.#flush.schedule());
@@ -301,6 +330,10 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
 
   get member(): KeyspaceMember {
     return this;
+  }
+
+  get isServing(): boolean {
+    return this.#problem() === undefined;
   }
 
   get settled(): boolean {
@@ -369,6 +402,12 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
   givesWay(isOtherOlder: boolean): boolean {
     PLANTED: if (globalThis.plantedBug === "younger-key-space-is-dropped") return isOtherOlder;
     return this.hasBegun && !this.machine.hasBeenWritten && this.#others.mayGiveWay(isOtherOlder);
+  }
+
+  setShare(bytes: number): void {
+    if (bytes === this.capacity.bytes) return;
+    this.capacity = { peer: this.context.peer, bytes };
+    this.#flush.schedule();
   }
 
   close(): Promise<void> {
@@ -462,6 +501,8 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     const problem = this.#problem();
     if (problem === undefined) this.#others.serving();
     this.#crashes.setLeading(role === "leader" && problem === undefined);
+    this.hasBeenReady ||= this.ready;
+    this.#changed();
     const announced = `${leader} ${this.machine.head.epoch} ${problem}`;
     if (announced === this.#announced) return;
     this.#announced = announced;
@@ -487,7 +528,9 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     if (failure !== undefined) return this.context.names.inText(failure);
     if (!status.online) {
       const remedy = this.#remedy ?? this.#whyNotJoined();
-      return this.#others.refusal ?? this.context.names.inText(whyOffline(status, remedy));
+      const isWaiting = this.#exists.value && status.lastIndex === 0 && status.leader === undefined;
+      const why = isWaiting ? whyBlank(this.space, this.#name) : whyOffline(status, remedy);
+      return this.#others.refusal ?? this.context.names.inText(why);
     }
     // A client that only watches has no request by which it could notice that. A leader commits without its disk.
     if (status.role !== "leader" && status.alarms.some(({ kind }) => kind === "hung-disk"))
@@ -512,5 +555,6 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     this.clock.close();
     for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
     for (const link of [...this.#links]) link.close();
+    this.#changed();
   }
 }

@@ -1,42 +1,28 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { ServiceContext } from "@mosaik/transport";
 import { servedSpaces } from "../../client/data-nodes.ts";
-import { missingSpaceMs } from "../../config.ts";
-import type { OtherSpace } from "../../engine/head.ts";
-import type { KeyspaceMember } from "./member.ts";
 
-/**
- * Remembers the other spaces, also while their data nodes have all left the catalog. A client that has just started
- * cannot know of those, and would create a second copy of their collections without a word.
- */
+/** Tells the other spaces that have data nodes in the catalog from those that are only remembered. */
 export class MissingSpaces implements Disposable {
-  readonly #context: ServiceContext;
-  readonly #member: Pick<KeyspaceMember, "space" | "machine">;
+  readonly #space: string;
+  readonly #known: () => readonly string[];
   readonly #catalog: Disposable;
   #served: readonly string[] = [];
-  /** When each was first missed, in milliseconds since 1970. */
-  readonly #sinceMs = new Map<string, number>();
 
-  /** @param changed - called when the catalog has changed. */
+  /** @param known - returns the names of the spaces that this data node remembers. */
   constructor(
     context: ServiceContext,
     discovery: Discovery,
-    member: Pick<KeyspaceMember, "space" | "machine">,
-    changed: () => void,
+    space: string,
+    known: () => readonly string[],
   ) {
-    this.#context = context;
-    this.#member = member;
+    this.#space = space;
+    this.#known = known;
     const review = (): void => {
-      const before = this.#served;
-      this.#served = servedSpaces(context, discovery).filter((one) => one !== member.space);
-      for (const space of this.#served) this.#sinceMs.delete(space);
-      this.#noteMissing(before.map((name) => [name, 0]));
+      this.#served = servedSpaces(context, discovery).filter((one) => one !== space);
     };
     review();
-    this.#catalog = discovery.catalog.subscribe(() => {
-      review();
-      changed();
-    });
+    this.#catalog = discovery.catalog.subscribe(review);
   }
 
   /** The names of those that have data nodes. */
@@ -44,27 +30,12 @@ export class MissingSpaces implements Disposable {
     return this.#served;
   }
 
-  /** The names of those that have no data node. A space is taken to be retired after a day. */
+  /** The names of those that have no data node. A space is missing until an operator retires it. */
   list(): string[] {
-    this.#noteMissing(this.#member.machine.head.otherSpaces);
-    const oldestMs = this.#context.clock.now() - missingSpaceMs;
-    return [...this.#sinceMs].filter(([, sinceMs]) => sinceMs >= oldestMs).map(([space]) => space);
-  }
-
-  /** All other spaces, which the leader stores so that they outlast a restart of the whole network. */
-  known(): OtherSpace[] {
-    const names = [...this.#served, ...this.list()].sort();
-    return names.map((name) => [name, this.#sinceMs.get(name) ?? 0]);
+    return this.#known().filter((one) => one !== this.#space && !this.#served.includes(one));
   }
 
   [Symbol.dispose](): void {
     this.#catalog[Symbol.dispose]();
-  }
-
-  #noteMissing(spaces: readonly OtherSpace[]): void {
-    for (const [space, sinceMs] of spaces) {
-      if (!this.#served.includes(space) && !this.#sinceMs.has(space))
-        this.#sinceMs.set(space, sinceMs || Math.floor(this.#context.clock.now()));
-    }
   }
 }

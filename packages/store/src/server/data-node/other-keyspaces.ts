@@ -256,7 +256,7 @@ export class OtherKeyspaces implements Disposable {
 }
 
 /** The status of another data node, or `undefined` if it does not answer or may not keep data. */
-async function statusOf(
+export async function statusOf(
   context: ServiceContext,
   space: string,
   peer: PeerId,

@@ -22,8 +22,13 @@ export function whyFailed(
   return (
     `the files of the data node ${name} were damaged or removed, so it needs the data from the other data ` +
     "nodes: start all of them. If it was the only one, stop it, move the key space's files (`groups/GROUP*`, as " +
-    "its log names them) out of its folder, start it again, and restore a backup"
+    "its log names them) out of its folder, start it again, run `mosaik data refound SPACE`, and restore a backup"
   );
+}
+
+/** The cause and the remedy for a data node that knows of a space, and has nothing of it. */
+export function whyBlank(space: string, name: string): string {
+  return `the data node ${name} has not been given a copy of the key space yet: start the data nodes that hold it. If all of them are lost, run \`mosaik data refound ${space}\` and restore a backup`;
 }
 
 /** The cause and the remedy for a data node that has no leader, or has not caught up with it. */

@@ -8,6 +8,7 @@ import {
 import { timesOf } from "../../work/jobs/schedule/schedule-plan.ts";
 import type { DataNode, ServedSpace } from "./data-node-api.ts";
 import type { KeyspaceMember } from "./member.ts";
+import type { RunningDataNode } from "./start.ts";
 
 /** What will happen next in a key space if no client does anything. */
 export interface Outlook {
@@ -25,7 +26,10 @@ export interface Outlook {
  * each space that the node leads while it reaches a majority.
  */
 export function outlooksOf(node: DataNode): Outlook[] {
-  return [...node.spaces.values()].flatMap((served) => outlookOf(served) ?? []);
+  const outlooks = [...node.spaces.values()].flatMap((served) => outlookOf(served) ?? []);
+  // Replicas move in simulated time only.
+  const { isPlanning } = node as RunningDataNode; // as `dataNode()` creates it
+  return isPlanning ? outlooks.map((outlook) => ({ ...outlook, dueMs: 0 })) : outlooks;
 }
 
 function outlookOf(served: ServedSpace): Outlook | undefined {

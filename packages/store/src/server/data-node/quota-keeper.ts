@@ -2,27 +2,24 @@ import type { Timer } from "@mosaik/primitives";
 import { backoffMs, formatBytes } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { quotaCalmShare, retryBackoff } from "../../config.ts";
-import type { OtherSpace } from "../../engine/head.ts";
 import type { QuotaLevel } from "../../engine/quota.ts";
 import type { KeyspaceMember } from "./member.ts";
 
 /**
- * Keeps this data node's capacity in the replicated state, where the smallest capacity is the quota, and warns when the
- * data comes near the quota. As the leader, it also removes the capacities of data nodes that are no longer members,
- * and stores the names of the other spaces in the same command.
+ * Keeps the capacity of a voter in the replicated state, where the smallest capacity is the quota, and warns when the
+ * data comes near the quota. As the leader, it also removes the capacities of data nodes that no longer vote. A spare
+ * never lowers the quota: it loses its copy if that outgrows it.
  */
 export class QuotaKeeper {
   readonly #context: ServiceContext;
   readonly #member: KeyspaceMember;
-  readonly #otherSpaces: () => OtherSpace[];
   #isBusy = false;
   #isClosed = false;
   #failures = 0;
   #retry: Timer | undefined;
   #warning: { readonly level: QuotaLevel; readonly problem: Disposable } | undefined;
 
-  constructor(context: ServiceContext, member: KeyspaceMember, otherSpaces: () => OtherSpace[]) {
-    this.#otherSpaces = otherSpaces;
+  constructor(context: ServiceContext, member: KeyspaceMember) {
     this.#context = context;
     this.#member = member;
   }
@@ -46,34 +43,31 @@ export class QuotaKeeper {
   #declare(): void {
     const { group, machine, capacity } = this.#member;
     const { role, members } = group.overview.value;
-    const isMember = (peer: string) => members.some((member) => member.peer === peer);
-    // A data node that was removed must not undo what the leader has cleaned up.
-    if (!isMember(capacity.peer)) return;
+    const isVoter = (peer: string) =>
+      members.some((member) => member.voting && member.peer === peer);
+    // A data node that has lost its vote must not undo what the leader has cleaned up.
+    if (!isVoter(capacity.peer)) return;
     const { capacities } = machine.head.quota;
-    const gone = role === "leader" ? capacities.filter(({ peer }) => !isMember(peer)) : [];
+    const gone = role === "leader" ? capacities.filter(({ peer }) => !isVoter(peer)) : [];
     const declared = capacities.find(({ peer }) => peer === capacity.peer);
-    const known = role === "leader" ? this.#otherSpaces() : machine.head.otherSpaces;
-    const otherSpaces = String(known) === String(machine.head.otherSpaces) ? undefined : known;
-    if (declared?.bytes === capacity.bytes && gone.length === 0 && !otherSpaces) return;
+    if (declared?.bytes === capacity.bytes && gone.length === 0) return;
     this.#isBusy = true;
     const proceed = (): void => {
       this.#isBusy = false;
       this.review();
     };
-    group
-      .propose({ kind: "capacity", capacity, gone: gone.map(({ peer }) => peer), otherSpaces })
-      .then(
-        () => {
-          this.#failures = 0;
-          proceed();
-        },
-        (error: unknown) => {
-          if (this.#isClosed) return;
-          const { clock, log, random } = this.#context;
-          log.debug("the capacity of this data node was not stored, and is sent again", { error });
-          this.#retry = clock.after(backoffMs(retryBackoff, ++this.#failures, random), proceed);
-        },
-      );
+    group.propose({ kind: "capacity", capacity, gone: gone.map(({ peer }) => peer) }).then(
+      () => {
+        this.#failures = 0;
+        proceed();
+      },
+      (error: unknown) => {
+        if (this.#isClosed) return;
+        const { clock, log, random } = this.#context;
+        log.debug("the capacity of this data node was not stored, and is sent again", { error });
+        this.#retry = clock.after(backoffMs(retryBackoff, ++this.#failures, random), proceed);
+      },
+    );
   }
 
   /** Call it whenever the state or the status of the member has changed. */

@@ -9,7 +9,7 @@ import {
 } from "@mosaik/primitives/internal";
 import { missingGrant, type ServiceContext, type ServiceFactory } from "@mosaik/transport";
 import { localReaders } from "../../client/local-readers.ts";
-import { quotaBytesMin, servedSpacesMax } from "../../config.ts";
+import { quotaBytesMin, replicasMax, servedSpacesMax } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { checkSpace, defaultSpace } from "../../engine/spaces/names.ts";
 import { version } from "../../version.ts";
@@ -18,6 +18,8 @@ import type { DataNode, DataNodeOptions, DataNodeWiring } from "./data-node-api.
 const optionNames: OptionNames<DataNodeOptions> = {
   founders: true,
   space: true,
+  replicas: true,
+  replaceAfterMs: true,
   storage: true,
   quotaBytes: true,
   engine: true,
@@ -61,6 +63,7 @@ export function wiredDataNode(
       // A client never loads the code of a data node.
       const { startDataNode } = await context.clock.load(import("./start.ts"));
       const storage = options.storage ?? groups.storage;
+      if (options.replicas !== undefined && !storage.durable) throw replicasInMemory();
       const key = keyspaceGroupKey(context.network, storage.durable);
       const readers = new Map();
       localReaders.set(discovery, readers);
@@ -69,11 +72,16 @@ export function wiredDataNode(
   };
 }
 
-/** Returns the spaces of a data node. @throws `TypeError` or `RangeError` if `space` or `quotaBytes` is not valid. */
+/** Returns the spaces of a data node. @throws `TypeError` or `RangeError` if one of these options is not valid. */
 export function checkServedSpaces({
   space = defaultSpace,
   quotaBytes,
-}: Pick<DataNodeOptions, "space" | "quotaBytes">): readonly string[] {
+  replicas,
+  replaceAfterMs,
+}: Pick<
+  DataNodeOptions,
+  "space" | "quotaBytes" | "replicas" | "replaceAfterMs"
+>): readonly string[] {
   const names: readonly unknown[] = [space].flat();
   const areNames = names.every((name) => typeof name === "string");
   checkType("space", "a name or a list of names", space, areNames);
@@ -85,7 +93,15 @@ export function checkServedSpaces({
     );
   }
   if (quotaBytes !== undefined) checkInteger("quotaBytes", quotaBytes, quotaBytesMin * length);
+  if (replicas !== undefined) checkInteger("replicas", replicas, 1, replicasMax);
+  if (replaceAfterMs !== undefined) checkInteger("replaceAfterMs", replaceAfterMs, 1_000);
   return spaces;
+}
+
+function replicasInMemory(): TypeError {
+  return new TypeError(
+    "`replicas` needs a data node on disk: in memory, every data node holds all the spaces that it lists",
+  );
 }
 
 /** Without the grant the other data nodes would refuse this node, and it might start a key space that no client uses. */

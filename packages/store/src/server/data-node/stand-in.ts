@@ -17,10 +17,10 @@ import { defaultSpace } from "../../engine/spaces/names.ts";
 export class StandIn implements Disposable {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
-  readonly #ended: (() => void) | undefined;
+  readonly #ended: () => void;
   readonly #resources: Disposable[];
 
-  constructor(context: ServiceContext, discovery: Discovery, ended: (() => void) | undefined) {
+  constructor(context: ServiceContext, discovery: Discovery, ended: () => void) {
     this.#context = context;
     this.#discovery = discovery;
     this.#ended = ended;
@@ -52,6 +52,6 @@ export class StandIn implements Disposable {
     log.info(
       `${names.of(peer)} serves the space "${space}", so from now on this data node serves only the default space`,
     );
-    this.#ended?.();
+    this.#ended();
   }
 }

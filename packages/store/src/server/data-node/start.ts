@@ -1,57 +1,377 @@
-import { invariant } from "@mosaik/primitives/internal";
-import { withFacts } from "@mosaik/transport/internal";
-import { quotaBytesDefault } from "../../config.ts";
+import { failureDomainOf } from "@mosaik/groups/internal";
+import { type Condition, condition, MosaikError, WatchSource } from "@mosaik/primitives";
+import { abortable, checkOptions, every, waitOptions } from "@mosaik/primitives/internal";
+import { dataNodesOffering } from "../../client/data-nodes.ts";
+import { placement, requestTimeoutMs } from "../../config.ts";
+import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
-import type { Reporter } from "../diagnostics/reporter.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
-import { type DataNodeInit, type RunningSpace, startSpace } from "./data-node.ts";
+import { Coordinator, stillHasData } from "../placement/coordinator.ts";
+import { blankFile, checkHeldSpaces, type NodeFile, readNodeFile } from "../placement/node-file.ts";
+import type { NodeReport, Order } from "../placement/planner/reports.ts";
+import { Readiness } from "../placement/readiness.ts";
+import { isBlank, Replicas } from "../placement/replicas.ts";
+import {
+  DrainAction,
+  PlacementSection,
+  RefoundAction,
+  RetireAction,
+} from "../placement/sections.ts";
+import {
+  foundedOffer,
+  type PlacementLink,
+  type Poll,
+  placementOffer,
+  placementProtocol,
+} from "../placement/wire.ts";
+import type { DataNodeInit, RunningSpace } from "./data-node.ts";
 import type { DataNode } from "./data-node-api.ts";
 import { StandIn } from "./stand-in.ts";
 
-/** Joins the group of each space, and serves it. The spaces share nothing but the node and its capacity. */
+type Wait = { readonly signal?: AbortSignal | undefined };
+
+/** Starts the replicas that this data node holds, and offers it to the planner for the spaces that it may hold. */
 export async function startDataNode(
   init: DataNodeInit,
-  names: readonly string[],
+  spaces: readonly string[],
 ): Promise<DataNode> {
-  const { context, discovery, options, storage } = init;
-  const place = storage.durable && options.engine ? "disk" : "memory";
-  const quotaBytes = Math.floor((options.quotaBytes ?? quotaBytesDefault[place]) / names.length);
-  const reporters = new Set<Reporter>();
-  const resources: Disposable[] = [
-    context.diagnostics.addSection(DataNodeSection, () =>
-      Array.from(reporters, (reporter) => reporter.report()),
-    ),
-  ];
-  // A client that sees the default space must also see that it stands in, so this offer comes first.
-  if (options.standsIn) resources.push(new StandIn(context, discovery, options.onStandInEnded));
-  const spaces = new Map<string, RunningSpace>();
-  const close = async (): Promise<void> => {
-    const outcomes = await Promise.allSettled([...spaces.values()].map((one) => one.close()));
-    for (const resource of resources.splice(0)) resource[Symbol.dispose]();
-    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
-  };
-  const outcomes = await Promise.allSettled(
-    names.map((space) => {
-      const logFacts = space === defaultSpace ? undefined : { space };
-      const own = { context: withFacts(context, logFacts), space, logFacts, quotaBytes };
-      return startSpace({ ...init, ...own, reporters });
-    }),
-  );
-  for (const outcome of outcomes)
-    if (outcome.status === "fulfilled") spaces.set(outcome.value.space, outcome.value);
-  const failure = outcomes.find((outcome) => outcome.status === "rejected");
-  if (failure !== undefined) {
-    await close();
-    throw failure.reason;
+  const { storage } = init;
+  const file = storage.durable ? await readNodeFile(storage) : blankFile;
+  await checkHeldSpaces(storage, file, spaces);
+  const node = new RunningDataNode(init, spaces, file);
+  try {
+    await node.open(file);
+  } catch (error) {
+    await node.close();
+    throw error;
   }
-  const [first] = spaces.values();
-  invariant(first !== undefined, "a data node serves a space");
-  return {
-    group: first.group,
-    spaces,
-    get settled() {
-      return [...spaces.values()].every(({ settled }) => settled);
-    },
-    close,
-  };
+  return node;
+}
+
+/** A data node: it reports to the planner and follows its orders, and runs the planner if it leads the default space. */
+export class RunningDataNode implements DataNode {
+  readonly when: DataNode["when"];
+  readonly #init: DataNodeInit;
+  readonly #listed: readonly string[];
+  readonly #replicas: Replicas;
+  readonly #readiness: Readiness;
+  readonly #isReady = new WatchSource(false);
+  readonly #links = new Set<PlacementLink>();
+  readonly #resources: Disposable[];
+  #coordinator: { readonly running: Coordinator; readonly term: number } | undefined;
+  /** The spaces whose replicas were being changed at the last poll, once the planner knows this data node. */
+  #busy: readonly string[] | undefined;
+  #founded: Disposable | undefined;
+  #leaving: PromiseWithResolvers<void> | undefined;
+  /** When the planner was last heard, on the monotonic clock. */
+  #polledAtMs: number;
+  #unplanned: Disposable | undefined;
+  #state: "starting" | "open" | "closed" = "starting";
+
+  constructor(init: DataNodeInit, spaces: readonly string[], file: NodeFile) {
+    const { context, discovery, options } = init;
+    this.#init = init;
+    this.#listed = spaces;
+    this.#polledAtMs = context.clock.monotonic();
+    const changed = (): void => this.#review();
+    const replicas = new Replicas(init, spaces, file, changed);
+    this.#replicas = replicas;
+    this.#readiness = new Readiness({ context, discovery, spaces, replicas, changed });
+    this.when = {
+      ready: (wait): Condition => condition(this.#isReady, (isReady) => isReady, wait),
+    };
+    this.#resources = [
+      this.#readiness,
+      context.diagnostics.addSection(DataNodeSection, () =>
+        Array.from(replicas.reporters, (reporter) => reporter.report()),
+      ),
+      discovery.catalog.subscribe(() => this.#lookForDefaultSpace()),
+    ];
+    // A client that sees the default space must also see that it stands in, so this offer comes first.
+    if (options.standsIn && !file.hasMetOtherSpace)
+      this.#resources.push(new StandIn(context, discovery, () => replicas.metOtherSpace()));
+  }
+
+  async open(file: NodeFile): Promise<void> {
+    const { context, discovery } = this.#init;
+    await this.#replicas.open(file);
+    const { diagnostics } = context;
+    this.#resources.push(
+      context.serve(placementProtocol, (link) => this.#serve(link)),
+      discovery.offer(placementOffer.kind, placementOffer.id),
+      diagnostics.addSection(PlacementSection, () => {
+        const plan = this.#coordinator?.running.describe();
+        return { node: this.#report(), ...(plan && { plan }) };
+      }),
+      diagnostics.addAction(DrainAction, ({ peer, isDrained }) =>
+        done(this.#planner().drain(peer, isDrained)),
+      ),
+      diagnostics.addAction(RetireAction, ({ space, force }) =>
+        done(this.#planner().retire(space, force)),
+      ),
+      diagnostics.addAction(RefoundAction, ({ space }) =>
+        done(space === defaultSpace ? this.#refoundDefault() : this.#planner().refound(space)),
+      ),
+    );
+    if (this.#init.storage.durable)
+      this.#resources.push({
+        [Symbol.dispose]: every(context.clock, placement.idleRoundMs, () => this.#checkPolls()),
+      });
+    this.#state = "open";
+    this.#lookForDefaultSpace();
+    this.#review();
+  }
+
+  get spaces(): ReadonlyMap<string, RunningSpace> {
+    const { held } = this.#replicas;
+    return new Map(
+      this.#listed.flatMap((space) => {
+        const replica = held.get(space);
+        return replica === undefined ? [] : [[space, replica.running] as const];
+      }),
+    );
+  }
+
+  get group(): DataNode["group"] {
+    const [first] = this.spaces.values();
+    if (first === undefined) throw new RangeError("this data node holds no space");
+    return first.group;
+  }
+
+  get settled(): boolean {
+    const replicas = this.#replicas;
+    return this.#listed.every((space) => {
+      const replica = replicas.held.get(space);
+      if (replica !== undefined) return replica.running.settled;
+      const state = replicas.stateOf(space);
+      return state === "retired" || (state === "founded" && this.#busy?.includes(space) === false);
+    });
+  }
+
+  get unreadySpace(): string | undefined {
+    return this.#readiness.unready;
+  }
+
+  /** True if this data node runs the planner, and that has work or waits for the time to do it. */
+  get isPlanning(): boolean {
+    return this.#coordinator?.running.isActive === true;
+  }
+
+  async leave(options: Wait = {}): Promise<void> {
+    checkOptions("leave()", options, waitOptions);
+    const { signal } = options;
+    signal?.throwIfAborted();
+    if (this.#state === "closed") throw closed();
+    const left = this.#init.storage.durable ? this.#askToLeave() : this.#leaveGroups();
+    await (signal === undefined ? left : abortable(left, signal));
+  }
+
+  async close(): Promise<void> {
+    this.#state = "closed";
+    this.#review();
+    this.#endLeaving(closed());
+    for (const link of [...this.#links]) link.close();
+    try {
+      await this.#replicas.close();
+    } finally {
+      this.#isReady.close();
+      this.#founded?.[Symbol.dispose]();
+      this.#unplanned?.[Symbol.dispose]();
+      for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
+    }
+  }
+
+  #review(): void {
+    if (this.#state === "starting") return;
+    this.#reviewCoordinator();
+    if (this.#state === "closed") return;
+    this.#replicas.review();
+    this.#readiness.review();
+    this.#isReady.set(this.#readiness.unready === undefined);
+    if (this.#replicas.stateOf(defaultSpace) === "founded") {
+      this.#founded ??= this.#init.discovery.offer(foundedOffer.kind, foundedOffer.id);
+    } else {
+      this.#founded?.[Symbol.dispose]();
+      this.#founded = undefined;
+    }
+  }
+
+  #reviewCoordinator(): void {
+    const { context, discovery, options } = this.#init;
+    const member = this.#replicas.held.get(defaultSpace)?.running;
+    const status = member?.group.overview.value;
+    const leads = this.#state === "open" && status?.role === "leader" && member?.isServing;
+    const term = leads ? status.term : undefined;
+    if (term === this.#coordinator?.term) return;
+    this.#coordinator?.running[Symbol.dispose]();
+    this.#coordinator = undefined;
+    if (term === undefined || member === undefined) return;
+    const { replaceAfterMs = placement.replaceAfterMs } = options;
+    const answer = (poll: Poll): Promise<NodeReport> => this.#answer(poll);
+    const running = new Coordinator({ context, discovery, member, replaceAfterMs, answer });
+    this.#coordinator = { running, term };
+  }
+
+  #planner(): Coordinator {
+    if (this.#coordinator !== undefined) return this.#coordinator.running;
+    throw new RangeError("this data node does not lead the default space; try again");
+  }
+
+  /** A new data node may meet only nodes without a copy, while all holders of the default space are down. */
+  #lookForDefaultSpace(): void {
+    const { context, discovery } = this.#init;
+    if (this.#state !== "open" || this.#replicas.stateOf(defaultSpace) === "founded") return;
+    if (dataNodesOffering(context, discovery, foundedOffer).length === 0) return;
+    // The first generation, so that it does not undo an operator's request to found the space again.
+    const record = { name: defaultSpace, generation: 0, state: "founded", founders: [] } as const;
+    if (this.#replicas.learn([record])) void this.#replicas.change([]);
+  }
+
+  async #refoundDefault(): Promise<void> {
+    const replicas = this.#replicas;
+    const replica = replicas.held.get(defaultSpace);
+    if (replica !== undefined && !isBlank(replica.running)) throw stillHasData(defaultSpace);
+    const before = replicas.records.find(({ name }) => name === defaultSpace);
+    if (before?.state === "wanted") return;
+    const generation = (before?.generation ?? 0) + 1;
+    replicas.learn([{ name: defaultSpace, generation, state: "wanted", founders: [] }]);
+    await replicas.change([]);
+  }
+
+  #serve(link: PlacementLink): void {
+    this.#links.add(link);
+    let isAnswering = false;
+    link.listen({
+      message: async (message) => {
+        if (!this.#init.context.gate.allows({ peer: link.peer }, keepData))
+          return link.close("not-admitted");
+        if (message.kind !== "poll" || isAnswering) return link.close("protocol-violation");
+        isAnswering = true;
+        const report = await this.#answer(message.poll);
+        isAnswering = false;
+        if (!link.closed) link.send({ kind: "report", report });
+      },
+      closed: () => void this.#links.delete(link),
+    });
+    if (this.#state === "closed") link.close();
+  }
+
+  async #answer({ records, orders, busy, drain }: Poll): Promise<NodeReport> {
+    this.#busy = busy;
+    this.#polledAtMs = this.#init.context.clock.monotonic();
+    this.#unplanned?.[Symbol.dispose]();
+    this.#unplanned = undefined;
+    if (drain?.state === "done") this.#endLeaving();
+    else if (drain !== undefined)
+      this.#endLeaving(new MosaikError("REJECTED", `this data node cannot leave: ${drain.reason}`));
+    this.#replicas.learn(records);
+    for (const [space, { running }] of this.#replicas.held)
+      this.#lead(
+        running,
+        orders.filter((order) => order.space === space),
+      );
+    await this.#replicas.change(orders);
+    return this.#report();
+  }
+
+  /** Passes orders to the group of a space, if this data node leads it. */
+  #lead({ group }: RunningSpace, orders: readonly Order[]): void {
+    const { role, members, settings } = group.status.value;
+    if (role !== "leader" || settings === undefined || !this.#init.storage.durable) return;
+    const placed: { admit?: string; dismiss?: string } = {};
+    for (const order of orders) {
+      if (order.kind === "admit" || order.kind === "dismiss") placed[order.kind] = order.peer;
+      else if (order.kind === "hand-over") {
+        const successor = members.find(({ peer, voting }) => voting && peer === order.peer);
+        if (successor !== undefined) group.transferLeadership(successor.id);
+      } else if (order.kind === "resize") {
+        // A group that allows a single voter would never give a vote to the second of two.
+        const minVoters =
+          order.replicas <= 2 ? order.replicas : Math.min(settings.minVoters, order.replicas);
+        group.configure({ votersMax: order.replicas, minVoters }).catch((error: unknown) => {
+          this.#init.context.log.debug("a space was not resized, and will be asked again", {
+            error,
+          });
+        });
+      }
+    }
+    group.place(placed);
+  }
+
+  #report(): NodeReport {
+    const { context, discovery, options, storage } = this.#init;
+    const { founders, replicas } = options;
+    const holds = this.#replicas.describe();
+    const failureDomain = failureDomainOf(discovery.catalog.value.me.tags);
+    const isStrained = [...this.#replicas.held.values()].some(({ running }) =>
+      running.group.overview.value.alarms.some(
+        ({ peer, kind }) => peer === context.peer && strains.includes(kind),
+      ),
+    );
+    const isSick = this.#replicas.hasFailed || holds.some((replica) => replica.isSick);
+    return {
+      spaces: this.#listed,
+      isDurable: storage.durable,
+      quotaBytes: this.#replicas.quotaBytes,
+      founders:
+        typeof founders === "number"
+          ? founders
+          : typeof founders === "string"
+            ? 1
+            : founders.length,
+      ...(replicas !== undefined && { replicas }),
+      ...(failureDomain !== undefined && { failureDomain }),
+      health: isSick ? "sick" : isStrained ? "strained" : "ok",
+      wantsToLeave: this.#leaving !== undefined,
+      records: this.#replicas.records,
+      holds,
+    };
+  }
+
+  /** Ends `leave()`, and reports a listed space that cannot start, if no planner has been heard for a while. */
+  #checkPolls(): void {
+    const { clock, log, diagnostics } = this.#init.context;
+    if (clock.monotonic() - this.#polledAtMs < requestTimeoutMs) return;
+    const silence = "the default space does not answer";
+    this.#endLeaving(
+      new MosaikError(
+        "UNAVAILABLE",
+        `this data node may not have left, because ${silence}; call leave() again`,
+      ),
+    );
+    const space = this.#listed.find(
+      (one) => one !== defaultSpace && this.#replicas.stateOf(one) === undefined,
+    );
+    if (space === undefined || this.#unplanned !== undefined) return;
+    const message = `the space "${space}" has not started here, because ${silence}, and its founders are recorded there: start the data nodes of the default space, or add "default" to \`space\``;
+    log.warn(message, { space });
+    this.#unplanned = diagnostics.addProblem("data.placement", message, { space });
+  }
+
+  #askToLeave(): Promise<void> {
+    this.#leaving ??= Promise.withResolvers();
+    return this.#leaving.promise;
+  }
+
+  #endLeaving(error?: MosaikError): void {
+    if (error === undefined) this.#leaving?.resolve();
+    else this.#leaving?.reject(error);
+    this.#leaving = undefined;
+  }
+
+  async #leaveGroups(): Promise<void> {
+    await Promise.all([...this.spaces.values()].map(({ group }) => group.leave()));
+  }
+}
+
+/** The alarms with which a data node is given no work that is not needed. */
+const strains: readonly string[] = ["low-space", "slow-disk", "starved"];
+
+async function done(work: Promise<void>): Promise<Record<never, never>> {
+  await work;
+  return {};
+}
+
+function closed(): MosaikError {
+  return new MosaikError("CLOSED", "the data node is closed");
 }

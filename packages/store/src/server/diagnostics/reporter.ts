@@ -46,6 +46,15 @@ export class Reporter implements Disposable {
   [Symbol.dispose](): void {
     this.#stopMeasuring();
     this.#queues[Symbol.dispose]();
+    // The space may have moved to another data node, and must not be counted twice.
+    const { collections, entries, bytes, leases, clients, watches, quotaUsed, quota } =
+      keyspaceMetrics;
+    const label = this.#node.space === defaultSpace ? "" : this.#node.space;
+    for (const metric of [collections, entries, bytes, leases, clients, watches, quotaUsed, quota])
+      this.#context.meter.gauge(metric, label).set(0);
+    for (const schedule of this.#schedules.splice(0))
+      for (const metric of [keyspaceMetrics.scheduleLast, keyspaceMetrics.scheduleNext])
+        this.#context.meter.gauge(metric, schedule).set(0);
   }
 
   report(): DataNodeReport {

@@ -33,7 +33,7 @@ const dataNode = v.object({
   group: text,
   /** For each other space, the id of the last move that has taken something there or from there. */
   lastMoves: v.optional(v.array(v.object({ space: spaceName, id: count }))),
-  /** The other spaces whose data nodes have all left the catalog within the last day. */
+  /** The other spaces that exist, and have no data node in the catalog. */
   missingSpaces: v.optional(names),
   role: v.picklist(["leader", "voter", "spare"]),
   /** Why it cannot serve requests at the moment. */
@@ -119,7 +119,7 @@ const dataNode = v.object({
 /** One space of a data node, as {@link DataNodeSection} reports it. */
 export type DataNodeReport = v.InferOutput<typeof dataNode>;
 
-/** The state of a data node, with a report for each space that it serves. Only data nodes have this section. */
+/** The state of a data node, with a report for each space that it holds. Only data nodes have this section. */
 export const DataNodeSection = defineSection("keyspace", {
   version: 1,
   value: v.pipe(v.array(dataNode), v.maxLength(servedSpacesMax)),

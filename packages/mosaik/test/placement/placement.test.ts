@@ -1,0 +1,88 @@
+import { defineMap } from "mosaik";
+import { createTestCluster, type TestCluster, type TestNode } from "mosaik/testing";
+import { expect, test } from "vitest";
+import { z } from "zod";
+
+const mapIn = (space: string) => defineMap(`in-${space}`, { schema: z.string(), space });
+const heldBy = (node: TestNode) => [...(node.dataNode?.spaces.keys() ?? [])];
+
+async function membersOf(cluster: TestCluster, space: string) {
+  const { dataNode } = await cluster.leader(space);
+  return dataNode?.spaces.get(space)?.group.status.value.members ?? [];
+}
+
+async function addNodes(cluster: TestCluster, count: number, space: string | string[]) {
+  const nodes: TestNode[] = [];
+  while (nodes.length < count) nodes.push(await cluster.addNode({ space }));
+  return nodes;
+}
+
+test("six data nodes hold more than three", { tags: "slow" }, async () => {
+  const spaces = ["default", "a", "b", "c"];
+  await using cluster = await createTestCluster({ space: spaces, quotaBytes: 2_000_000 });
+  const client = await cluster.addNode();
+  let stored = 0;
+  const fill = async (): Promise<number> => {
+    for (const space of spaces) {
+      const map = await client.open(mapIn(space));
+      const add = () => map.set(`${stored}`, "x".repeat(40_000)).then(() => true, () => false);
+      while (await add()) stored++;
+    }
+    return stored;
+  };
+  expect(await fill()).toBe(48);
+  await addNodes(cluster, 3, spaces);
+  await cluster.advance(3_600_000);
+  expect(cluster.dataNodes.map((node) => heldBy(node).length).sort()).toEqual([2, 2, 2, 2, 3, 3]);
+  expect(await fill()).toBeGreaterThanOrEqual(64);
+});
+
+test("the default space has five voters among seven data nodes, and survives the loss of two", async () => {
+  await using cluster = await createTestCluster();
+  await addNodes(cluster, 4, "default");
+  const orders = await (await cluster.addNode()).open(mapIn("default"));
+  await cluster.advance(10_000);
+  const members = await membersOf(cluster, "default");
+  expect(members.map(({ voting }) => voting)).toEqual([true, true, true, true, true]);
+  expect(cluster.dataNodes.filter((node) => heldBy(node).length > 0)).toHaveLength(5);
+  expect(cluster.dataNodes.map(({ dataNode }) => dataNode?.unreadySpace)).toEqual(Array(7).fill(undefined));
+  const holders = cluster.dataNodes.filter((node) => heldBy(node).length > 0);
+  for (const node of holders.slice(0, 2)) cluster.crash(node);
+  await orders.set("a", "paid");
+});
+
+test("a holder that stays dead is replaced, and deletes its files when it returns", async () => {
+  await using cluster = await createTestCluster();
+  const [dead] = cluster.dataNodes as [TestNode];
+  const fourth = await cluster.addNode({ space: "default" });
+  expect(heldBy(fourth)).toEqual([]);
+  cluster.crash(dead);
+  await cluster.advance(100_000);
+  expect(heldBy(fourth)).toEqual([]);
+  await cluster.advance(30_000);
+  const peers = (await membersOf(cluster, "default")).map(({ peer }) => peer);
+  expect(peers.sort()).toEqual(cluster.dataNodes.slice(1).map(({ peer }) => peer).sort());
+  await cluster.restart(dead);
+  await cluster.advance(3_000);
+  expect([heldBy(dead), dead.dataNode?.unreadySpace]).toEqual([[], undefined]);
+});
+
+test("a data node that has left is given nothing again, also after a restart", async () => {
+  const spaces = ["default", "events"];
+  await using cluster = await createTestCluster({ space: spaces, latencyMs: [20, 60] });
+  const events = await (await cluster.addNode()).open(mapIn("events"));
+  await events.set("a", "kept");
+  for (const old of [...cluster.dataNodes]) {
+    await expect(cluster.advanceUntil(old.dataNode?.leave() ?? Promise.reject())).rejects.toMatchObject({
+      code: "REJECTED",
+      message: expect.stringContaining("needs another data node for its 3 replicas"),
+    });
+    await cluster.addNode({ space: spaces });
+    await cluster.advanceUntil(old.dataNode?.leave() ?? Promise.reject());
+    expect(heldBy(old)).toEqual([]);
+    await cluster.restart(old);
+  }
+  await cluster.advance(60_000);
+  expect(cluster.dataNodes.map(heldBy)).toEqual([[], [], [], spaces, spaces, spaces]);
+  expect(await events.get("a")).toBe("kept");
+});

@@ -1,0 +1,326 @@
+import type { Discovery } from "@mosaik/discovery";
+import type { PeerId, Timer } from "@mosaik/primitives";
+import { abortable, Deadline } from "@mosaik/primitives/internal";
+import type { ServiceContext } from "@mosaik/transport";
+import { dataNodesOffering } from "../../client/data-nodes.ts";
+import { placement } from "../../config.ts";
+import { keepData } from "../../engine/rights.ts";
+import { defaultSpace } from "../../engine/spaces/names.ts";
+import { type RecordsChange, recordIn } from "../../engine/spaces/records.ts";
+import type { KeyspaceMember } from "../data-node/member.ts";
+import { type Plan, Planner, type Round } from "./planner/planner.ts";
+import type { Drain, NodeReport } from "./planner/reports.ts";
+import type { PlacementReport } from "./sections.ts";
+import { type PlacementLink, type Poll, placementOffer, placementProtocol } from "./wire.ts";
+
+/** What a {@link Coordinator} needs of its data node. */
+export interface CoordinatorInit {
+  readonly context: ServiceContext;
+  readonly discovery: Discovery;
+  /** The replica of the default space, which leads it. */
+  readonly member: Pick<KeyspaceMember, "group" | "machine">;
+  readonly replaceAfterMs: number;
+  /** Answers a poll on this data node. */
+  readonly answer: (poll: Poll) => Promise<NodeReport>;
+}
+
+/** A link to a data node, which has one poll under way at a time. */
+interface Channel {
+  readonly link: PlacementLink;
+  answered: (report: NodeReport | undefined) => void;
+}
+
+/**
+ * Runs the planner for as long as this data node leads the default space. In each round it sends every data node the
+ * committed records and its orders, collects the reports, and commits what has changed.
+ */
+export class Coordinator implements Disposable {
+  readonly #init: CoordinatorInit;
+  readonly #planner: Planner;
+  readonly #channels = new Map<PeerId, Channel>();
+  readonly #closing = new AbortController();
+  readonly #catalog: Disposable;
+  /** The obstacles by space. Each becomes a problem of this node once it has lasted. */
+  readonly #obstacles = new Map<
+    string,
+    { readonly sinceMs: number; message?: string; problem?: Disposable }
+  >();
+  #last: { readonly round: Round; readonly plan: Plan } | undefined;
+  /** Why the data nodes that want to leave cannot. */
+  readonly #refusals = new Map<string, Drain>();
+  #timer: Timer | undefined;
+  #isRunning = false;
+  #isWanted = false;
+  /** Resolves when a round that has not begun yet has ended. */
+  #next = Promise.withResolvers<void>();
+
+  constructor(init: CoordinatorInit) {
+    this.#init = init;
+    this.#planner = new Planner(init.replaceAfterMs);
+    let before = "";
+    this.#catalog = init.discovery.catalog.subscribe(() => {
+      const peers = String(this.#dataNodes());
+      if (peers !== before) this.wake();
+      before = peers;
+    });
+    this.wake();
+  }
+
+  /** True if the planner has work, or is waiting for the time to do it. */
+  get isActive(): boolean {
+    const plan = this.#last?.plan;
+    return plan === undefined || plan.busy.size > 0 || plan.isWaiting;
+  }
+
+  describe(): PlacementReport["plan"] {
+    if (this.#last === undefined) return undefined;
+    const { busy, obstacles, drains } = this.#last.plan;
+    return {
+      busy: [...busy],
+      obstacles: obstacles.map(({ space, message }) => ({ space, message: this.#named(message) })),
+      drains: Object.fromEntries(
+        [...drains].map(([peer, drain]) => [peer, this.#explained(drain)]),
+      ),
+    };
+  }
+
+  /** Begins the next round without a pause. */
+  wake(): void {
+    this.#isWanted = true;
+    if (!this.#isRunning) this.#runIn(0);
+  }
+
+  /** As `DrainAction`. @throws `RangeError` with the reason. */
+  async drain(peer: string, isDrained: boolean): Promise<void> {
+    const reason = isDrained && this.#planner.whyNotDrain(peer, await this.#freshRound());
+    if (reason) throw new RangeError(this.#named(`${peer} cannot be drained: ${reason}`));
+    await this.#commit(isDrained ? { drain: [peer] } : { undrain: [peer] });
+    await this.#freshRound();
+  }
+
+  /** As `RetireAction`. @throws `RangeError` with the reason. */
+  async retire(space: string, force: boolean): Promise<void> {
+    if (space === defaultSpace) throw new RangeError("the default space cannot be retired");
+    const { records, reports } = await this.#freshRound();
+    const record = records.spaces.find(({ name }) => name === space);
+    if (record === undefined) throw new RangeError(`there is no space "${space}"`);
+    const leads = replicasIn(reports, space).find((replica) => replica.leads)?.leads;
+    if (!force && record.state !== "retired" && leads?.isEmpty !== true) {
+      const why = leads
+        ? "still has collections: move or drop them"
+        : "does not answer, so it may have data";
+      throw new RangeError(`the space "${space}" ${why}. To retire it all the same, pass --force`);
+    }
+    await this.#commit({ spaces: [recordIn(records.spaces, space, "retired")] });
+    await this.#freshRound();
+  }
+
+  /** As `RefoundAction`, for a named space. @throws `RangeError` with the reason. */
+  async refound(space: string): Promise<void> {
+    const { records, reports, silent } = await this.#freshRound();
+    const record = records.spaces.find(({ name }) => name === space);
+    if (record === undefined) throw new RangeError(`there is no space "${space}"`);
+    if (replicasIn(reports, space).some(({ isBlank }) => !isBlank)) throw stillHasData(space);
+    if (silent.length > 0)
+      throw new RangeError(this.#named(`${silent[0]} does not answer, and may hold the space`));
+    const generation = record.generation + 1;
+    await this.#commit({ spaces: [{ name: space, generation, state: "wanted", founders: [] }] });
+    await this.#freshRound();
+  }
+
+  [Symbol.dispose](): void {
+    this.#closing.abort(
+      new RangeError("this data node no longer leads the default space; try again"),
+    );
+    this.#timer?.cancel();
+    this.#catalog[Symbol.dispose]();
+    for (const { link } of this.#channels.values()) link.close();
+    for (const { problem } of this.#obstacles.values()) problem?.[Symbol.dispose]();
+  }
+
+  #dataNodes(): PeerId[] {
+    return dataNodesOffering(this.#init.context, this.#init.discovery, placementOffer).sort();
+  }
+
+  async #freshRound(): Promise<Round> {
+    for (;;) {
+      this.wake();
+      await abortable(this.#next.promise, this.#closing.signal);
+      if (this.#last !== undefined) return this.#last.round;
+    }
+  }
+
+  #runIn(waitMs: number): void {
+    this.#timer?.cancel();
+    if (this.#closing.signal.aborted) return;
+    this.#timer = this.#init.context.clock.after(waitMs, () => void this.#run());
+  }
+
+  async #run(): Promise<void> {
+    const ended = this.#next;
+    this.#next = Promise.withResolvers();
+    this.#isRunning = true;
+    this.#isWanted = false;
+    try {
+      await this.#round();
+    } catch (error) {
+      this.#init.context.log.debug("a round of the planner failed, and is repeated", { error });
+      this.#last = undefined; // its orders are out of date
+      this.#isWanted = false;
+    }
+    this.#isRunning = false;
+    const isBusy = this.#last === undefined || this.#last.plan.busy.size > 0;
+    this.#runIn(this.#isWanted ? 0 : isBusy ? placement.busyRoundMs : placement.idleRoundMs);
+    ended.resolve();
+  }
+
+  async #round(): Promise<void> {
+    const { context, member } = this.#init;
+    const before = this.#last;
+    // A leader that has been replaced without knowing it must not give orders.
+    if (before?.plan.orders.size) await member.group.readBarrier();
+    const peers = this.#dataNodes();
+    for (const [peer, { link }] of this.#channels) if (!peers.includes(peer)) link.close();
+    const answers = await Promise.all(peers.map((peer) => this.#ask(peer, this.#pollFor(peer))));
+    this.#closing.signal.throwIfAborted();
+    const reports = new Map<string, NodeReport>();
+    for (const [at, peer] of peers.entries()) if (answers[at]) reports.set(peer, answers[at]);
+    const silent = peers.filter((peer) => !reports.has(peer));
+    const { records } = member.machine.head;
+    const round = { reports, silent, records, nowMs: context.clock.monotonic() };
+    const plan = this.#planner.plan(round);
+    this.#last = { round, plan };
+    this.#showObstacles(plan, round.nowMs);
+    const drain = this.#admitLeavers(round);
+    if (plan.spaces !== records.spaces || drain.length > 0)
+      await this.#commit({
+        spaces: plan.spaces.filter((one) => !records.spaces.includes(one)),
+        drain,
+      });
+    // The data nodes hear of news at once. Orders that merely stand are repeated after a pause.
+    const newsOf = (last: typeof before): string =>
+      JSON.stringify(
+        last && [
+          [...last.round.reports.keys()],
+          stepsOf(last.plan),
+          [...last.plan.busy],
+          [...last.plan.drains],
+        ],
+      );
+    this.#isWanted ||=
+      records !== member.machine.head.records || newsOf(before) !== newsOf(this.#last);
+  }
+
+  /** Returns a data node that wants to leave and can. The others wait, because they may count on each other's room. */
+  #admitLeavers(round: Round): string[] {
+    this.#refusals.clear();
+    for (const [peer, { wantsToLeave }] of round.reports) {
+      if (!wantsToLeave || round.records.drained.includes(peer)) continue;
+      const reason = this.#planner.whyNotDrain(peer, round);
+      if (reason === undefined) return [peer];
+      this.#refusals.set(peer, { state: "blocked", reason });
+    }
+    return [];
+  }
+
+  #pollFor(peer: PeerId): Poll {
+    const records = this.#init.member.machine.head.records.spaces;
+    if (!this.#last?.round.reports.has(peer)) return { records, orders: [] };
+    const { orders, busy, drains } = this.#last.plan;
+    // A drain that has begun goes on once its obstacle has gone, so only a refusal ends the wait of `leave()`.
+    const drain = this.#refusals.get(peer) ?? drains.get(peer);
+    const isRefused = this.#refusals.has(peer);
+    const outcome = drain &&
+      (isRefused || drain.state === "done") && { drain: this.#explained(drain) };
+    return { records, orders: orders.get(peer) ?? [], busy: [...busy], ...outcome };
+  }
+
+  async #ask(peer: PeerId, poll: Poll): Promise<NodeReport | undefined> {
+    const { context, answer } = this.#init;
+    const deadline = new Deadline(context.clock, placement.answerMs, {
+      signal: this.#closing.signal,
+    });
+    const { signal } = deadline;
+    try {
+      if (peer === context.peer) return await abortable(answer(poll), signal);
+      const channel = this.#channels.get(peer) ?? (await this.#open(peer, signal));
+      const { promise, resolve } = Promise.withResolvers<NodeReport | undefined>();
+      channel.answered = resolve;
+      channel.link.send({ kind: "poll", poll });
+      const report = await abortable(promise, signal);
+      // The catalog may be out of date. The tickets that the data node has shown on its connection decide.
+      return context.gate.allows({ peer }, keepData) ? report : undefined;
+    } catch {
+      // A late report must not be taken for the answer to the next poll. The next round dials again.
+      this.#channels.get(peer)?.link.close();
+      this.#channels.delete(peer);
+      return undefined;
+    } finally {
+      deadline[Symbol.dispose]();
+    }
+  }
+
+  async #open(peer: PeerId, signal: AbortSignal): Promise<Channel> {
+    const link = await this.#init.context.open(placementProtocol, peer, { signal });
+    const channel: Channel = { link, answered: () => {} };
+    this.#channels.set(peer, channel);
+    link.listen({
+      message: (message) =>
+        channel.answered(message.kind === "report" ? message.report : undefined),
+      closed: () => {
+        if (this.#channels.get(peer) === channel) this.#channels.delete(peer);
+        channel.answered(undefined);
+      },
+    });
+    return channel;
+  }
+
+  async #commit({ spaces = [], drain = [], undrain = [] }: Partial<RecordsChange>): Promise<void> {
+    await this.#init.member.group.propose({ kind: "records", spaces, drain, undrain });
+  }
+
+  #showObstacles({ obstacles }: Plan, nowMs: number): void {
+    const { log, diagnostics } = this.#init.context;
+    for (const [space, { problem }] of this.#obstacles) {
+      if (obstacles.some((one) => one.space === space)) continue;
+      problem?.[Symbol.dispose]();
+      this.#obstacles.delete(space);
+    }
+    for (const { space, message } of obstacles) {
+      const shown = this.#obstacles.get(space) ?? { sinceMs: nowMs };
+      this.#obstacles.set(space, shown);
+      if (nowMs - shown.sinceMs < placement.obstacleReportMs) continue;
+      if (shown.problem === undefined) log.warn(this.#named(message), { space });
+      if (shown.message === message) continue;
+      shown.problem?.[Symbol.dispose]();
+      shown.message = message;
+      shown.problem = diagnostics.addProblem("data.placement", this.#named(message), { space });
+    }
+  }
+
+  #named(text: string): string {
+    return this.#init.context.names.inText(text);
+  }
+
+  #explained(drain: Drain): Drain {
+    return drain.reason === undefined ? drain : { ...drain, reason: this.#named(drain.reason) };
+  }
+}
+
+/** The refusal to found a space again. */
+export function stillHasData(space: string): RangeError {
+  return new RangeError(
+    `a data node still has data of the space "${space}", so nothing was changed: to go on with that data, use \`mosaik data recover\``,
+  );
+}
+
+function replicasIn(reports: Round["reports"], space: string) {
+  return [...reports.values()].flatMap(({ holds }) => holds.filter((one) => one.space === space));
+}
+
+/** The orders without their numbers, which change with every write. */
+function stepsOf({ orders }: Plan): string[] {
+  return [...orders].flatMap(([peer, steps]) =>
+    steps.map(({ kind, space }) => peer + kind + space),
+  );
+}

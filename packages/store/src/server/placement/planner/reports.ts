@@ -1,0 +1,140 @@
+/**
+ * What data nodes tell the planner, and what it orders them to do.
+ *
+ * @module
+ */
+
+import * as v from "valibot";
+import { servedSpacesMax } from "../../../config.ts";
+import { isSpaceName } from "../../../engine/spaces/names.ts";
+import { spaceStates } from "../../../engine/spaces/records.ts";
+
+const text = v.pipe(v.string(), v.maxLength(1_024));
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const list = <Item extends v.GenericSchema>(item: Item) => v.pipe(v.array(item), v.readonly());
+
+/** The schema of the name of a space. */
+export const spaceSchema = v.pipe(v.string(), v.check(isSpaceName));
+
+/** The schema of a list of `SpaceRecord`s. */
+export const recordsSchema = list(
+  v.object({
+    name: spaceSchema,
+    generation: count,
+    state: v.picklist(spaceStates),
+    founders: list(text),
+  }),
+);
+
+const leadership = v.object({
+  term: count,
+  /** The end of its log. */
+  position: count,
+  /** The Raft configuration, which is the only truth about where the space lives. */
+  members: list(v.object({ peer: text, voting: v.boolean(), bonded: v.boolean() })),
+  /** How many voters the space should have. */
+  replicas: count,
+  /** True if the configuration is committed, and has that many voters that answer. */
+  isComplete: v.boolean(),
+  /** True if the space has no collection, queue or event log. */
+  isEmpty: v.boolean(),
+  quotaBytes: count,
+});
+
+const replica = v.object({
+  space: spaceSchema,
+  /** The instance of its group, or an empty string. */
+  instance: text,
+  /** True if it has stored nothing yet. */
+  isBlank: v.boolean(),
+  /** True if it has a leader, and has caught up. */
+  isOnline: v.boolean(),
+  /** True if it has halted, or its disk hangs. */
+  isSick: v.boolean(),
+  usedBytes: count,
+  neededBytes: count,
+  /** Its share of the data node's quota. */
+  shareBytes: count,
+  /** As `GroupStatus.catchUp`. */
+  progress: v.optional(
+    v.object({
+      phase: v.picklist(["waiting", "download", "restore", "log"]),
+      done: count,
+      total: count,
+    }),
+  ),
+  /** Present if it leads the space. */
+  leads: v.optional(leadership),
+});
+
+/** The schema of a {@link NodeReport}. */
+export const nodeReportSchema = v.object({
+  /** The spaces that it may hold. */
+  spaces: v.pipe(v.array(spaceSchema), v.maxLength(servedSpacesMax), v.readonly()),
+  /** A data node in memory holds every space that it lists, and takes no orders. */
+  isDurable: v.boolean(),
+  quotaBytes: count,
+  /** The number of its option `founders`. */
+  founders: count,
+  /** Its option `replicas`. */
+  replicas: v.optional(count),
+  failureDomain: v.optional(text),
+  /** A `strained` data node is given a copy only if a space lacks one, and a `sick` one is given none. */
+  health: v.picklist(["ok", "strained", "sick"]),
+  /** True while a call of `leave()` waits. */
+  wantsToLeave: v.boolean(),
+  /** The spaces that it remembers. */
+  records: recordsSchema,
+  holds: list(replica),
+});
+
+/** What a data node says about itself. */
+export type NodeReport = v.InferOutput<typeof nodeReportSchema>;
+/** One of the replicas in a {@link NodeReport}. */
+export type ReplicaReport = v.InferOutput<typeof replica>;
+/** What only the leader of a space can say about it. */
+export type Leadership = v.InferOutput<typeof leadership>;
+
+/** The schema of an {@link Order}. */
+export const orderSchema = v.variant("kind", [
+  /** Reserve room for the space, and wait for its leader to send a copy. */
+  v.object({ kind: v.literal("hold"), space: spaceSchema, neededBytes: count }),
+  /**
+   * Delete the replica. Unless it is blank, that takes the position at which the space was seen to be complete
+   * without it.
+   */
+  v.object({
+    kind: v.literal("release"),
+    space: spaceSchema,
+    completeAt: v.optional(v.object({ instance: text, term: count, position: count })),
+  }),
+  /** The following are for the leader of the space. An admission or a dismissal lasts until the next poll. */
+  v.object({ kind: v.literal("admit"), space: spaceSchema, peer: text }),
+  v.object({ kind: v.literal("dismiss"), space: spaceSchema, peer: text }),
+  v.object({ kind: v.literal("hand-over"), space: spaceSchema, peer: text }),
+  v.object({
+    kind: v.literal("resize"),
+    space: spaceSchema,
+    replicas: v.pipe(count, v.minValue(1)),
+  }),
+]);
+
+/** One step of the planner. It may arrive late or twice, so its data node checks whatever could lose data. */
+export type Order = v.InferOutput<typeof orderSchema>;
+
+/** The schema of a {@link Drain}. */
+export const drainSchema = v.object({
+  /** `done` means that the data node is a member of no space. */
+  state: v.picklist(["moving", "blocked", "done"]),
+  /** Why it is blocked, with the remedy. */
+  reason: v.optional(text),
+});
+
+/** How far the draining of a data node has got. */
+export type Drain = v.InferOutput<typeof drainSchema>;
+
+/** The schema of an {@link Obstacle}. */
+export const obstacleSchema = v.object({ space: spaceSchema, message: text });
+
+/** Why a space is not as it should be, with the remedy. */
+export type Obstacle = v.InferOutput<typeof obstacleSchema>;

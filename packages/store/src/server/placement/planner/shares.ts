@@ -1,0 +1,33 @@
+import { placement } from "../../../config.ts";
+
+/** The room that a space needs on a data node, in bytes: its data and some headroom, but no more than its quota. */
+export function neededBytes(usedBytes: number, quotaBytes: number): number {
+  return Math.min(quotaBytes, Math.ceil(usedBytes * placement.headroom));
+}
+
+/** What a space claims of the quota of a data node, in bytes. */
+export interface Claim {
+  readonly usedBytes: number;
+  readonly neededBytes: number;
+}
+
+/**
+ * Divides the quota of a data node among its spaces, and returns their shares in the same order. The shares are equal,
+ * except that a space which needs more keeps what it needs (max-min fairness with a floor).
+ */
+export function shareQuota(quotaBytes: number, claims: readonly Claim[]): number[] {
+  const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
+  let floors = claims.map((claim) => claim.neededBytes);
+  if (sum(floors) > quotaBytes) {
+    // No copy is placed where it does not fit, so an operator has lowered the quota. The headroom goes first.
+    const used = claims.map((claim) => claim.usedBytes);
+    floors = used.map((bytes) => Math.floor(bytes * Math.min(1, quotaBytes / (sum(used) || 1))));
+  }
+  let [restBytes, count] = [quotaBytes, floors.length];
+  for (const floor of floors.toSorted((a, b) => b - a)) {
+    if (floor <= restBytes / count) break;
+    restBytes -= floor;
+    count--;
+  }
+  return floors.map((floor) => Math.max(floor, Math.floor(restBytes / count)));
+}

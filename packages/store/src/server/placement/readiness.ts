@@ -1,0 +1,107 @@
+import type { Discovery } from "@mosaik/discovery";
+import { every, sample } from "@mosaik/primitives/internal";
+import type { ServiceContext } from "@mosaik/transport";
+import { dataNodesOffering } from "../../client/data-nodes.ts";
+import { nodesOffering, spaceOffer } from "../../client/offers.ts";
+import { placement } from "../../config.ts";
+import { statusOf } from "../data-node/other-keyspaces.ts";
+import type { Replica, Replicas } from "./replicas.ts";
+
+/** What {@link Readiness} needs of its data node. */
+export interface ReadinessInit {
+  readonly context: ServiceContext;
+  readonly discovery: Discovery;
+  readonly spaces: readonly string[];
+  readonly replicas: Pick<Replicas, "held" | "stateOf">;
+  /** Called when a space has been reached. */
+  readonly changed: () => void;
+}
+
+/**
+ * Decides whether a data node is ready. It answers for the replicas that it holds. Of any other space it is a client,
+ * and ready once it has reached that space. So neither a copy that arrives nor one that leaves fails a probe.
+ */
+export class Readiness implements Disposable {
+  readonly #init: ReadinessInit;
+  /** The spaces that have been ready here, or have answered from elsewhere. */
+  readonly #reached = new Set<string>();
+  readonly #asking = new Set<string>();
+  readonly #closing = new AbortController();
+  readonly #stopAsking: () => void;
+
+  constructor(init: ReadinessInit) {
+    this.#init = init;
+    this.#stopAsking = every(init.context.clock, placement.idleRoundMs, () => this.review());
+  }
+
+  /** The first space that keeps the data node from being ready. */
+  get unready(): string | undefined {
+    const { spaces, replicas } = this.#init;
+    const listed = spaces.filter((space) => replicas.stateOf(space) !== "retired");
+    // A rolling restart that adds a space must get past its first node, because the space starts only with the others.
+    const started = listed.filter((space) => !this.#lacksFounders(space));
+    return (started.length > 0 ? started : listed).find((space) => !this.#isReady(space));
+  }
+
+  /** Call it whenever a replica has changed. */
+  review(): void {
+    const { spaces, replicas } = this.#init;
+    for (const space of spaces) {
+      if (this.#reached.has(space)) continue;
+      if (replicas.held.get(space)?.running.ready) this.#reached.add(space);
+      else if (this.#isClient(space) && !this.#asking.has(space)) void this.#ask(space);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#stopAsking();
+    this.#closing.abort();
+  }
+
+  #isReady(space: string): boolean {
+    if (this.#init.replicas.held.get(space)?.running.ready) return true;
+    return this.#reached.has(space) && this.#isClient(space);
+  }
+
+  #isClient(space: string): boolean {
+    const replica = this.#init.replicas.held.get(space);
+    return replica === undefined || isArriving(replica) || this.#hasLeft(space, replica);
+  }
+
+  /** A member that is catching up also passes through configurations without it, but then it has a leader. */
+  #hasLeft(space: string, { running: { group } }: Replica): boolean {
+    const { members, leader } = group.overview.value;
+    if (members.length === 0 || members.some(({ id }) => id === group.me)) return false;
+    return leader === undefined || this.#reached.has(space);
+  }
+
+  #lacksFounders(space: string): boolean {
+    const { discovery, replicas } = this.#init;
+    const replica = replicas.held.get(space);
+    const state = replicas.stateOf(space);
+    if (state === "founded") return false;
+    if (replica !== undefined) return state === "founding" || replica.running.lacksFounders;
+    return (
+      state === "founding" || nodesOffering(discovery.catalog.value, spaceOffer(space)).length === 0
+    );
+  }
+
+  async #ask(space: string): Promise<void> {
+    const { context, discovery, changed } = this.#init;
+    const others = dataNodesOffering(context, discovery, spaceOffer(space)).filter(
+      (peer) => peer !== context.peer,
+    );
+    const [peer] = sample(context.random, others, 1);
+    if (peer === undefined || this.#closing.signal.aborted) return;
+    this.#asking.add(space);
+    const status = await statusOf(context, space, peer, this.#closing.signal);
+    this.#asking.delete(space);
+    if (status === undefined || status.problem !== undefined) return;
+    this.#reached.add(space);
+    changed();
+  }
+}
+
+function isArriving({ isCopy, running }: Replica): boolean {
+  return isCopy && !running.hasBeenReady;
+}

@@ -1,0 +1,378 @@
+import { WatchSource } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives/internal";
+import { withFacts } from "@mosaik/transport/internal";
+import { placement, quotaBytesDefault } from "../../config.ts";
+import { defaultSpace } from "../../engine/spaces/names.ts";
+import {
+  existingSpaces,
+  mergeRecords,
+  recordIn,
+  type SpaceRecord,
+} from "../../engine/spaces/records.ts";
+import { type DataNodeInit, type RunningSpace, startSpace } from "../data-node/data-node.ts";
+import type { Founding } from "../data-node/data-node-api.ts";
+import type { Reporter } from "../diagnostics/reporter.ts";
+import { type NodeFile, writeNodeFile } from "./node-file.ts";
+import type { Order, ReplicaReport } from "./planner/reports.ts";
+import { type Claim, neededBytes, shareQuota } from "./planner/shares.ts";
+
+/** A space that this data node runs a member of. */
+export interface Replica {
+  readonly running: RunningSpace;
+  /** The generation of the space when the member was started. */
+  readonly generation: number;
+  /** Whether the member must keep out of a bootstrap. */
+  readonly exists: WatchSource<boolean>;
+  /** True if the planner has ordered it during this run. */
+  readonly isCopy: boolean;
+  /** The room that the planner has reserved for a copy, in bytes, until that has caught up. */
+  reservedBytes: number | undefined;
+}
+
+type Release = Extract<Order, { kind: "release" }>;
+
+/**
+ * The replicas on this data node, and its memory of the spaces that exist.
+ *
+ * 1. On disk, it helps to found a named space only as one of its committed founders, and the default space only while
+ *    it knows of none. In memory, it holds and founds every space that it lists.
+ * 2. It deletes a replica only if that has nothing which the space lacks.
+ * 3. Replicas are started and stopped one at a time, through {@link Replicas.change}.
+ */
+export class Replicas {
+  readonly quotaBytes: number;
+  /** The reporters of the replicas that are serving. */
+  readonly reporters: Set<Reporter> = new Set();
+  readonly #init: DataNodeInit;
+  readonly #spaces: readonly string[];
+  readonly #changed: () => void;
+  readonly #held = new Map<string, Replica>();
+  #records: readonly SpaceRecord[];
+  #hasMetOtherSpace: boolean;
+  /** The content of the file on disk, as JSON. */
+  #saved: string;
+  #change: Promise<void> | undefined;
+  #failure: { readonly text: string; readonly problem: Disposable } | undefined;
+  readonly #outgrown: Disposable[] = [];
+  /** False until the replicas of the last run have started, because the file would be saved without them. */
+  #isOpen = false;
+
+  /** @param changed - called when a replica or a record may have changed. */
+  constructor(init: DataNodeInit, spaces: readonly string[], file: NodeFile, changed: () => void) {
+    const { options, storage } = init;
+    this.#init = init;
+    this.#spaces = spaces;
+    this.#changed = changed;
+    this.#records = file.records;
+    this.#hasMetOtherSpace = file.hasMetOtherSpace;
+    this.#saved = JSON.stringify(file);
+    const place = storage.durable && options.engine ? "disk" : "memory";
+    this.quotaBytes = options.quotaBytes ?? quotaBytesDefault[place];
+  }
+
+  get held(): ReadonlyMap<string, Replica> {
+    return this.#held;
+  }
+
+  get records(): readonly SpaceRecord[] {
+    return this.#records;
+  }
+
+  /** True if the last change has failed, as on a full disk. */
+  get hasFailed(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  stateOf(space: string): SpaceRecord["state"] | undefined {
+    return this.#recordOf(space)?.state;
+  }
+
+  /** Starts the replicas of the last run, and those that this data node may found. */
+  async open({ held }: NodeFile): Promise<void> {
+    const isDue = (space: string): boolean =>
+      held.some((one) => one.space === space) || this.#mayFound(space);
+    const outcomes = await Promise.allSettled(
+      this.#spaces.filter(isDue).map((one) => this.#start(one)),
+    );
+    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+    this.#isOpen = true;
+    this.review();
+    void this.change([]);
+  }
+
+  /** Notes that this data node no longer stands in for every space. */
+  metOtherSpace(): void {
+    this.#hasMetOtherSpace = true;
+    void this.change([]);
+  }
+
+  /** Merges records into this data node's own. The next change acts on them, and saves them. */
+  learn(records: readonly SpaceRecord[]): boolean {
+    const before = this.#records;
+    this.#records = mergeRecords(before, records);
+    if (this.#records === before) return false;
+    for (const [space, { exists }] of this.#held) exists.set(!this.#mayFound(space));
+    this.#changed();
+    return true;
+  }
+
+  /** Call it whenever the status of a replica has changed. */
+  review(): void {
+    if (!this.#isOpen) return;
+    const state = this.#init.storage.durable ? "founded" : "in-memory";
+    const begun = [...this.#held].filter(([, { running }]) => !isBlank(running));
+    const hasLearnt = this.learn(begun.map(([space]) => recordIn(this.#records, space, state)));
+    if (hasLearnt) void this.change([]);
+  }
+
+  /**
+   * Acts on the records, carries out orders, and saves the file. While another change is under way, as on a disk that
+   * hangs, the orders are dropped. The planner repeats them.
+   */
+  change(orders: readonly Order[]): Promise<void> {
+    if (!this.#isOpen || this.#change !== undefined) return Promise.resolve();
+    this.#change = this.#carryOut(orders)
+      .then(
+        () => this.#showFailure(undefined),
+        (error: unknown) => this.#showFailure(error),
+      )
+      .finally(() => {
+        this.#change = undefined;
+        this.#changed();
+      });
+    return this.#change;
+  }
+
+  describe(): ReplicaReport[] {
+    return [...this.#held].map(([space, replica]) => {
+      const { running } = replica;
+      const { instance, online, state, alarms, catchUp } = running.group.status.value;
+      const leads = leadershipOf(running);
+      return {
+        space,
+        instance,
+        isBlank: isBlank(running),
+        isOnline: online,
+        isSick: state !== "running" || alarms.some(({ kind }) => kind === "hung-disk"),
+        ...claimOf(replica),
+        shareBytes: running.capacity.bytes,
+        ...(catchUp && { progress: { ...catchUp } }),
+        ...(leads && { leads }),
+      };
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#isOpen = false;
+    await this.#change;
+    const closing = [...this.#held.values()].map(({ running }) => running.close());
+    const outcomes = await Promise.allSettled(closing);
+    this.#showFailure(undefined);
+    for (const problem of this.#outgrown.splice(0)) problem[Symbol.dispose]();
+    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+  }
+
+  #recordOf(space: string): SpaceRecord | undefined {
+    return this.#records.find(({ name }) => name === space);
+  }
+
+  #mayFound(space: string): boolean {
+    const record = this.#recordOf(space);
+    if (!this.#init.storage.durable) return true;
+    PLANTED: if (globalThis.plantedBug === "forgets-the-default-space" && space === defaultSpace)
+      return true;
+    if (space === defaultSpace) return record?.state !== "founded";
+    return record?.state === "founding" && record.founders.includes(this.#init.context.peer);
+  }
+
+  async #carryOut(orders: readonly Order[]): Promise<void> {
+    if (!this.#init.storage.durable) return this.#leaveOutgrown();
+    for (const order of orders) {
+      if (order.kind === "hold") await this.#hold(order.space, order.neededBytes);
+      else if (order.kind === "release") await this.#release(order);
+    }
+    // Records may arrive while the disk is busy with the earlier ones.
+    for (let records: unknown; records !== this.#records; ) {
+      records = this.#records;
+      for (const space of this.#spaces) await this.#follow(space);
+      await this.#save();
+    }
+  }
+
+  /** Does what the record of a space asks of this data node. */
+  async #follow(space: string): Promise<void> {
+    const record = this.#recordOf(space);
+    const replica = this.#held.get(space);
+    if (replica !== undefined && record?.state === "retired") {
+      await this.#stop(space);
+      const archive = await this.#init.storage.archive?.(replica.running.group.id, "retired");
+      const message = `the space "${space}" was retired, so its files were moved aside`;
+      this.#init.context.log.info(message, { space, archive });
+    } else if (replica && record && record.generation > replica.generation && isUnfounded(record)) {
+      // A blank log may still be bound to the founders or the instance of the former generation.
+      await this.#release({ kind: "release", space });
+    }
+    if (this.#isOpen && !this.#held.has(space) && this.#mayFound(space)) await this.#start(space);
+  }
+
+  async #hold(space: string, bytes: number): Promise<void> {
+    if (!this.#isOpen || !this.#spaces.includes(space) || this.stateOf(space) === "retired") return;
+    const replica = this.#held.get(space) ?? (await this.#start(space, bytes));
+    if (replica.reservedBytes !== undefined) replica.reservedBytes = bytes;
+    this.#share();
+  }
+
+  async #release(order: Release): Promise<void> {
+    const { space } = order;
+    const running = this.#held.get(space)?.running;
+    if (running === undefined || !isCovered(running, order)) return;
+    await this.#stop(space);
+    // The order may be old, and the leader may have taken this member back while it was closing.
+    if (!isCovered(running, order)) return void (await this.#start(space));
+    await this.#init.storage.destroy(running.group.id);
+    if (!isBlank(running))
+      this.#init.context.log.info(`the space "${space}" has moved away, so its files were deleted`);
+  }
+
+  /** No planner keeps a data node in memory from joining a space that is too large for it. */
+  async #leaveOutgrown(): Promise<void> {
+    for (const [space, { running }] of this.#held) {
+      const { usedBytes, limitBytes } = running.machine.quota;
+      const { members, online } = running.group.status.value;
+      const votes = members.some(({ id, voting }) => voting && id === running.group.me);
+      if (!online || votes || running.capacity.bytes >= Math.min(usedBytes, limitBytes)) continue;
+      const message = `the space "${space}" uses ${formatBytes(usedBytes)}, and this spare has room for ${formatBytes(running.capacity.bytes)}, so it keeps no copy: restart it with a higher quotaBytes`;
+      this.#init.context.log.warn(message);
+      this.#outgrown.push(
+        this.#init.context.diagnostics.addProblem("data.placement", message, { space }),
+      );
+      await this.#stop(space);
+    }
+  }
+
+  async #start(space: string, reservedBytes?: number): Promise<Replica> {
+    const init = this.#init;
+    const logFacts = space === defaultSpace ? undefined : { space };
+    const exists = new WatchSource(!this.#mayFound(space));
+    const generation = this.#recordOf(space)?.generation ?? 0;
+    const running = await startSpace({
+      ...init,
+      ...this.#foundingOf(space),
+      context: withFacts(init.context, logFacts),
+      space,
+      logFacts,
+      exists,
+      quotaBytes: Math.floor(this.quotaBytes / this.#spaces.length),
+      reporters: this.reporters,
+      knownSpaces: () => existingSpaces(this.#records),
+      changed: this.#changed,
+    });
+    const replica: Replica = {
+      running,
+      generation,
+      exists,
+      isCopy: reservedBytes !== undefined,
+      reservedBytes,
+    };
+    this.#held.set(space, replica);
+    exists.set(!this.#mayFound(space));
+    this.#share();
+    // Only now is it known how much room the space needs.
+    Promise.resolve(running.group.when.online()).then(
+      () => {
+        replica.reservedBytes = undefined;
+        this.#share();
+      },
+      () => {}, // it has closed first
+    );
+    return replica;
+  }
+
+  #foundingOf(space: string): Founding {
+    const { options, storage } = this.#init;
+    const { founders, remedy } = options.foundingBySpace?.get(space) ?? options;
+    if (!storage.durable || space === defaultSpace) return { founders, remedy };
+    const named = this.#mayFound(space) ? this.#recordOf(space)?.founders : undefined;
+    return { founders: named ?? placement.replicas, remedy: "start its other founders" };
+  }
+
+  async #stop(space: string): Promise<void> {
+    await this.#held.get(space)?.running.close();
+    this.#held.delete(space);
+    this.#share();
+  }
+
+  /** The shares follow the list of replicas and not their sizes, so deleting data never lowers a quota. */
+  #share(): void {
+    const replicas = [...this.#held.values()];
+    const shares = shareQuota(this.quotaBytes, replicas.map(claimOf));
+    for (const [at, { running }] of replicas.entries()) running.setShare(shares[at] ?? 0);
+  }
+
+  async #save(): Promise<void> {
+    const held = [...this.#held]
+      .map(([space, { running }]) => ({
+        space,
+        group: running.group.id,
+        isBlank: isBlank(running),
+      }))
+      .sort((a, b) => (a.space < b.space ? -1 : 1));
+    const file = { held, records: this.#records, hasMetOtherSpace: this.#hasMetOtherSpace };
+    const text = JSON.stringify(file);
+    if (text === this.#saved) return;
+    await writeNodeFile(this.#init.storage, file);
+    this.#saved = text;
+  }
+
+  #showFailure(error: unknown): void {
+    const text = error === undefined ? undefined : String(error);
+    if (text === this.#failure?.text) return;
+    this.#failure?.problem[Symbol.dispose]();
+    this.#failure = undefined;
+    if (text === undefined || !this.#isOpen) return;
+    const { log, diagnostics } = this.#init.context;
+    const message = `this data node cannot change the spaces that it holds, and keeps trying: ${text}`;
+    log.warn(message, { error });
+    this.#failure = { text, problem: diagnostics.addProblem("data.placement", message) };
+  }
+}
+
+/** True if a member has stored no entry and no snapshot. */
+export function isBlank({ group }: Pick<RunningSpace, "group">): boolean {
+  return group.status.value.lastIndex === 0;
+}
+
+/**
+ * True if the space had everything in this log when it was complete without it. A member that was taken back since has
+ * a later term or a later entry.
+ */
+function isCovered(running: RunningSpace, { completeAt }: Release): boolean {
+  if (isBlank(running)) return true;
+  const { instance, term, lastIndex } = running.group.status.value;
+  if (completeAt?.instance !== instance) return false;
+  return term < completeAt.term || (term === completeAt.term && lastIndex <= completeAt.position);
+}
+
+function isUnfounded({ state }: SpaceRecord): boolean {
+  return state === "wanted" || state === "founding";
+}
+
+function claimOf({ running, reservedBytes = 0 }: Replica): Claim {
+  const { usedBytes, limitBytes } = running.machine.quota;
+  return { usedBytes, neededBytes: Math.max(reservedBytes, neededBytes(usedBytes, limitBytes)) };
+}
+
+function leadershipOf({ group, machine, isServing }: RunningSpace): ReplicaReport["leads"] {
+  const { role, term, lastIndex, members, settings, settled } = group.status.value;
+  if (role !== "leader" || settings === undefined || !isServing) return undefined;
+  const voters = members.filter(({ voting, bonded }) => voting && bonded);
+  return {
+    term,
+    position: lastIndex,
+    members: members.map(({ peer, voting, bonded }) => ({ peer, voting, bonded })),
+    replicas: settings.votersMax,
+    isComplete: settled && group.areMembersCommitted && voters.length >= settings.votersMax,
+    isEmpty: machine.store.inventory.totals.collections === 0,
+    quotaBytes: machine.quota.limitBytes,
+  };
+}

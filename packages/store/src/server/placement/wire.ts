@@ -1,0 +1,44 @@
+import { defineMessage, digest } from "@mosaik/primitives";
+import { defineProtocol, type Link } from "@mosaik/transport";
+import * as v from "valibot";
+import { messageBytesMax } from "../../config.ts";
+import {
+  drainSchema,
+  nodeReportSchema,
+  orderSchema,
+  recordsSchema,
+  spaceSchema,
+} from "./planner/reports.ts";
+
+/** The offer of every data node, whether it holds anything or not. */
+export const placementOffer = { kind: "keyspace", id: digest("mosaik/placement") } as const;
+
+/** The offer of a data node that knows that the default space has been founded on disk. */
+export const foundedOffer = { kind: "keyspace", id: digest("mosaik/placement/founded") } as const;
+
+const poll = v.object({
+  /** The spaces as the default space has committed them. */
+  records: recordsSchema,
+  orders: v.array(orderSchema),
+  /** The spaces whose replicas are being changed. It is absent until the planner has had this data node's report. */
+  busy: v.optional(v.array(spaceSchema)),
+  /** Present if this data node is drained, or wants to leave. */
+  drain: v.optional(drainSchema),
+});
+
+/** What the planner sends to a data node in each round. The data node carries it out, and answers with its report. */
+export type Poll = v.InferOutput<typeof poll>;
+
+const message = v.variant("kind", [
+  v.object({ kind: v.literal("poll"), poll }),
+  v.object({ kind: v.literal("report"), report: nodeReportSchema }),
+]);
+
+/** The protocol between the planner and a data node. Both ends need the grant `keep:data`. */
+export const placementProtocol = defineProtocol("placement", {
+  version: 1,
+  message: defineMessage("placement", { bytesMax: messageBytesMax, schema: message }),
+});
+
+/** A link between the planner and a data node. */
+export type PlacementLink = Link<v.InferOutput<typeof message>, Record<never, number>>;
