@@ -1,4 +1,5 @@
 import { discovery } from "@mosaik/discovery";
+import { memoryStorage } from "@mosaik/groups/memory";
 import { defineList, defineMap, defineSet, keyspaceClient } from "@mosaik/store";
 import { defineQueue } from "@mosaik/store/jobs";
 import { diagnostics } from "@mosaik/transport";
@@ -62,19 +63,33 @@ describe("the quota", () => {
     }),
   );
 
-  test("is that of a small spare until the spare has left", () =>
+  test.each([
+    ["on disk", () => ({})],
+    ["in memory", () => ({ storage: memoryStorage() })],
+  ])("is not lowered by a small spare %s, which loses its copy when that outgrows it", (_, place) =>
     inCluster(async (cluster) => {
-      const node = await cluster.dataNode({ founders: "this-node", quotaBytes: MiB });
+      const node = await cluster.dataNode({ ...place(), founders: "this-node", quotaBytes: MiB });
       const texts = await node.open(Texts);
-      const spare = await cluster.dataNode({ founders: "another-node", quotaBytes: 64 * KiB });
+      const spare = await cluster.dataNode({
+        ...place(),
+        founders: "another-node",
+        quotaBytes: 64 * KiB,
+      });
       await cluster.until(() => spare.dataNode.settled, 10_000);
       await cluster.sleep(500);
-      const write = () => texts.set("text", "x".repeat(100_000));
-      await expect(write()).rejects.toMatchObject({ data: { peer: spare.peer } });
-      await spare.dataNode.group.leave();
-      await cluster.sleep(500);
-      await write();
-    }));
+      await texts.set("text", "x".repeat(100_000));
+      await cluster.until(() => node.dataNode.group.status.value.members.length === 1, 5_000);
+      await cluster.sleep(20_000);
+      expect(node.dataNode.group.status.value.members).toHaveLength(1);
+      const problems = [node, spare].flatMap(({ status }) => status.value.problems);
+      expect(problems).toContainEqual(
+        expect.objectContaining({
+          name: "data.placement",
+          message: expect.stringContaining("has room for 66 kB"),
+        }),
+      );
+    }),
+  );
 
   test(
     "lets jobs drain their queue after it was lowered far below the data",

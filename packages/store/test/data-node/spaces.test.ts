@@ -17,11 +17,11 @@ test("founders of two spaces that start at once do not count each other", () =>
     for (const space of ["default", "events", "default", "events"])
       nodes.push(await cluster.dataNode({ space }));
     await cluster.sleep(20_000);
-    expect(nodes.map((node) => node.dataNode.group.status.value.instance)).toEqual([
-      "",
-      "",
-      "",
-      "",
+    const instances = nodes.map((node) => statusOf(node, "default")?.instance);
+    expect(instances).toEqual(["", undefined, "", undefined]);
+    expect(nodes.map((node) => node.dataNode.spaces.has("events"))).not.toContain(true);
+    expect(nodes[1]?.status.value.problems).toMatchObject([
+      { name: "data.placement", message: expect.stringContaining("default space does not answer") },
     ]);
     const both = await cluster.dataNode({ space: ["default", "events"] });
     await cluster.until(() => both.dataNode.settled, 20_000);
@@ -57,23 +57,28 @@ test("a lone founder does not wait for the data nodes of another space", () =>
 
 test("a space that cannot start leaves the others of its node working, and its problems name it", () =>
   inCluster(async (cluster) => {
-    const node = await cluster.dataNode({
-      space: ["default", "events"],
-      founders: "this-node",
-      foundingBySpace: new Map([["events", { founders: 3 }]]),
-    });
+    const node = await cluster.dataNode({ space: ["default", "events"] });
+    const others = [await cluster.dataNode(), await cluster.dataNode()];
     await cluster.sleep(60_000);
-    const { spaces, settled } = node.dataNode;
-    expect([...spaces.values()].map((space) => space.settled)).toEqual([true, false]);
-    expect(settled).toBe(false);
-    expect(node.status.value.problems).toMatchObject([
-      { name: "group.offline", facts: { space: "events" } },
+    const { spaces, settled, unreadySpace } = node.dataNode;
+    expect([...spaces].map(([name, space]) => [name, space.settled])).toEqual([["default", true]]);
+    expect([settled, unreadySpace]).toEqual([false, undefined]);
+    expect([node, ...others].flatMap(({ status }) => status.value.problems)).toMatchObject([
+      {
+        name: "data.placement",
+        message: expect.stringContaining("needs 3 founders"),
+        facts: { space: "events" },
+      },
     ]);
   }));
 
 test("the spaces of a node share its capacity", () =>
   inCluster(async (cluster) => {
-    const node = await cluster.dataNode({ founders: 1, space: ["a", "b"], quotaBytes: 2_000_000 });
+    const node = await cluster.dataNode({
+      founders: 1,
+      space: ["default", "b"],
+      quotaBytes: 2_000_000,
+    });
     await cluster.sleep(10_000);
     const members = [...node.dataNode.spaces.values()] as unknown as KeyspaceMember[];
     expect(members.map(({ machine }) => machine.quota.limitBytes)).toEqual([1_000_000, 1_000_000]);
@@ -81,21 +86,20 @@ test("the spaces of a node share its capacity", () =>
 
 test("a data node stands in for every space until it has seen a data node of another", () =>
   inCluster(async (cluster) => {
-    let ends = 0;
-    const onStandInEnded = () => void ends++;
     const laptop = await cluster.dataNode({
       founders: "this-node",
       standsIn: true,
-      onStandInEnded,
     });
     await cluster.dataNode({ founders: "another-node" });
     await cluster.sleep(10_000);
-    expect([standsIn(laptop), ends]).toEqual([true, 0]);
+    expect(standsIn(laptop)).toBe(true);
     const other = await cluster.dataNode({ founders: 1, space: "events" });
     await cluster.until(() => !standsIn(laptop));
     await other.close();
     await cluster.sleep(60_000);
-    expect([standsIn(laptop), ends]).toEqual([false, 1]);
+    expect(standsIn(laptop)).toBe(false);
+    await laptop.close();
+    expect(standsIn(await cluster.restart(laptop))).toBe(false);
   }));
 
 describe("options", () => {
@@ -106,6 +110,7 @@ describe("options", () => {
     [{ space: Array.from({ length: 17 }, (_, at) => `s${at}`) }, "space must list 1 to 16"],
     [{ space: [undefined] }, "space must be a name or a list of names"],
     [{ space: ["a", "b"], quotaBytes: 65_536 }, "quotaBytes must be an integer of at least 131"],
+    [{ replicas: 8 }, "replicas must be an integer"],
     [{ space: "a", standsIn: true }, "takes no `space`"],
   ])("%j is refused", (options, message) => {
     expect(() => wiredDataNode({ founders: 1, ...options } as never)).toThrow(message);

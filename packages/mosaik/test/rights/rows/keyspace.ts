@@ -16,6 +16,7 @@ import { hasEntry } from "../../../../store/src/collections/map/operations.ts";
 import { encodeReadOutcome } from "../../../../store/src/engine/requests.ts";
 import { defaultSpace } from "../../../../store/src/engine/spaces/names.ts";
 import { keyspaceProtocol } from "../../../../store/src/engine/wire.ts";
+import { placementProtocol } from "../../../../store/src/server/placement/wire.ts";
 import { defineEventLog, defineMap, defineQueue } from "../../../src/index.ts";
 import type { Scene, SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";
@@ -200,6 +201,22 @@ export const rows: readonly Row[] = [
       };
     }),
     protocols: ["groups"],
+  },
+  {
+    way: "gives orders to a data node as the planner",
+    protocols: ["placement"],
+    needs: ["keep:data"],
+    async setUp(scene) {
+      const db = await scene.start({ data: "memory", founders: 1 });
+      return ({ raw }) =>
+        async () => {
+          const link = await raw.open(placementProtocol, db.peer);
+          const { promise, resolve } = Promise.withResolvers<boolean>();
+          link.listen({ message: () => resolve(true), closed: () => resolve(false) });
+          link.send({ kind: "poll", poll: { records: [], orders: [], settled: [] } });
+          return promise.finally(() => link.close());
+        };
+    },
   },
   {
     way: "answers a client as a data node",

@@ -1,6 +1,6 @@
 import { failureDomainOf } from "@mosaik/groups/internal";
 import { type Condition, condition, MosaikError, WatchSource } from "@mosaik/primitives";
-import { abortable, checkOptions, every, waitOptions } from "@mosaik/primitives/internal";
+import { abortable, checkOptions, Deadline, every, waitOptions } from "@mosaik/primitives/internal";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placement, requestTimeoutMs } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
@@ -59,8 +59,10 @@ export class RunningDataNode implements DataNode {
   readonly #links = new Set<PlacementLink>();
   readonly #resources: Disposable[];
   #coordinator: { readonly running: Coordinator; readonly term: number } | undefined;
-  /** The spaces whose replicas were being changed at the last poll, once the planner knows this data node. */
-  #busy: readonly string[] | undefined;
+  /** As in the last poll. */
+  #settled: readonly string[] = [];
+  /** The data nodes that are being dialled to confirm that the default space exists. */
+  readonly #asked = new Set<string>();
   #founded: Disposable | undefined;
   #leaving: PromiseWithResolvers<void> | undefined;
   /** When the planner was last heard, on the monotonic clock. */
@@ -85,7 +87,7 @@ export class RunningDataNode implements DataNode {
       context.diagnostics.addSection(DataNodeSection, () =>
         Array.from(replicas.reporters, (reporter) => reporter.report()),
       ),
-      discovery.catalog.subscribe(() => this.#lookForDefaultSpace()),
+      discovery.catalog.subscribe(() => void this.#lookForDefaultSpace()),
     ];
     // A client that sees the default space must also see that it stands in, so this offer comes first.
     if (options.standsIn && !file.hasMetOtherSpace)
@@ -118,7 +120,7 @@ export class RunningDataNode implements DataNode {
         [Symbol.dispose]: every(context.clock, placement.idleRoundMs, () => this.#checkPolls()),
       });
     this.#state = "open";
-    this.#lookForDefaultSpace();
+    void this.#lookForDefaultSpace();
     this.#review();
   }
 
@@ -143,8 +145,7 @@ export class RunningDataNode implements DataNode {
     return this.#listed.every((space) => {
       const replica = replicas.held.get(space);
       if (replica !== undefined) return replica.running.settled;
-      const state = replicas.stateOf(space);
-      return state === "retired" || (state === "founded" && this.#busy?.includes(space) === false);
+      return replicas.stateOf(space) === "retired" || this.#settled.includes(space);
     });
   }
 
@@ -217,14 +218,40 @@ export class RunningDataNode implements DataNode {
     throw new RangeError("this data node does not lead the default space; try again");
   }
 
-  /** A new data node may meet only nodes without a copy, while all holders of the default space are down. */
-  #lookForDefaultSpace(): void {
-    const { context, discovery } = this.#init;
-    if (this.#state !== "open" || this.#replicas.stateOf(defaultSpace) === "founded") return;
-    if (dataNodesOffering(context, discovery, foundedOffer).length === 0) return;
-    // The first generation, so that it does not undo an operator's request to found the space again.
-    const record = { name: defaultSpace, generation: 0, state: "founded", founders: [] } as const;
-    if (this.#replicas.learn([record])) void this.#replicas.change([]);
+  /**
+   * A new data node may meet only nodes without a copy, while all holders of the default space are down. The catalog
+   * also lists nodes that have crashed, perhaps this one before its folder was emptied, so one of them must answer.
+   */
+  async #lookForDefaultSpace(): Promise<void> {
+    const { context, discovery, storage } = this.#init;
+    if (this.#state !== "open" || !storage.durable) return;
+    if (this.#replicas.stateOf(defaultSpace) === "founded") return;
+    const peers = dataNodesOffering(context, discovery, foundedOffer);
+    const asking = peers
+      .filter((peer) => !this.#asked.has(peer))
+      .map(async (peer) => {
+        this.#asked.add(peer);
+        const deadline = new Deadline(context.clock, placement.answerMs, {
+          signal: context.signal,
+        });
+        try {
+          (await context.open(placementProtocol, peer, { signal: deadline.signal })).close();
+          // The first generation, so that it does not undo an operator's request to found the space again.
+          const record = {
+            name: defaultSpace,
+            generation: 0,
+            state: "founded",
+            founders: [],
+          } as const;
+          if (this.#replicas.learn([record])) await this.#replicas.change([]);
+        } catch {
+          // It is asked again for as long as it is in the catalog.
+        } finally {
+          deadline[Symbol.dispose]();
+          this.#asked.delete(peer);
+        }
+      });
+    await Promise.all(asking);
   }
 
   async #refoundDefault(): Promise<void> {
@@ -256,8 +283,8 @@ export class RunningDataNode implements DataNode {
     if (this.#state === "closed") link.close();
   }
 
-  async #answer({ records, orders, busy, drain }: Poll): Promise<NodeReport> {
-    this.#busy = busy;
+  async #answer({ records, orders, settled, drain }: Poll): Promise<NodeReport> {
+    this.#settled = settled;
     this.#polledAtMs = this.#init.context.clock.monotonic();
     this.#unplanned?.[Symbol.dispose]();
     this.#unplanned = undefined;
@@ -331,6 +358,7 @@ export class RunningDataNode implements DataNode {
   /** Ends `leave()`, and reports a listed space that cannot start, if no planner has been heard for a while. */
   #checkPolls(): void {
     const { clock, log, diagnostics } = this.#init.context;
+    void this.#lookForDefaultSpace();
     if (clock.monotonic() - this.#polledAtMs < requestTimeoutMs) return;
     const silence = "the default space does not answer";
     this.#endLeaving(

@@ -203,7 +203,7 @@ export class Coordinator implements Disposable {
         last && [
           [...last.round.reports.keys()],
           stepsOf(last.plan),
-          [...last.plan.busy],
+          last.plan.settled,
           [...last.plan.drains],
         ],
       );
@@ -225,14 +225,14 @@ export class Coordinator implements Disposable {
 
   #pollFor(peer: PeerId): Poll {
     const records = this.#init.member.machine.head.records.spaces;
-    if (!this.#last?.round.reports.has(peer)) return { records, orders: [] };
-    const { orders, busy, drains } = this.#last.plan;
+    if (!this.#last?.round.reports.has(peer)) return { records, orders: [], settled: [] };
+    const { orders, settled, drains } = this.#last.plan;
     // A drain that has begun goes on once its obstacle has gone, so only a refusal ends the wait of `leave()`.
     const drain = this.#refusals.get(peer) ?? drains.get(peer);
     const isRefused = this.#refusals.has(peer);
     const outcome = drain &&
       (isRefused || drain.state === "done") && { drain: this.#explained(drain) };
-    return { records, orders: orders.get(peer) ?? [], busy: [...busy], ...outcome };
+    return { records, orders: orders.get(peer) ?? [], settled, ...outcome };
   }
 
   async #ask(peer: PeerId, poll: Poll): Promise<NodeReport | undefined> {

@@ -347,8 +347,9 @@ export function isBlank({ group }: Pick<RunningSpace, "group">): boolean {
  * a later term or a later entry.
  */
 function isCovered(running: RunningSpace, { completeAt }: Release): boolean {
-  if (isBlank(running)) return true;
-  const { instance, term, lastIndex } = running.group.status.value;
+  const { state, instance, term, lastIndex } = running.group.status.value;
+  // A member that has halted at its start may never have read its log.
+  if (lastIndex === 0) return state !== "halted";
   if (completeAt?.instance !== instance) return false;
   return term < completeAt.term || (term === completeAt.term && lastIndex <= completeAt.position);
 }

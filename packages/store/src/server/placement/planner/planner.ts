@@ -32,6 +32,8 @@ export interface Plan {
   readonly orders: Map<string, Order[]>;
   /** The spaces whose replicas are being changed. */
   readonly busy: Set<string>;
+  /** The spaces that have a leader, and are not busy. */
+  readonly settled: string[];
   /** True if time alone will lead to further orders. */
   isWaiting: boolean;
   readonly obstacles: Obstacle[];
@@ -79,6 +81,7 @@ export class Planner {
       spaces,
       orders: new Map(),
       busy,
+      settled: [],
       isWaiting: false,
       obstacles,
       drains: new Map(),
@@ -95,6 +98,7 @@ export class Planner {
     // The load of a data node is not known while one of its spaces has no leader.
     if (busy.size === 0 && !isLeaderless) this.#balance(led, layout, plan, nowMs);
     for (const space of led) this.#release(space, layout, plan);
+    for (const { name } of led) if (!busy.has(name)) plan.settled.push(name);
     for (const peer of records.drained) plan.drains.set(peer, drainOf(peer, round, layout, plan));
     return plan;
   }

@@ -1,0 +1,116 @@
+import { describe, expect, test } from "vitest";
+import { z } from "zod";
+import { defineMap } from "../../src/index.ts";
+import type { DataNodeWiring } from "../../src/internal.ts";
+import { type Cluster, inCluster, type Server } from "../cluster.ts";
+
+const Events = defineMap("events", { schema: z.string(), space: "events" });
+const space = ["default", "events"];
+
+const holdersOf = (nodes: readonly Server[], name: string) =>
+  nodes.flatMap(({ dataNode }, at) => (dataNode.spaces.has(name) ? [at] : []));
+
+async function start(
+  cluster: Cluster,
+  count: number,
+  options: Partial<DataNodeWiring> = {},
+  tags: string[] = [],
+) {
+  const nodes: Server[] = [];
+  while (nodes.length < count) nodes.push(await cluster.dataNode({ space, ...options }, { tags }));
+  return nodes;
+}
+
+const settle = (cluster: Cluster, nodes: readonly Server[]) =>
+  cluster.until(() => nodes.every(({ dataNode }) => dataNode.settled), 30_000);
+
+describe("`replicas`", () => {
+  test("of 1 lets the only copy of a space move to another machine", () =>
+    inCluster(async (cluster) => {
+      const options = { founders: 1, replicas: 1 };
+      const [first] = (await start(cluster, 1, options)) as [Server];
+      await settle(cluster, [first]);
+      const events = await (await cluster.client()).open(Events);
+      await events.set("a", "kept");
+      const nodes = [first, ...(await start(cluster, 1, options))];
+      await settle(cluster, nodes);
+      await cluster.within(30_000, first.dataNode.leave());
+      expect(space.map((name) => holdersOf(nodes, name))).toEqual([[1], [1]]);
+      await first.close();
+      expect(await events.get("a")).toBe("kept");
+    }));
+
+  test("keeps the default space from growing, and is raised by one restart", () =>
+    inCluster(async (cluster) => {
+      const nodes = await start(cluster, 5, { replicas: 3 });
+      await cluster.sleep(30_000);
+      expect(space.map((name) => holdersOf(nodes, name).length)).toEqual([3, 3]);
+      await nodes[0]?.close();
+      nodes[0] = await cluster.restart(nodes[0] as Server, {}, { replicas: 5 });
+      await cluster.sleep(15_000);
+      expect(space.map((name) => holdersOf(nodes, name).length)).toEqual([5, 5]);
+      // The machine that asks for five is away, which must not lower the number.
+      cluster.kill(nodes[0]);
+      await cluster.sleep(30_000);
+      expect(space.map((name) => holdersOf(nodes, name).length)).toEqual([5, 5]);
+    }));
+});
+
+test("a machine in a new failure domain takes a replica of every space", () =>
+  inCluster(async (cluster) => {
+    const nodes = [
+      ...(await start(cluster, 2, {}, ["failure-domain=a"])),
+      ...(await start(cluster, 1, {}, ["failure-domain=b"])),
+    ];
+    await settle(cluster, nodes);
+    nodes.push(...(await start(cluster, 1, {}, ["failure-domain=c"])));
+    await cluster.sleep(30_000);
+    expect(space.map((name) => holdersOf(nodes, name).slice(1))).toEqual([
+      [2, 3],
+      [2, 3],
+    ]);
+  }));
+
+test("a data node stays ready while replicas arrive and leave", () =>
+  inCluster(async (cluster) => {
+    const nodes = await start(cluster, 3);
+    await settle(cluster, nodes);
+    const [fourth] = (await start(cluster, 1)) as [Server];
+    nodes.push(fourth);
+    await cluster.within(30_000, Promise.resolve(fourth.dataNode.when.ready()));
+    // A follower, because nobody is ready during the moment in which a space changes its leader.
+    const leaves = nodes.find(
+      ({ dataNode: { spaces } }) =>
+        spaces.size === 2 &&
+        [...spaces.values()].every(({ group }) => group.status.value.role !== "leader"),
+    ) as Server;
+    let hasLeft = false;
+    void leaves.dataNode.leave().then(() => {
+      hasLeft = true;
+    });
+    const unready = new Set<string | undefined>();
+    await cluster.until(() => {
+      for (const { dataNode } of [leaves, fourth]) unready.add(dataNode.unreadySpace);
+      return hasLeft;
+    }, 30_000);
+    expect([[...unready], leaves.dataNode.spaces.size]).toEqual([[undefined], 0]);
+  }));
+
+test("new machines found no second default space while one machine without a copy remembers the first", () =>
+  inCluster(async (cluster) => {
+    const holders = await start(cluster, 3, { space: "default" });
+    await settle(cluster, holders);
+    const [fourth] = (await start(cluster, 1, { space: "default" })) as [Server];
+    await settle(cluster, [fourth]);
+    for (const node of [...holders, fourth]) await node.close();
+    const nodes = [
+      await cluster.restart(fourth),
+      ...(await start(cluster, 3, { space: "default" })),
+    ];
+    await cluster.sleep(30_000);
+    const instances = nodes.map(
+      ({ dataNode }) => dataNode.spaces.get("default")?.group.status.value.instance,
+    );
+    expect(instances).toEqual([undefined, "", "", ""]);
+    await expect(nodes[1]?.data.list()).rejects.toThrow("mosaik data refound default");
+  }));
