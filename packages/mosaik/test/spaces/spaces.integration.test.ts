@@ -70,7 +70,7 @@ test("one process keeps two spaces on disk across a restart, in any order", asyn
 test("a folder is refused without one of its spaces, until the files of that space are moved away", async () => {
   const before = await start("a", { space: both });
   await write(before);
-  const files = join(home, "a", "groups", before.dataNode?.spaces.get("events")?.group.id ?? "");
+  const files = `groups/${before.dataNode?.spaces.get("events")?.group.id}`;
   await before.close();
   for (const space of [undefined, ["default", "evnts"]]) {
     await expect(start("a", { space })).rejects.toMatchObject({
@@ -81,14 +81,15 @@ test("a folder is refused without one of its spaces, until the files of that spa
   const intact = await start("a", { space: both });
   expect(await clicks(intact)).toBe(7);
   await intact.close();
-  await rename(files, join(home, "retired"));
+  await rename(join(home, "a", files), join(home, "retired"));
   expect(await price(await start("a", { space: "default" }))).toBe(3);
 });
 
 test("a misspelt space that never started does not bind the folder", async () => {
-  await (await start("a", { space: "evnts", founders: 3 })).close();
-  const node = await start("a", { space: "events" });
-  await node.dataNode?.group.when.online();
+  await (await start("a", { space: ["default", "evnts"], founders: 3 })).close();
+  const node = await start("a", { space: both, founders: 1 });
+  await node.dataNode?.when.ready();
+  await write(node);
 });
 
 test("two processes of one machine each start their own space, and share the one that both serve", async () => {
@@ -125,7 +126,7 @@ test("a space that waits for its founders is in the log, and does not keep a nod
   const probe = async () =>
     (await healthHandler(node).fetch(new Request("http://localhost/readyz"))).text();
   await expect.poll(probe, patiently).toContain("ready");
-  expect(node.dataNode?.spaces.get("events")?.settled).toBe(false);
+  expect(node.dataNode?.spaces.has("events")).toBe(false);
   await expect.poll(() => [...spaces], patiently).toEqual(["events"]);
 });
 
