@@ -104,6 +104,11 @@ export class Departure {
     this.#sendLeave("retired");
   }
 
+  /** Takes back the request to join, which the leader may have granted already. It waits for no answer. */
+  cancelJoin(): void {
+    this.#sendLeave("removed");
+  }
+
   /** The other members that can be reached and have not said that they are about to stop. */
   get staying(): readonly GroupMember[] {
     const { id: me, driver, statusSource } = this.#init;

@@ -24,6 +24,7 @@ import {
   type MemberId,
   type MemberKind,
   memberId,
+  noInstance,
   votersOf,
 } from "../raft/membership.ts";
 import type { InstallSnapshot } from "../raft/messages.ts";
@@ -465,8 +466,10 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   #receive(from: MemberId, frame: Exclude<Frame, { kind: "raft" }>): void {
-    // Another instance has its own members and positions, so its frames mean nothing here.
-    if ("instance" in frame && frame.instance !== this.#driver.status.instance) return;
+    // Another instance has its own members and positions, so its frames mean nothing here. But a
+    // newcomer can take back its request to join before it has learnt the instance.
+    const isOfOther = "instance" in frame && frame.instance !== this.#driver.status.instance;
+    if (isOfOther && !(frame.kind === "leave" && frame.instance === noInstance)) return;
     if (this.#blockedBy && frame.kind === "snapshot-offer") return;
     switch (frame.kind) {
       case "snapshot-offer":

@@ -2,7 +2,7 @@ import { type GroupId, isMosaikError, MosaikError } from "@mosaik/primitives";
 import { backoffMs, encodeHex, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
-import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
+import type { GroupMember, Preference } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { hasReplaced, type InstanceId, isMemoryInstance, noInstance } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
@@ -338,7 +338,8 @@ export class JoinedGroup {
   async #handOver(member: AnyMember): Promise<void> {
     const electionMs = member.limits.electionMaxMs;
     const { durable } = this.storage;
-    member.departure.announceClose();
+    if (!durable && hasGivenUp(member, durable)) member.departure.cancelJoin();
+    else member.departure.announceClose();
     const canLeave = (): boolean => canBeSpared(member, durable, 2 * electionMs);
     // Once the leader has begun the change, only its confirmation says that it will not be rolled back.
     const isPossible = (): boolean =>
@@ -353,9 +354,12 @@ export class JoinedGroup {
   }
 
   async #leave(member: AnyMember): Promise<void> {
-    const isAlone = ({ members }: GroupStatus): boolean =>
-      members.every(({ id }) => id === member.id) || !members.some(({ id }) => id === member.id);
-    if (isAlone(member.status.value) || member.failure !== undefined) return;
+    const { instance, members: listed } = member.status.value;
+    const isAlone = listed.length === 1 && listed[0]?.id === member.id;
+    if (!this.#hasState || isAlone || member.failure !== undefined) return;
+    // No leader has contacted this node, and there may be none that could answer.
+    if (instance === noInstance) return member.departure.cancelJoin();
+    // Ask even if our log does not list us, because it may lack the entry that added us.
     if (await member.departure.leave("removed", 4 * member.limits.electionMaxMs)) return;
     member.departure.withdraw();
     const { members } = member.status.value;

@@ -559,7 +559,8 @@ function hello(core: Core, answer: boolean, isReplaced = false): Hello {
     term,
     memberKind,
     founded,
-    answer,
+    // Any other hello asks the leader to add its sender, and would undo the removal of this member.
+    answer: answer || core.leaving.has(core.id),
     isVolatile,
     founders: core.limits.founders,
     founderNames: named?.key ?? "",

@@ -326,7 +326,9 @@ export function onLeave(core: Core, member: MemberId, wish: LeaveRequest): void 
   if (wish === "stays") return void core.leaving.delete(member);
   forgetDeparted(core);
   core.leaving.set(member, wish);
-  if (core.role.state === "leader") confirmLeaves(core, core.role, [member]);
+  if (core.role.state !== "leader") return;
+  core.role.joins.delete(member); // an earlier hello must not add it after it has left
+  confirmLeaves(core, core.role, [member]);
 }
 
 /**

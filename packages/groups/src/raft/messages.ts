@@ -91,6 +91,7 @@ export interface Hello extends Envelope {
   readonly memberKind: MemberKind;
   /** True if the sender belongs to an existing group. */
   readonly founded: boolean;
+  /** True if it asks neither for an answer nor to join: it is an answer, or its sender is leaving. */
   readonly answer: boolean;
   /** True if its storage forgets everything when the process stops. */
   readonly isVolatile: boolean;
