@@ -57,6 +57,8 @@ const membership = v.object({
   /** The settings that all members use, once they have agreed on them. */
   settings: v.optional(settings),
   lastIndex: count,
+  /** The term of the entry at `lastIndex`. */
+  lastTerm: count,
   commit: count,
   applied: count,
   lag: count,
@@ -168,7 +170,7 @@ export const JoinInstanceAction = defineAction("groups.join-instance", {
 
 /**
  * Makes a member continue its group alone after most voters are lost for good. Fails while the
- * group has a leader, or if another reachable member has a longer log.
+ * group has a leader, or if `compareSurvivors` puts another reachable member first.
  */
 export const RecoverAction = defineAction("groups.recover", {
   version: 1,
@@ -309,6 +311,7 @@ function describeMembership(
     machine: member.definition.name,
     preference,
     me: member.id,
+    lastTerm: member.lastTerm,
     durable: storage.durable,
     conflicts: [...conflicts],
     alarms: [...alarms],

@@ -20,6 +20,7 @@ export {
 export type { MachineVersion } from "./machine-definition.ts";
 export { groupsMetrics } from "./member/metrics.ts";
 export { writerOf } from "./peers/frames.ts";
+export { compareSurvivors } from "./raft/longest-log.ts";
 export { peerOf } from "./raft/membership.ts";
 export { Sessions, type SessionsCapture } from "./replica/sessions.ts";
 export { peekSnapshot } from "./snapshot.ts";

@@ -12,7 +12,12 @@ import {
   uploadSnapshot,
   verifySnapshot,
 } from "../src/index.ts";
-import { GroupsSection, JoinInstanceAction, RecoverAction } from "../src/internal.ts";
+import {
+  compareSurvivors,
+  GroupsSection,
+  JoinInstanceAction,
+  RecoverAction,
+} from "../src/internal.ts";
 import { emptyChain, encodeHead, extendChain, framed } from "../src/snapshots/snapshot-file.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, Counter, type CounterGroup, testKey } from "./cluster.ts";
@@ -50,6 +55,12 @@ class InspectedNetwork {
 
   kill({ peer }: Node): void {
     this.#memory.kill(peer);
+  }
+
+  /** Cuts nodes off from the others. Without nodes, it ends the partition. */
+  isolate(nodes: readonly Node[]): void {
+    if (nodes.length === 0) this.#memory.heal();
+    else this.#memory.partition(nodes.map(({ peer }) => peer));
   }
 
   /** Joins the group of counters with a disk, or in memory. */
@@ -198,6 +209,77 @@ test.each([1, 2, 3, 4, 5].slice(0, inject("casesMax")))(
       expect(await network.settled(all)).toBe(instance);
       expect(await totalsOf(all)).toEqual([31, 31, 31]);
       await Promise.all([first, late, fresh].map((node) => node.close()));
+    });
+  },
+);
+
+test.each([
+  // The number of voters, the survivors, and which of them misses the last commands.
+  [3, ["voter", "spare", "spare"], undefined],
+  [3, ["voter", "spare", "spare"], 0],
+  [5, ["voter", "voter"], undefined],
+  [5, ["voter", "voter"], 1],
+  [5, ["voter", "spare"], 0],
+  [5, ["voter", "spare"], 1],
+] as const)(
+  "of %i voters and their spares %j survive, and the first in order recovers the group (behind: %s)",
+  { tags: "slow" },
+  async (founders, kinds, behind) => {
+    const network = new InspectedNetwork(founders);
+    const { world } = network;
+    await network.run(async () => {
+      const all: { node: Node; member: CounterGroup }[] = [];
+      const add = async (count: number): Promise<void> => {
+        for (let added = 0; added < count; added++) {
+          const node = await network.start(all.length + 1, all.length > 0 ? ["/memory/1"] : []);
+          all.push({ node, member: await network.join(node, new MemoryDisk(), founders) });
+        }
+        await network.settled(all.map(({ member }) => member));
+      };
+      await add(founders);
+      await add(kinds.filter((kind) => kind === "spare").length);
+      const leader = at(
+        all.filter(({ member }) => member.status.value.role === "leader"),
+        0,
+      );
+      const voters = all.slice(0, founders).filter((one) => one !== leader);
+      const spares = all.slice(founders);
+      const survivors = kinds.map((kind, place) =>
+        kind === "voter" ? at(voters, place) : at(spares, place - 1),
+      );
+      await leader.member.execute({ add: 1 });
+      await world.sleep(200);
+      if (behind !== undefined) network.isolate([at(survivors, behind).node]);
+      await leader.member.execute({ add: 1 });
+      await world.sleep(200);
+      for (const one of all) if (!survivors.includes(one)) network.kill(one.node);
+      network.isolate([]);
+      const members = survivors.map(({ member }) => member);
+      await network.until(() =>
+        members.every(
+          ({ status: { value } }) =>
+            value.leader === undefined && value.bonds.length === members.length - 1,
+        ),
+      );
+
+      const group = leader.member.id;
+      const reports = [];
+      for (const { node } of survivors) {
+        const client = await inspect(node, node.peer);
+        const report = at(Object.values(await client.read(GroupsSection)), 0);
+        reports.push({ ...report, id: report.me, client });
+      }
+      reports.sort(compareSurvivors);
+      // All are asked at once, and as early as an operator could.
+      const results = await Promise.allSettled(
+        reports.map(({ client }) => client.act(RecoverAction, { group })),
+      );
+      expect(results.map(({ status }) => status === "fulfilled")).toEqual(
+        reports.map((_, place) => place === 0),
+      );
+      await network.settled(members);
+      expect(await totalsOf(members)).toEqual(members.map(() => 2));
+      await Promise.all(survivors.map(({ node }) => node.close()));
     });
   },
 );

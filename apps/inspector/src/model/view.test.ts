@@ -26,6 +26,7 @@ function membership(me: string, of: object): object {
     members: { [`${a}#1`]: member(a), [`${b}#1`]: member(b) },
     version: 1,
     lastIndex: 9,
+    lastTerm: 1,
     commit: 9,
     applied: 9,
     lag: 0,

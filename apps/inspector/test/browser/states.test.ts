@@ -75,6 +75,7 @@ describe("a group", () => {
     const place = {
       term: 1,
       lastIndex: 9,
+      lastTerm: 1,
       commit: 9,
       applied: 9,
       lag: 0,

@@ -349,6 +349,11 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return this.#queue.position;
   }
 
+  /** The term of the last entry in this member's log. */
+  get lastTerm(): number {
+    return this.#driver.status.lastTerm;
+  }
+
   /** The last position that this member knows to be committed. */
   get committed(): number {
     return this.#driver.status.commit;

@@ -134,14 +134,22 @@ export class OperatorActions {
   async recover(): Promise<InstanceId> {
     const { context, driver, kind, staleMs, status } = this.#init;
     const hasLeader = (): boolean => driver.leader !== undefined;
-    const waitMs = 2 * driver.status.limits.electionMaxMs - staleMs();
+    const { electionMaxMs, heartbeatMs } = driver.status.limits;
+    const waitMs = 2 * electionMaxMs - staleMs();
     if (!hasLeader() && waitMs > 0) await sleep(context.clock, waitMs);
+    // The survivors only begin to report their logs after the same two timeouts.
+    for (let waitedMs = 0; waitedMs < electionMaxMs; waitedMs += heartbeatMs) {
+      if (hasLeader() || driver.hasLongestLog) break;
+      await sleep(context.clock, heartbeatMs);
+    }
     if (hasLeader()) throw new RangeError("the group has a leader: there is nothing to recover");
     const { haltedBy, reason } = status.value;
     if (haltedBy === "entry") throw new RangeError(`the log cannot be continued: ${reason}`);
     if (!driver.hasLongestLog) {
       if (kind !== "data") throw new RangeError("an observer cannot continue the group");
-      throw new RangeError("another member has more of the log, or has not said how much it has");
+      throw new RangeError(
+        "another member should continue the group, or has not said how much of the log it has",
+      );
     }
     return this.continueAlone();
   }

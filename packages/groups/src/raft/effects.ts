@@ -280,6 +280,7 @@ export interface RaftStatus {
    */
   readonly isChanging: boolean;
   readonly lastIndex: number;
+  readonly lastTerm: number;
   readonly commit: number;
   /** The last commit index that a leader sent, even if its entries are missing here. */
   readonly sentCommit: number;

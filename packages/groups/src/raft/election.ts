@@ -139,7 +139,7 @@ export function onVoteRequest(core: Core, from: MemberId, message: VoteRequest):
 }
 
 /** The end of a log. */
-type LogEnd = Pick<Log, "lastTerm" | "lastIndex">;
+export type LogEnd = Pick<Log, "lastTerm" | "lastIndex">;
 
 /**
  * True if a candidate's log is at least as up to date as `log`: its last entry has a later term, or
@@ -160,22 +160,6 @@ function isLongestOfAll(core: Core, lastTerm: number, lastIndex: number): boolea
   return [...voters].every((voter) => {
     const end = voter === core.id ? core.log : core.logEnds.get(voter);
     return end !== undefined && isUpToDate(lastTerm, lastIndex, end);
-  });
-}
-
-/**
- * True if no reachable member has a longer log than this member. False until all of them have
- * reported their logs.
- */
-export function hasLongestLog(core: Core): boolean {
-  const { log, membership, bonds, logEnds, id: me } = core;
-  if (core.kind !== "data") return false;
-  return membership.latest.members.every(({ id, kind }) => {
-    if (kind !== "data" || id === me || !bonds.has(id)) return true;
-    const end = logEnds.get(id);
-    if (end === undefined || !isUpToDate(log.lastTerm, log.lastIndex, end)) return false;
-    // Break a tie by id, so that two members with equal logs do not both continue the group alone.
-    return me < id || !isUpToDate(end.lastTerm, end.lastIndex, log);
   });
 }
 

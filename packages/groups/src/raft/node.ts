@@ -17,7 +17,6 @@ import type { Effects, Input, RaftInit, RaftStatus } from "./effects.ts";
 import {
   campaign,
   countOwnVote,
-  hasLongestLog,
   onElectionTimeout,
   onLaterTerm,
   onVoteReply,
@@ -47,6 +46,7 @@ import {
   soleReadIndex,
 } from "./leader.ts";
 import type { RaftEntry } from "./log.ts";
+import { hasLongestLog } from "./longest-log.ts";
 import { isSuccessor, type MemberId, type MemberKind, noInstance } from "./membership.ts";
 import type { BootstrapReply, BootstrapRequest, Message } from "./messages.ts";
 import { ObserverRole } from "./observer.ts";
@@ -494,6 +494,7 @@ function statusOf(core: Core): RaftStatus {
     limits: core.limits,
     isChanging: membership.voterSets(commit).length > 1,
     lastIndex: log.lastIndex,
+    lastTerm: log.lastTerm,
     commit,
     sentCommit,
     knowsCommits: log.termAt(commit) === term,

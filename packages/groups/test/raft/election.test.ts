@@ -155,6 +155,20 @@ it("a member has the longest log once all in sight have said how much they have,
   expect(fixture.node.hasLongestLog).toBe(true);
 });
 
+it("a member does not have the longest log beside a longer one of a member that it does not know yet", () => {
+  const fixture = new NodeFixture(me, logOf(1, 1));
+  for (const other of members) if (other !== me) fixture.bond(other, false);
+  expect(fixture.node.hasLongestLog).toBe(true);
+  const newcomer = memberId("newcomer", "1");
+  fixture.bond(newcomer, true);
+  const hello = { kind: "hello", memberKind: "data", answer: true, isVolatile: false } as const;
+  const rest = { founders: 3, founderNames: "", founder: 0, isLed: false, mayBootstrap: false };
+  const flags = { founded: true, voting: false, isCopy: false, isReplaced: false };
+  const end = { instance, term: 1, lastTerm: 1, lastIndex: 3 };
+  fixture.receive(newcomer, { ...hello, ...rest, ...flags, ...end });
+  expect(fixture.node.hasLongestLog).toBe(false);
+});
+
 it("a member that was restored to the time before its group is not trusted because it hears a leader", () => {
   const blank = { instance: noInstance, term: 0, commit: 0 };
   const fixture = new NodeFixture(me, [], {}, blank);

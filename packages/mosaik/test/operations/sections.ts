@@ -61,6 +61,7 @@ export function membership(
     commit: 9,
     alarms: [],
     lastIndex: 9,
+    lastTerm: 1,
     applied: 9,
     lag: 0,
     observers: 0,

@@ -40,6 +40,7 @@ function keyspace(differs: object = {}): Fact {
   const progress = {
     term: 1,
     lastIndex: 9,
+    lastTerm: 1,
     commit: 9,
     applied: 9,
     lag: 0,

@@ -2,7 +2,12 @@ import { createReadStream, existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { downloadSnapshot, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
-import { type GroupMembership, GroupsSection, RecoverAction } from "@mosaik/groups/internal";
+import {
+  compareSurvivors,
+  type GroupMembership,
+  GroupsSection,
+  RecoverAction,
+} from "@mosaik/groups/internal";
 import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
 import { DataNodeSection, spaceOfMachine } from "@mosaik/store/internal";
@@ -45,7 +50,7 @@ export async function recoverIn(
   const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
   const halted = haltedAtEnd([...group.reports.values()]);
   if (halted) return discardUnapplied(environment, options, session, group, halted);
-  const view = longestLogOf(group);
+  const view = longestLogOf(group.name, group.reports);
   const { peer } = view;
   const voters = Object.entries(view.members).filter(([, { voting }]) => voting);
   // A node that has lost its data is still connected, but under a new member id. Its old member
@@ -181,13 +186,30 @@ async function awaitService(
   }
 }
 
-/** The member with the longest log among those that keep the state. */
-function longestLogOf(group: GroupView): GroupView["best"] {
-  const keepers = [...group.reports].filter(([, { me, members }]) => members[me]?.kind === "data");
-  const [first] = keepers.sort(([, a], [, b]) => b.lastIndex - a.lastIndex);
-  if (first) return { ...first[1], peer: first[0] };
-  const message = `no member of ${group.name} that allows inspection has its log`;
-  throw new CliError("NOT_FOUND", message);
+/**
+ * The member that should continue a group, by the rule with which that member checks the choice.
+ *
+ * @throws `NOT_FOUND` if no member has a log, or `UNHEALTHY` if only stopped members have the longest log.
+ */
+export function longestLogOf<
+  Report extends Pick<
+    GroupMembership,
+    "me" | "preference" | "state" | "haltedBy" | "durable" | "lastTerm" | "lastIndex"
+  >,
+>(name: string, reports: ReadonlyMap<PeerId, Report>): Report & { readonly peer: PeerId } {
+  const survivors = [...reports]
+    .filter(([, { preference, lastIndex }]) => preference !== "observer" && lastIndex > 0)
+    .map(([peer, report]) => ({ ...report, peer, id: report.me }))
+    .sort(compareSurvivors);
+  const [first] = survivors;
+  if (first === undefined) {
+    throw new CliError("NOT_FOUND", `no member of ${name} that allows inspection has its log`);
+  }
+  const running = survivors.find(canRestore);
+  if (running?.lastTerm === first.lastTerm && running.lastIndex === first.lastIndex) return running;
+  const message = `${peerLabel(first.peer)} has the longest log of ${name} but has halted, so nothing was changed`;
+  const hint = "repair and restart that node, or stop it to give up the entries that only it has";
+  throw new CliError("UNHEALTHY", message, { hint });
 }
 
 /** The options of a restore. `save` is the file for the present state. */
@@ -347,7 +369,11 @@ function checkOneInstance(group: GroupView): void {
 }
 
 /** True if a member can save and replace its state. */
-function canRestore({ preference, state, haltedBy }: GroupMembership): boolean {
+function canRestore({
+  preference,
+  state,
+  haltedBy,
+}: Pick<GroupMembership, "preference" | "state" | "haltedBy">): boolean {
   if (preference === "observer") return false;
   return state === "running" || haltedBy === "entry";
 }
