@@ -352,6 +352,25 @@ test("recovery is for one space, and is refused while that has a majority", asyn
     expect((await mosaik(`${line} --yes`)).err).toContain("mosaik/keyspace/jobs has a majority");
 });
 
+test("a space is not forgotten if its data node leaves the catalog during a command", async () => {
+  const [dying, slow] = [running.get("events"), running.get("jobs")];
+  for (const child of [dying, slow]) child?.kill("SIGSTOP");
+  // The command waits for the slow data node for longer than it takes to notice the death of the other.
+  const listing = mosaik("log ls");
+  try {
+    const peers = () => [...client.discovery.catalog.value.peers.values()];
+    const hasJoined = () => peers().some(({ tags }) => tags.has("cli"));
+    await vi.waitUntil(hasJoined, { ...patience, interval: 20 });
+  } finally {
+    await kill(dying);
+    await listing;
+    slow?.kill("SIGCONT");
+    start("events");
+  }
+  await whenReady();
+  expect((await listing).err).toContain("the space 'events' does not answer");
+});
+
 test("while a space is down, the others are listed and used, and no backup leaves it out in silence", async () => {
   await kill(running.get("default"));
   const { exitCode, out, err } = await mosaik("queue ls");

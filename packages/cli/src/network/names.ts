@@ -13,26 +13,30 @@ export type DisappearedPeer = Infer<typeof DisappearedSection.value>[string] & {
 };
 
 /**
- * Asks a neighbour for the peers that disappeared in the last hour and have not returned, oldest
- * first, and learns their names. Returns no peers if the neighbour refuses the inspection.
+ * Returns the peers that disappeared in the last hour and have not returned, oldest first, and learns their names. A
+ * neighbour knows of those from before this command, unless it refuses the inspection.
  */
 export async function readDisappeared(
   environment: Environment,
   options: InspectFlags,
   session: NodeSession<CliNode>,
 ): Promise<readonly DisappearedPeer[]> {
+  const ask = async (peer: PeerId) => {
+    try {
+      await using client = await inspectToRead(environment, options, session, peer);
+      return await client.read(DisappearedSection, { signal: session.deadline });
+    } catch {
+      session.signal.throwIfAborted();
+      return {};
+    }
+  };
   const [neighbour] = session.node.connections.value.keys();
-  if (neighbour === undefined) return [];
-  try {
-    await using client = await inspectToRead(environment, options, session, neighbour);
-    const found = await client.read(DisappearedSection, { signal: session.deadline });
-    const peers = Object.entries(found).map(([peer, one]) => ({ peer: peer as PeerId, ...one })); // the section has peer ids
-    learnNames(peers);
-    return peers.sort((a, b) => a.at - b.at);
-  } catch {
-    session.signal.throwIfAborted();
-    return [];
-  }
+  // This node may notice a loss before its neighbour does. Only the neighbour knows whether a peer was dismissed.
+  const [own, told] = await Promise.all([ask(session.node.peer), neighbour && ask(neighbour)]);
+  const found = Object.entries({ ...own, ...told });
+  const peers = found.map(([peer, one]) => ({ peer: peer as PeerId, ...one })); // the section has peer ids
+  learnNames(peers);
+  return peers.sort((a, b) => a.at - b.at);
 }
 
 /**

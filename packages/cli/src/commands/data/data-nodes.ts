@@ -42,11 +42,12 @@ export async function readSpaces(
   options: InspectFlags,
   session: NodeSession<ClientNode>,
 ): Promise<InspectedSpace[]> {
+  // A data node may leave the catalog at any moment. Its space is then in this list, or among those that are read next.
+  const served = session.node.data.client.spaces();
   const [reports, disappeared] = await Promise.all([
     readDataNodes(environment, options, session),
     readDisappeared(environment, options, session),
   ]);
-  const served = session.node.data.client.spaces();
   const lost = disappeared.filter(({ dismissed }) => !dismissed).flatMap(spacesOffered);
   return [...new Set([...served, ...lost.sort()])].map((name) => {
     const dataNodes = reports.filter(({ space }) => space === name);
