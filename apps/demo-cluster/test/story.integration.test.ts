@@ -13,7 +13,8 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   const lines = demo.stdout().trimEnd().split("\n");
   const result = JSON.parse(lines.at(-1) ?? "");
   const failed = result.checks.filter((check: { ok: boolean }) => !check.ok);
-  expect(failed, demo.stderr()).toEqual([]);
+  // The failed checks come first, because a long output is cut in the logs of CI.
+  expect(failed, `${JSON.stringify(failed)}\n${demo.stderr()}`).toEqual([]);
   expect(result).toMatchObject({ ok: true, streams: 3 });
   expect(result.nodes).toBeGreaterThanOrEqual(10);
   expect(result.items).toBeGreaterThan(1_000);
