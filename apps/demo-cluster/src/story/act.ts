@@ -2,6 +2,7 @@ import type { Cluster } from "../cluster.ts";
 import type { RunningMember } from "../supervisor.ts";
 import type { Checks } from "./checks.ts";
 import { missingLinks, missingPeers } from "./expectations.ts";
+import { type Carried, followContinuity, readingsWithout } from "./measures.ts";
 
 /** The environment of an act. */
 export interface Stage {
@@ -44,6 +45,21 @@ export function notFlowing({ cluster }: Stage, way: "from" | "to", peer: string)
   const { view } = cluster.observer;
   if (!view.present.some((node) => node.peer === peer)) return ["it is not known yet"];
   return missingLinks(view, { where: (link) => link[way].peer === peer, itemsMin: 1 });
+}
+
+/** Checks that the subscriptions to readings between all other nodes than `peer` go on for two more seconds. */
+export async function checkFlowWithout(
+  { cluster, checks }: Stage,
+  { name, peer, before }: { name: string; peer: string; before: readonly Carried[] },
+): Promise<void> {
+  await checks.pass(2_000);
+  const continuity = followContinuity(before, () => readingsWithout(cluster.observer.view, peer));
+  await checks.holds({
+    name,
+    targetMs: 500,
+    missing: () => (continuity().state === "whole" ? [] : [continuity().detail]),
+    detail: () => continuity().detail,
+  });
 }
 
 /** Explains that a time was measured from when a member's node was up, and says how long its process took to start. */

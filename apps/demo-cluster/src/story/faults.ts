@@ -1,7 +1,15 @@
 import { Online } from "../contract.ts";
-import { type Act, livePeers, memberOf, notFlowing, sinceUp, unconverged } from "./act.ts";
+import {
+  type Act,
+  checkFlowWithout,
+  livePeers,
+  memberOf,
+  notFlowing,
+  sinceUp,
+  unconverged,
+} from "./act.ts";
 import { keyOf, missingPeers, stillKnowing } from "./expectations.ts";
-import { carriedOn, readingsWithout } from "./measures.ts";
+import { readingsWithout } from "./measures.ts";
 
 /** A process is killed (SIGKILL) and started again, as a new peer of the same tags. */
 export const killAndRestart: Act = {
@@ -84,11 +92,10 @@ export const seedDies: Act = {
       targetMs: 3_000,
       missing: () => stillKnowing(view, state.peer),
     });
-    await stage.checks.pass(2_000);
-    const after = readingsWithout(view, state.peer);
-    stage.checks.note({
+    await checkFlowWithout(stage, {
       name: "data keeps flowing without the seed",
-      ...carriedOn(before, after),
+      peer: state.peer,
+      before,
     });
     const again = await supervisor.start("seed", name);
     await stage.checks.holds({
@@ -117,6 +124,19 @@ export const partitionAndHeal: Act = {
       name: "all nodes reconnect when the partition ends",
       targetMs: 10_000,
       missing: () => unconverged(stage),
+    });
+    // Its first report may be from before it has learned what the partition cost, which the next act would take for a loss.
+    const inputs = () => observer.view.links.filter((link) => link.to === state.peer);
+    const before = new Map(inputs().map((link) => [keyOf(link), link.items]));
+    await stage.checks.holds({
+      name: "it receives new readings from every sensor",
+      targetMs: 1_000,
+      missing: () => [
+        ...notFlowing(stage, "to", state.peer),
+        ...inputs()
+          .filter((link) => link.items === before.get(keyOf(link)))
+          .map((link) => `no new item on ${link.stream}`),
+      ],
     });
   },
 };

@@ -75,7 +75,11 @@ export const leaderDies: Act = {
     await stage.checks.holds({
       name: "they are also data nodes, and transfer credits in transactions",
       targetMs: 1_000,
-      missing: () => ((books.value?.transfers ?? 0) > 0 ? [] : ["no credit was moved"]),
+      missing: () => {
+        // On a busy machine an election may have begun since the last check, and then there would be nobody to kill.
+        if (leaderOf(stage) === undefined) return ["the group has no leader"];
+        return (books.value?.transfers ?? 0) > 0 ? [] : ["no credit was moved"];
+      },
     });
     const victim = memberOf(stage, leaderOf(stage) ?? "");
     const term = view.ledger?.status.term ?? 0;

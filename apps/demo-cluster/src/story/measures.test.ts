@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ClusterView, type LinkView } from "../cluster-view.ts";
 import { Telemetry } from "../contract.ts";
 import { peerNumber, settle, statusWith, subscribed } from "../scene.ts";
-import { type Carried, carriedOn, readingsWithout, untold } from "./measures.ts";
+import { type Carried, carriedOn, followContinuity, readingsWithout, untold } from "./measures.ts";
 
 const [sensor, reader] = [peerNumber(1), peerNumber(2)];
 
@@ -44,8 +44,8 @@ test("only subscriptions to readings between other peers are checked", () => {
 });
 
 test("subscriptions that carried all available items pass, however few there were", () => {
-  expect(carriedOn([before], [carried(200, 200, 5_000)]).ok).toBe(true);
-  expect(carriedOn([before], [carried(110, 110, 5_000)]).ok).toBe(true);
+  expect(carriedOn([before], [carried(200, 200, 5_000)]).state).toBe("whole");
+  expect(carriedOn([before], [carried(110, 110, 5_000)]).state).toBe("whole");
 });
 
 test.each([
@@ -56,17 +56,35 @@ test.each([
   ["a dropped reading", [carried(200, 200, 5_000, { dropped: 1 })]],
   ["readings that come late", [carried(200, 200, 5_000, { lagMs: 9_000 })]],
 ])("%s did not carry on", (_, after) => {
-  expect(carriedOn([before], after).ok).toBe(false);
+  expect(carriedOn([before], after).state).not.toBe("whole");
 });
 
 test("late readings on a busy machine pass, and their delay is shown with the target", () => {
   const carriedOnLate = carriedOn([before], [carried(200, 200, 5_000, { lagMs: 900 })]);
-  expect(carriedOnLate.ok).toBe(true);
+  expect(carriedOnLate.state).toBe("whole");
   expect(carriedOnLate.detail).toContain("900 ms late (target: 250)");
 });
 
+test("a subscription that is behind may catch up, but a broken one stays broken", () => {
+  const statesOf = (...reports: Carried[]) => {
+    let now = before;
+    const continuity = followContinuity([before], () => [now]);
+    return reports.map((report) => {
+      now = report;
+      return continuity().state;
+    });
+  };
+  const caughtUp = carried(125, 125, 2_500);
+  expect(statesOf(carried(115, 120, 2_000), caughtUp)).toEqual(["behind", "whole"]);
+  expect(statesOf(carried(5, 120, 2_000), caughtUp)).toEqual(["broken", "broken"]);
+  expect(statesOf(carried(115, 120, 2_000, { lagMs: 9_000 }), caughtUp)).toEqual([
+    "broken",
+    "broken",
+  ]);
+});
+
 test("a check without subscriptions fails", () => {
-  expect(carriedOn([], []).ok).toBe(false);
+  expect(carriedOn([], []).state).toBe("broken");
 });
 
 function accounts(dropped: number, told: number, gaps: number, lost = 0): string[] {

@@ -1,6 +1,5 @@
 import type { ClusterView, LinkView, NodeView } from "../cluster-view.ts";
 import { Telemetry } from "../contract.ts";
-import type { CheckResult } from "./checks.ts";
 import { keyOf } from "./expectations.ts";
 
 /** Smallest share of a sensor's items that an unaffected subscription must carry. */
@@ -28,11 +27,30 @@ export function readingsWithout(view: ClusterView, peer: string): Carried[] {
   });
 }
 
-/** The check that the same subscriptions continued and delivered all items. */
-export function carriedOn(
+/** How subscriptions have fared between two moments. */
+interface Continuity {
+  /** If they are `"behind"`, nothing is lost or too late so far, and the missing readings may be on their way. */
+  readonly state: "whole" | "behind" | "broken";
+  readonly detail: string;
+}
+
+/**
+ * Follows subscriptions from `before` until they are whole or broken, and then keeps that verdict. Two seconds have only
+ * twenty readings, so a consumer that is half a second late when it reports is behind, until it reports again.
+ */
+export function followContinuity(
   before: readonly Carried[],
-  after: readonly Carried[],
-): Pick<CheckResult, "ok" | "detail"> {
+  now: () => readonly Carried[],
+): () => Continuity {
+  let verdict = carriedOn(before, now());
+  return () => {
+    if (verdict.state === "behind") verdict = carriedOn(before, now());
+    return verdict;
+  };
+}
+
+/** Whether the same subscriptions continued and delivered all items. */
+export function carriedOn(before: readonly Carried[], after: readonly Carried[]): Continuity {
   const now = new Map(after.map((one) => [keyOf(one.link), one]));
   const shares: number[] = [];
   const lags: number[] = [];
@@ -49,11 +67,12 @@ export function carriedOn(
   }
   const share = Math.min(1, ...shares);
   const lag = Math.max(0, ...lags);
-  const whole = before.length > 0 && gone === 0 && dropped === 0;
   const detail =
     `${before.length} subscriptions: ${gone} ended, ${dropped} readings dropped, at least ` +
     `${Math.round(share * 100)} % of what there was to send arrived, at most ${lag.toFixed(0)} ms late (target: ${lagTargetMs})`;
-  return { ok: whole && share >= shareMin && lag <= lagMaxMs, detail };
+  if (before.length === 0 || gone > 0 || dropped !== 0 || lag > lagMaxMs)
+    return { state: "broken", detail };
+  return { state: share >= shareMin ? "whole" : "behind", detail };
 }
 
 /** The share of produced items that arrived. Both ends report at different times, so rates are compared. */

@@ -49,7 +49,6 @@ export const workerDies: Act = {
     await supervisor.kill(victim.name);
     const log = await patiently(() => observer.node.open(SummaryLog));
     const end = (await patiently(() => log.status())).nextOffset + laterSummaries;
-    using audit = poll(() => auditLog(observer.node, end));
     await stage.checks.holds({
       name: "the job runs again on another recorder",
       since: killedAt,
@@ -60,11 +59,14 @@ export const workerDies: Act = {
         return isBack ? [] : [`it is ${job?.state}`];
       },
     });
+    // The check waits for as long as its list gets shorter, so the list must have the whole backlog from the start.
+    const backlog = await patiently(() => auditLog(observer.node, end));
+    using audit = poll(() => auditLog(observer.node, end));
     await stage.checks.holds({
       name: "the event log has each summary once, and its consumer group handles each exactly once",
       since: killedAt,
       targetMs: 5_000,
-      missing: () => audit.value ?? ["the log has not been read yet"],
+      missing: () => audit.value ?? backlog,
       detail: () => `${end} summaries`,
     });
     await stage.checks.holds({

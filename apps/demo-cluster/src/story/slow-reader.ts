@@ -1,12 +1,14 @@
 import { Pace } from "../contract.ts";
-import type { Act } from "./act.ts";
+import { type Act, checkFlowWithout } from "./act.ts";
 import { stillKnowing } from "./expectations.ts";
-import { carriedOn, droppedFor, readingsWithout, untold } from "./measures.ts";
+import { droppedFor, readingsWithout, untold } from "./measures.ts";
 
 /** A consumer reads much more slowly than the sensors send, then catches up and leaves. */
 export const slowReader: Act = {
   title: "a consumer reads far too slowly",
-  async play({ cluster: { supervisor, observer }, checks }) {
+  async play(stage) {
+    const { checks } = stage;
+    const { supervisor, observer } = stage.cluster;
     const { view } = observer;
     const slow = await supervisor.start("slow-reader");
     const { peer } = slow.state;
@@ -19,12 +21,7 @@ export const slowReader: Act = {
           count === 0 ? [`${name} has dropped nothing`] : [],
         ),
     });
-    await checks.pass(2_000);
-    const after = readingsWithout(view, peer);
-    checks.note({
-      name: "it does not delay the other consumers",
-      ...carriedOn(before, after),
-    });
+    await checkFlowWithout(stage, { name: "it does not delay the other consumers", peer, before });
     await observer.node.topics.publish(Pace, slow.name, { restMs: 0 });
     await checks.holds({
       name: "a message on a topic speeds it up, and it learns exactly how much it missed",
