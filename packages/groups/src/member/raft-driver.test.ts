@@ -270,7 +270,7 @@ it("an idle leader wakes only to send heartbeats, and a follower only to receive
     return clock.firedTimers;
   };
   expect(
-    timersDuringTwenty({ kind: "heartbeat-reply", instance, term: 2, round: 0 }),
+    timersDuringTwenty({ kind: "heartbeat-reply", instance, term: 2, round: 0, isSlow: false }),
   ).toBeLessThanOrEqual(20);
   expect(timersDuringTwenty({ kind: "heartbeat", instance, term: 3, commit: 1, round: 0 })).toBe(0);
 });

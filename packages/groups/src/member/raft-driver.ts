@@ -350,6 +350,8 @@ export class RaftDriver {
       const now = this.#now();
       this.#tickAtMs = Number.POSITIVE_INFINITY;
       if (node.nextDeadlineMs <= now) this.post({ kind: "tick" });
+      // A delay that waited for the next input could merge with the next delay into one.
+      else if (this.#loopDelayMs > this.#reportedDelayMs) this.post();
       else this.#schedule();
     };
     if (this.status.role === "leader") tick();

@@ -66,8 +66,8 @@ const messages = fc.oneof(
   ),
   of("append-reply", { accepted: flag, index: position, hintIndex: position, hintTerm: position }),
   of("heartbeat", { commit: position, round: position }),
-  of("heartbeat-reply", { round: position }),
-  of("timeout-now", {}),
+  of("heartbeat-reply", { round: position, isSlow: flag }),
+  of("timeout-now", { unlessSlow: flag }),
   of("hello", {
     memberKind: kind,
     founders: fc.nat(7),

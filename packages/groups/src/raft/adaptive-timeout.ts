@@ -37,6 +37,11 @@ export class AdaptiveTimeout {
     this.#peakAtMs = this.#core.now;
   }
 
+  /** True if this member has been slow lately. */
+  get isExtended(): boolean {
+    return this.factor > 1;
+  }
+
   get factor(): number {
     const { limits, now } = this.#core;
     const decay = (now - this.#peakAtMs) / (timeoutDecayElections * limits.electionMaxMs);

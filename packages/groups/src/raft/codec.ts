@@ -132,7 +132,7 @@ export function writeMessage(writer: ByteWriter, message: Message): void {
       writer.position(message.commit).position(message.round);
       return;
     case "heartbeat-reply":
-      writer.position(message.round);
+      writer.position(message.round).u8(message.isSlow ? 1 : 0);
       return;
     case "snapshot":
       return writeSnapshotMeta(writer, message.meta);
@@ -180,6 +180,7 @@ export function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u8(message.answered ? 1 : 0);
       return writeEntries(writer, message.entries);
     case "timeout-now":
+      writer.u8(message.unlessSlow ? 1 : 0);
       return;
     default:
       message satisfies never;
@@ -217,7 +218,7 @@ export function readMessage(reader: ByteReader, number: number): Message | undef
     case "heartbeat":
       return { kind, instance, term, commit: reader.position(), round: reader.position() };
     case "heartbeat-reply":
-      return { kind, instance, term, round: reader.position() };
+      return { kind, instance, term, round: reader.position(), isSlow: reader.flag() };
     case "snapshot":
       return { kind, instance, term, meta: readSnapshotMeta(reader) };
     case "hello": {
@@ -276,7 +277,7 @@ export function readMessage(reader: ByteReader, number: number): Message | undef
       return { kind, instance, term, ...fields, entries, answered };
     }
     case "timeout-now":
-      return { kind, instance, term };
+      return { kind, instance, term, unlessSlow: reader.flag() };
     default:
       return kind satisfies never;
   }

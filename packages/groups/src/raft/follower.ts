@@ -162,6 +162,7 @@ export function onHeartbeat(core: Core, from: MemberId, message: Heartbeat): voi
     instance: core.instance,
     term: core.term,
     round: message.round,
+    isSlow: core.adaptiveTimeout.isExtended,
   });
 }
 

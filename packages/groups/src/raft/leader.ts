@@ -1,5 +1,10 @@
 import type { LeaveRequest, ReadFollower } from "./effects.ts";
-import { diskTimeoutElections, type GroupSettings, settingsProblem } from "./limits.ts";
+import {
+  diskTimeoutElections,
+  type GroupSettings,
+  settingsProblem,
+  starvedLeader,
+} from "./limits.ts";
 import { entryBytes, entryBytesMin, noData, type RaftEntry } from "./log.ts";
 import { type Configuration, hasMajority, type MemberId, reachedBy } from "./membership.ts";
 import { planChange, planRollback } from "./membership-changes.ts";
@@ -16,8 +21,8 @@ import { WriteThrottle } from "./throttle.ts";
  * 2. It commits by counting entries of its own term only, its own copy once durable (R4, R5).
  * 3. It steps down when a majority has been silent for the shortest election timeout, or for longer
  *    if it has been slow itself.
- * 4. It hands over when its own disk takes far longer than an election, if the others can do
- *    without it.
+ * 4. It hands over when its own disk takes far longer than an election, or its process is starved,
+ *    if the others can do without it.
  * 5. Once it has committed the loss of its own vote, it appends nothing more and hands over (R12).
  */
 
@@ -36,6 +41,7 @@ export function becomeLeader(core: Core): void {
     roundDeadlineMs: Number.POSITIVE_INFINITY,
     transfer: undefined,
     isLeaving: false,
+    pausedAtMs: Number.NEGATIVE_INFINITY,
     joins: new Map(),
     throttle: new WriteThrottle(core),
     wanted: {},
@@ -153,6 +159,10 @@ export function onHeartbeatReply(core: Core, from: MemberId, message: HeartbeatR
   const progress = role.progress.get(from);
   if (!progress) return;
   progress.heard(core.now, core.limits.electionMinMs);
+  progress.isSlow = message.isSlow;
+  // The successor has declined, so commands need not wait for the deadline of the transfer.
+  if (message.isSlow && role.transfer?.unlessSlow && role.transfer.to === from)
+    role.transfer = undefined;
   // The member is alive, so allow another probe in case the last probe was lost.
   progress.allowProbe();
   if (progress.match >= core.log.lastIndex) progress.confirmed(core.now);
@@ -229,7 +239,8 @@ function mostAdvanced(core: Core, leader: Leader): MemberId | undefined {
 function stepDown(core: Core, leader: Leader): void {
   const next = successor(core, leader);
   const { instance, term } = core;
-  if (next !== undefined) core.send(next, { kind: "timeout-now", instance, term });
+  if (next !== undefined)
+    core.send(next, { kind: "timeout-now", instance, term, unlessSlow: false });
   core.follow(term, undefined);
   core.setLeader(undefined);
 }
@@ -256,6 +267,39 @@ function isHeldUp(core: Core, leader: Leader): boolean {
     now - (leader.progress.get(id)?.lastContactMs ?? Number.NEGATIVE_INFINITY) <
     limits.electionMinMs;
   return hasMajority(core.voteQuorums, isThere);
+}
+
+/**
+ * Handles a pause of the event loop that has just ended. Between its pauses, a starved leader has
+ * the time to send a heartbeat, which puts off the election, but often not to commit a write. So it
+ * hands over, unless the others are slow too.
+ */
+export function onLeaderPaused(core: Core, leader: Leader, pauseMs: number): void {
+  PLANTED: if (globalThis.plantedBug === "starved-leader-stays") return;
+  const { electionMinMs, heartbeatMs } = core.limits;
+  if (pauseMs < starvedLeader.firstPause * electionMinMs) return;
+  const isRepeated = core.now - leader.pausedAtMs < starvedLeader.heartbeatsBetween * heartbeatMs;
+  leader.pausedAtMs = core.now;
+  if (!isRepeated || pauseMs <= starvedLeader.secondPause * electionMinMs) return;
+  // A request from an earlier pause is repeated: a member that had given up on us has ignored it.
+  if (leader.isLeaving || leader.transfer?.unlessSlow === false) return;
+  const isWell = (id: MemberId): boolean => {
+    const progress = leader.progress.get(id);
+    if (progress === undefined || progress.isSlow || core.unreachable.has(id)) return false;
+    return core.now - progress.lastContactMs < electionMinMs;
+  };
+  const to = mostAdvanced(core, leader);
+  if (to === undefined || !isWell(to) || !hasMajority(core.voteQuorums, isWell)) return;
+  // The next pause may begin before any reply is read, so we do not wait until the successor confirms
+  // our last entries. They are usually ahead of our request on its link. If not, it may lose the
+  // election, and another follows after a timeout.
+  leader.transfer = { to, deadlineMs: core.now + electionMinMs, unlessSlow: true, sent: true };
+  core.send(to, {
+    kind: "timeout-now",
+    instance: core.instance,
+    term: core.term,
+    unlessSlow: true,
+  });
 }
 
 /**
@@ -398,7 +442,8 @@ export function onTransfer(core: Core, wanted: MemberId | undefined): void {
   const to = wanted ?? mostAdvanced(core, role);
   if (to === undefined || to === core.id) return;
   if (!isVoter(core, to) || !core.membership.find(to)) return;
-  role.transfer = { to, deadlineMs: core.now + core.limits.electionMinMs, sent: false };
+  const deadlineMs = core.now + core.limits.electionMinMs;
+  role.transfer = { to, deadlineMs, unlessSlow: false, sent: false };
   transferLeadership(core, role);
 }
 
@@ -408,7 +453,8 @@ function transferLeadership(core: Core, leader: Leader): void {
   // A successor that lacks entries could be refused by the voters, leaving the group leaderless.
   if (leader.progress.get(transfer.to)?.match !== core.log.lastIndex) return;
   transfer.sent = true;
-  core.send(transfer.to, { kind: "timeout-now", instance: core.instance, term: core.term });
+  const { instance, term } = core;
+  core.send(transfer.to, { kind: "timeout-now", instance, term, unlessSlow: false });
 }
 
 /*

@@ -210,6 +210,13 @@ export function settingsProblem(settings: GroupSettings): string | undefined {
 export const diskTimeoutElections = 4;
 
 /**
+ * A leader is starved if its event loop stands still twice with hardly any time to work in between.
+ * The pauses are in shortest election timeouts. Too short: a load that would block any leader causes
+ * elections; too long: writes wait through several pauses, each of which is too short for an election.
+ */
+export const starvedLeader = { firstPause: 0.25, secondPause: 0.75, heartbeatsBetween: 2 } as const;
+
+/**
  * Time in which extended timeouts return to normal, in longest election timeouts. Too small: busy
  * machines forget a delay before the next; too large: failover stays slow.
  */

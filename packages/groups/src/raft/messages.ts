@@ -69,6 +69,8 @@ export interface Heartbeat extends Envelope {
 export interface HeartbeatReply extends Envelope {
   readonly kind: "heartbeat-reply";
   readonly round: number;
+  /** True if the sender has been slow itself lately, and so would be no better a leader. */
+  readonly isSlow: boolean;
 }
 
 /** The installation of a snapshot; delivered once all its chunks are staged. */
@@ -80,6 +82,8 @@ export interface InstallSnapshot extends Envelope {
 /** A leader's request to start an election at once. */
 interface TimeoutNow extends Envelope {
   readonly kind: "timeout-now";
+  /** True if the leader is starved. A member that has been slow too then ignores the request. */
+  readonly unlessSlow: boolean;
 }
 
 /**

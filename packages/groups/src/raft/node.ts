@@ -39,6 +39,7 @@ import {
   onAppendReply,
   onConfigure,
   onHeartbeatReply,
+  onLeaderPaused,
   onLeaderTick,
   onLeave,
   onPropose,
@@ -223,7 +224,9 @@ export class RaftNode {
       case "tick":
         return this.#tick();
       case "loop-delay":
-        return core.adaptiveTimeout.allowFor(input.delayMs);
+        core.adaptiveTimeout.allowFor(input.delayMs);
+        if (core.role.state === "leader") onLeaderPaused(core, core.role, input.delayMs);
+        return;
       case "received":
         return this.#receive(input.from, input.message);
       case "propose":
@@ -437,6 +440,8 @@ export class RaftNode {
       case "fetch-reply":
         return core.logFetch?.received(core, from, message);
       case "timeout-now":
+        // The pause that the leader has just had may have stopped the whole machine.
+        if (message.unlessSlow && core.adaptiveTimeout.isExtended) return;
         // This election skips the pre-vote and deposes the leader, so only the current leader may
         // ask for it. A late request from an earlier term would disrupt the group for nothing (R11,
         // R15).

@@ -21,6 +21,8 @@ export class Progress {
   sentCommit = 0;
   /** The latest round of strong reads that the member has confirmed (R10). */
   round = 0;
+  /** What its last reply to a heartbeat said. Until the first reply, it counts as slow. */
+  isSlow = true;
   /** The end of the last checkpoint that it was offered. It gets no other before it is there (R13). */
   checkpointIndex = 0;
   /** The next checkpoint after `match`, with the ranges hashed so far. */

@@ -210,7 +210,7 @@ describe("RaftNode", () => {
     expect(all).toHaveLength(2);
     const other = all.find((to) => to !== first) as MemberId; // one of the two
     const { instance, term } = node.status();
-    const reply = { kind: "heartbeat-reply", instance, term, round: 1 } as const;
+    const reply = { kind: "heartbeat-reply", instance, term, round: 1, isSlow: false } as const;
     node.step({ kind: "received", from: other, message: reply }, cluster.now);
     expect(node.take().reads).toMatchObject([{ kind: "ready", id: 1 }]);
     expect(askedBy({ kind: "read", id: 2 })).toEqual([other]);

@@ -525,6 +525,15 @@ export interface Candidate {
   readonly denied: Set<MemberId>;
 }
 
+/** A transfer of leadership in progress. */
+interface Transfer {
+  readonly to: MemberId;
+  readonly deadlineMs: number;
+  /** True if the successor declines in case it has been slow. */
+  readonly unlessSlow: boolean;
+  sent: boolean;
+}
+
 /** The role of a leader. */
 export interface Leader {
   readonly state: "leader";
@@ -543,9 +552,11 @@ export interface Leader {
   roundIndex: number | undefined;
   /** Time at which the present round asks the voters that it has not asked yet. */
   roundDeadlineMs: number;
-  transfer: { readonly to: MemberId; readonly deadlineMs: number; sent: boolean } | undefined;
+  transfer: Transfer | undefined;
   /** True if it must hand over, because a committed change has removed its vote or its disk hangs. */
   isLeaving: boolean;
+  /** When its event loop last stood still for long. */
+  pausedAtMs: number;
   readonly joins: Map<MemberId, Member>;
   readonly throttle: Throttling;
   /** Settings that were asked for in its term. */

@@ -125,7 +125,7 @@ describe("each checker can fail", () => {
     );
     const request = reply({ kind: "vote-request", lastIndex: 1, lastTerm: 1, forced: false });
     expect(() => checkers.sent(one, b, request)).toThrow("campaigns before its vote is durable");
-    const heartbeat = reply({ kind: "heartbeat-reply", round: 0 });
+    const heartbeat = reply({ kind: "heartbeat-reply", round: 0, isSlow: false });
     expect(() => checkers.sent(one, b, heartbeat)).toThrow("a term that is not durable");
     one.disk.hard = { instance: "i", term: 1, vote: undefined, commit: 0 };
     const has = reply({ kind: "append-reply", index: 2, hintIndex: 0, hintTerm: 0 });

@@ -16,7 +16,7 @@ interface Trial {
 
 const trials: readonly Trial[] = [
   // A write can wait through several pauses that are each too short for an election.
-  { faults: ["starve-leader"], gapMsMax: 5_000, leader: "is replaced" },
+  { faults: ["starve-leader"], gapMsMax: 3_500, leader: "is replaced" },
   { faults: ["kill-leader"], gapMsMax: 3_000, leader: "is replaced" },
   { faults: ["pause-leader"], gapMsMax: 3_000, leader: "is replaced" },
   { faults: ["isolate-leader"], gapMsMax: 3_000, leader: "is replaced" },

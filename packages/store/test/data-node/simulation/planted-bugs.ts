@@ -39,6 +39,12 @@ export const livenessBugs: readonly PlantedBug<{ readonly faults: readonly strin
     seed: 11,
   },
   {
+    name: "starved-leader-stays",
+    bug: "A leader that hardly runs between its pauses leads until a single pause causes an election.",
+    needs: ({ faults }) => faults.includes("starve-leader"),
+    seed: 429,
+  },
+  {
     name: "timeouts-never-adapt",
     bug: "A candidate gives up before a slow disk can have stored a vote for it.",
     needs: ({ faults }) => faults.includes("slow-disks") && faults.includes("kill-leader"),
