@@ -286,19 +286,26 @@ test("an interruption at the last step leaves the data where the command says, a
   await (await client.open(Clicks)).append("after");
 });
 
-test("a move whose command was killed is shown, keeps backups away, and is called off or repeated", async () => {
+test("a move does not interrupt a running job", async () => {
+  await using _job = await holdJob();
+  const { exitCode, err } = await mosaik("data move emails --to jobs --drain 100ms --yes");
+  expect([exitCode, err]).toEqual([1, expect.stringMatching(/still had running jobs.*--force/s)]);
+  expect(await places()).toContain("emails in default");
+});
+
+test("a move is shown, keeps backups away, and is called off by hand or when its command is killed", async () => {
   const line = "data move emails --to jobs --drain 10m --yes";
-  const abandonMove = async (): Promise<void> => {
+  const startMove = async () => {
     const command = startCommand(...line.split(" "), ...operating());
     await vi.waitFor(async () => {
       const { err } = await mosaik("data status");
       expect(err).toMatch(/^default: .*a move from 'default' to 'jobs'/m);
     }, patience);
-    await kill(command);
+    return command;
   };
   {
     await using _job = await holdJob();
-    await abandonMove();
+    const first = await startMove();
     const files = readdirSync(folder);
     expect((await mosaik("data backup during.backup")).err).toContain("error[CONFLICT]");
     expect((await mosaik("data restore moved.backup --space jobs --yes")).err).toContain(
@@ -306,7 +313,12 @@ test("a move whose command was killed is shown, keeps backups away, and is calle
     );
     expect(readdirSync(folder)).toEqual(files);
     expect(await json("data move --cancel --yes")).toMatchObject({ outcome: "called-off" });
-    await abandonMove();
+    await kill(first);
+    await kill(await startMove());
+    await vi.waitFor(
+      async () => expect((await mosaik("data status")).err).not.toContain("a move from"),
+      patience,
+    );
   }
   expect(await json(line)).toMatchObject({ outcome: "moved" });
   expect(await places()).toContain("emails in jobs");

@@ -442,8 +442,15 @@ export const missingSpaceMs = 86_400_000;
 export const movePollMs = 25;
 /** The pauses between the repetitions of a request that a move has held up. */
 export const moveBackoff: BackoffPolicy = { firstMs: 20, longestMs: 250 };
-/** How long a move waits for running jobs, and then for held locks, in milliseconds. */
-export const moveDrainMsDefault = 30_000;
+/** How long a move waits for running jobs and held locks together, in milliseconds. No job of the set starts meanwhile. */
+export const moveDrainMsDefault = 5_000;
+/** How often a mover tells the source of its progress, and how often a leader looks at that, in milliseconds. */
+export const moveProgressMs = 500;
+/**
+ * A leader ends a move that has made no progress for this long, in milliseconds. It outlasts a change of leader, and is
+ * short enough that the waiting writes are applied before {@link requestTimeoutMs} fails them.
+ */
+export const moveAbandonedMs = 7_000;
 
 /** The limits of moves. */
 export const moveLimits = {

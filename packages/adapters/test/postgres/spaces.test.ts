@@ -132,7 +132,7 @@ it("the rows of a frozen target wait without delaying others, and follow it", as
   await cluster.advance(500);
   expect(await rowsLeft()).toEqual([{ target: "orders", error: null }]);
 
-  await cluster.advance(30_000);
+  await cluster.advance(5_000); // The leader would call the move off after seven seconds.
   await site.move("events", "orders");
   await cluster.advance(5_000);
   expect([await lengthOf(node, "default"), await rowsLeft()]).toEqual([2, []]);

@@ -36,7 +36,7 @@ export async function startTwoSpaces(options: { readonly quotaBytes?: number } =
   const node = await cluster.addNode();
   const move = (to: string, ...collections: string[]) =>
     cluster.advanceUntil(moveData(node.data.client, { to, collections }));
-  /** Begins a move, and leaves the collections frozen. */
+  /** Begins a move, and leaves the collections frozen until the leader of their space calls it off. */
   const freeze = async (to: string, ...collections: string[]): Promise<void> => {
     const stop = new AbortController();
     const moving = moveData(

@@ -463,12 +463,17 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .option(
           "--drain <duration>",
-          "how long running jobs and held locks get to finish (default: 30s)",
+          "how long running jobs and held locks get to finish (default: 5s)",
           parseDuration,
         )
-        .addOption(new CommandLineOption("--force", "part things that have been used together"))
+        .addOption(
+          new CommandLineOption(
+            "--force",
+            "part things that have been used together, and interrupt jobs and locks",
+          ),
+        )
         .option("--dry-run", "print the plan and the estimated pause, and change nothing")
-        .addOption(new CommandLineOption("--cancel", "call off a move that was left unfinished"))
+        .addOption(new CommandLineOption("--cancel", "call off a move that is under way"))
         .addHelpText(
           "after",
           examples(

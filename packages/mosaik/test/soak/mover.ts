@@ -47,7 +47,7 @@ export class Mover {
   #drive(set: MovableSet, to: string, options: Parameters<typeof moveData>[2] = {}): Promise<void> {
     return this.#insist(async () => {
       try {
-        await moveData(this.#client, { ...set, to }, { ...options, drainMs });
+        await moveData(this.#client, { ...set, to }, { ...options, drainMs, force: true });
       } catch (error) {
         if (options.signal?.aborted) return;
         // What is left of an earlier move may be in the way.

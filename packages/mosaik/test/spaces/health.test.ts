@@ -98,27 +98,23 @@ test("the last data node of a space and its waiting clients are one problem", as
   ]);
 });
 
-test("a move that was left unfinished is a problem until it is called off", async () => {
+test("a move that takes long is a problem until it is called off", async () => {
   const { cluster, node } = await twoSpaces();
   const verdict = await observe(cluster);
-  await (await node.open(defineQueue("mails", { schema }))).add("hello");
-  const stop = new AbortController();
-  const moving = moveData(
-    node.data.client,
-    { to: "events", collections: ["mails"] },
-    { signal: stop.signal, onProgress: ({ step }) => void (step === "switching" && stop.abort()) },
-  );
-  await expect(cluster.advanceUntil(moving)).rejects.toThrow();
+  await node.lock("deploy");
+  const request = { to: "events", locks: ["deploy"] };
+  const moving = moveData(node.data.client, request, { drainMs: 600_000 }).catch(String);
   expect((await verdict(30_000)).problems).toEqual([]);
   const { problems } = await verdict(40_000);
   expect(problems).toMatchObject([
     {
       severity: "error",
       title: "The move from default to events has not finished",
-      evidence: expect.stringContaining("takes mails; they cannot be written"),
+      evidence: expect.stringContaining("none of their locks is granted"),
     },
   ]);
   expect(problems.map(formatRemedy)[0]).toContain("mosaik data move --cancel --to events");
-  await cluster.advanceUntil(cancelMove(node.data.client, "events"));
+  await cluster.advanceUntil(cancelMove(node.data.client, "default"));
   expect((await verdict(5_000)).problems).toEqual([]);
+  expect(await moving).toContain("called off");
 });

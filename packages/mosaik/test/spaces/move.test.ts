@@ -12,6 +12,8 @@ import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { createCollection } from "../../../store/src/engine/common-operations.ts";
 import { call } from "../../../store/src/engine/operation.ts";
+import { readMoveState } from "../../../store/src/server/mover/move-plan.ts";
+import { commitMove, movesCollection } from "../../../store/src/server/mover/operations.ts";
 import { defineEventLog, defineList, defineMap, defineQueue } from "../../src/index.ts";
 import { placesIn, type TwoSpaces, twoSpaces } from "./cluster.ts";
 
@@ -174,6 +176,13 @@ describe("a move", () => {
       },
     );
 
+    test("is finished by its leader if the target serves", async () => {
+      const spaces = await twoSpaces();
+      await setBack(spaces, () => moveData(spaces.node.data.client, request));
+      await spaces.cluster.advance(20_000);
+      expect(await placesIn(spaces.node)).toEqual(["orders in events"]);
+    });
+
     test("fails and thaws the set if it had been called off", async () => {
       const spaces = await twoSpaces();
       await setBack(spaces, () => cancelMove(spaces.node.data.client, "default"));
@@ -219,16 +228,36 @@ describe("a move", () => {
     expect(first?.version).toBeLessThan(second?.version ?? 0);
   });
 
-  test("fails a write that it holds up for ten seconds, and does not apply it", async () => {
+  test("fails a write after ten seconds without progress, and does not apply it", async () => {
     const spaces = await twoSpaces();
-    const orders = await spaces.node.open(Orders);
+    const { cluster, node, home } = spaces;
+    const orders = await node.open(Orders);
     await interrupt(spaces, { to, collections: ["orders"] }, "switching");
-    await expect(orders.set("a", "1")).rejects.toMatchObject({
-      code: "UNAVAILABLE",
-      detail: "moving",
-    });
-    await move(spaces, { to, collections: ["orders"] });
+    const { move: frozen } = await readMoveState(node.data.client, "default");
+    await node.data.client.inSpace().run(call(movesCollection, commitMove, frozen?.id ?? 0));
+    const writing = orders.set("a", "1");
+    await cluster.advance(100);
+    // The write waits at the target now, and only the source could finish the move.
+    cluster.pause(home);
+    await expect(writing).rejects.toMatchObject({ code: "UNAVAILABLE", detail: "moving" });
+    cluster.resume(home);
+    await cluster.advance(20_000);
+    expect(await placesIn(node)).toEqual(["orders in events"]);
     expect(await orders.get("a")).toBeUndefined();
+  });
+
+  test("that is abandoned while its target is silent leaves no copy there", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node, events } = spaces;
+    const orders = await node.open(Orders);
+    await interrupt(spaces, { to, collections: ["orders"] }, "switching");
+    cluster.partition([events]);
+    await orders.set("a", "1");
+    await cluster.advance(30_000);
+    cluster.heal();
+    await cluster.advance(30_000);
+    expect(await readMove(node.data.client, to)).toBeUndefined();
+    expect(await placesIn(node)).toEqual(["orders in default"]);
   });
 
   test("lets running jobs finish, and takes delayed jobs, schedules and workers along", {
@@ -287,7 +316,11 @@ describe("a move", () => {
       [to, "default"],
     ] as const) {
       const held = await node.lock("invoice:7");
-      await move(spaces, { from, to: target, locks: ["invoice:*"] }, { drainMs: 1_000 });
+      await move(
+        spaces,
+        { from, to: target, locks: ["invoice:*"] },
+        { drainMs: 1_000, force: true },
+      );
       expect(held.signal.aborted).toBe(true);
       const next = await deployed.lock("invoice:7", { space: to });
       expect([held.token > token, next.token > held.token]).toEqual([true, true]);
@@ -374,9 +407,9 @@ describe("a move", () => {
       await node.open(defineQueue("others", { schema })),
     ];
     for (const queue of [mails, others])
-      await queue.add("x", { delayMs: queue === mails ? 5_000 : 6_000 });
+      await queue.add("x", { delayMs: queue === mails ? 3_000 : 4_000 });
     await interrupt(spaces, { to, collections: ["mails"] }, "copying");
-    await cluster.advance(7_000);
+    await cluster.advance(5_000);
     const waiting = async () => [
       (await mails.status()).counts.waiting,
       (await others.status()).counts.waiting,

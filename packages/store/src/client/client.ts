@@ -57,6 +57,8 @@ export interface OrderOptions extends WaitOptions {
   readonly isUnordered?: boolean | undefined;
   /** Set if the request is one step of a call that takes several. A read is then unordered. */
   readonly turn?: Turn | undefined;
+  /** The end of the call's own timeout. A write that a move holds up then fails with `UNAVAILABLE`, and is not applied. */
+  readonly deadline?: AbortSignal | undefined;
 }
 
 /** The place of a call among the writes of its client, which all its requests share. */
@@ -410,7 +412,7 @@ export class KeyspaceClient implements Executor {
     options: OrderOptions | undefined,
     isChecking?: () => boolean,
   ): Promise<Written> {
-    const { signal, turn, isUnordered } = options ?? {};
+    const { signal, deadline, turn, isUnordered } = options ?? {};
     this.#gatherer.flush();
     signal?.throwIfAborted();
     const bytes = encodeCheckedWrite(calls);
@@ -418,7 +420,17 @@ export class KeyspaceClient implements Executor {
       const { isSeries = false, position = ++this.#lastPosition } = turn ?? {};
       const isBehind = turn ? turn.isHeld : this.#unfinished.holdOnCalls(calls);
       const isHeld = isChecking ? () => isChecking() || isBehind?.() === true : isBehind;
-      this.#submit({ calls, bytes, signal, isSeries, isHeld, position, answered, failed });
+      this.#submit({
+        calls,
+        bytes,
+        signal,
+        deadline,
+        isSeries,
+        isHeld,
+        position,
+        answered,
+        failed,
+      });
     });
     const writes = isUnordered ? [] : this.#unfinished.begin(calls);
     try {
@@ -493,17 +505,29 @@ export class KeyspaceClient implements Executor {
   /** Resolves when a space has confirmed that it serves a collection. */
   async #confirm(collection: Placed): Promise<void> {
     const subject = subjectOf(collection);
+    let progressAt: number | undefined;
     const ask = () => {
       const client = this.at(collection);
       const asking = client.read(call(inventoryCollection, findWhereabouts, subject));
       const check = ({ output }: Awaited<typeof asking>): void => {
+        if (output.kind === "moving") progressAt = output.progressAt;
         if ("space" in output)
           throw movingError(subject, output.kind === "moved" ? output.space : undefined);
       };
       return [client, asking.then(check)] as const;
     };
-    const [client, asking] = ask();
-    await asking.catch((error: unknown) => this.#retryAfterMove(client, error, undefined, ask));
+    // A write is waiting for this answer, so the question is repeated for as long as the move makes progress.
+    for (;;) {
+      const before = progressAt;
+      const [client, asking] = ask();
+      try {
+        return await asking.catch((error: unknown) =>
+          this.#retryAfterMove(client, error, undefined, ask),
+        );
+      } catch (error) {
+        if (moveNoticeOf(error) === undefined || progressAt === before) throw error;
+      }
+    }
   }
 
   /** Repeats a request that was refused because of a move, for up to ten seconds. Other errors are thrown. */

@@ -21,6 +21,7 @@ export interface DetourHost {
 
 /**
  * Keeps the writes that a space has refused because of a move, and sends them on when the move is over or called off.
+ * They fail only if the move makes no progress for ten seconds, or if their own timeout ends.
  *
  * Only a write that was refused, or never sent, comes here, so none is applied twice. The writes to one collection keep
  * their order by three rules:
@@ -38,6 +39,8 @@ export class Detour {
   readonly #subjects = new Map<string, { readonly subject: Subject; movedTo?: string }>();
   /** Each is done once the client has switched, before any write is sent on. */
   readonly #redirections: { readonly unit: string; done(): void }[] = [];
+  /** What the space has last said about the progress of its move. It takes part in one move at a time. */
+  #progressAt = 0;
   #isRunning = false;
   #mustDrain = false;
 
@@ -115,7 +118,8 @@ export class Detour {
             : ({ kind: "moved", space: movedTo } as const);
         if (answer.kind === "moved")
           this.#note(subject, await this.#host.follow(subject, answer.space));
-        else if (answer.kind !== "moving") free.add(unit);
+        else if (answer.kind === "moving") this.#noteProgress(answer.progressAt);
+        else free.add(unit);
       } catch (error) {
         // The writes themselves will meet an error that lasts, and report it.
         if (!isMosaikError(error) || !error.retryable) free.add(unit);
@@ -123,6 +127,14 @@ export class Detour {
     });
     await Promise.all(asking);
     return free;
+  }
+
+  #noteProgress(progressAt: number): void {
+    PLANTED: if (globalThis.plantedBug === "writes-ignore-progress") return;
+    if (progressAt === this.#progressAt) return;
+    this.#progressAt = progressAt;
+    const nowMs = this.#host.clock.monotonic();
+    for (const write of this.#writes) write.detouredAtMs = nowMs;
   }
 
   /** Nothing here may be awaited, or a new write could overtake the old ones. */
@@ -150,7 +162,8 @@ export class Detour {
       const [first] = subjects;
       if (first === undefined || write.signal?.aborted) continue;
       const blocking = subjects.find((subject) => frozen.has(unitOf(subject)));
-      if (nowMs >= (write.detouredAtMs ?? nowMs) + requestTimeoutMs)
+      const isStalled = nowMs >= (write.detouredAtMs ?? nowMs) + requestTimeoutMs;
+      if (isStalled || (blocking !== undefined && write.deadline?.aborted))
         write.failed(movingError(blocking ?? first));
       else if (blocking === undefined) this.#host.submit(write);
       else this.#keep(write);

@@ -69,7 +69,9 @@ export interface RoutedWrite extends Omit<PendingRequest, "deadlineMs" | "routed
   readonly isSeries: boolean;
   /** While this is true, neither this write nor a later write is sent. */
   readonly isHeld: (() => boolean) | undefined;
-  /** When a move first held it up, on the monotonic clock. */
+  /** Once this has aborted, the write no longer waits for a move. Unlike `signal`, it leaves a write alone that was sent. */
+  readonly deadline?: AbortSignal | undefined;
+  /** When a move first held it up, or has last made progress since, on the monotonic clock. */
   detouredAtMs?: number;
 }
 

@@ -35,7 +35,7 @@ function detourIn(world: World) {
       async drained() {},
     } as unknown as WriteSession, // an idle session
     whereabouts: async ({ name }) =>
-      name === "frozen" ? { kind: "moving", space: "default" } : { kind: "here" },
+      name === "frozen" ? { kind: "moving", space: "default", progressAt: 1 } : { kind: "here" },
     follow: async (_, space) => space,
     relocate: ({ name }) => relocated.push(name),
     submit: (write) => submitted.push(write),

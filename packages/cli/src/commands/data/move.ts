@@ -1,3 +1,4 @@
+import { isMosaikError } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
 import {
   cancelMove,
@@ -8,7 +9,6 @@ import {
   moveData,
   planMove,
   readMove,
-  requestTimeoutMs,
 } from "@mosaik/store/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -38,6 +38,7 @@ type Route = Pick<Move, "from" | "to" | "set">;
 const progressEveryMs = { terminal: 200, log: 5_000 };
 /** Moves the cursor to the start of its line, and clears that line. */
 const clearLine = "\r\u001b[2K";
+const unfinishedText = "the data nodes will call the move off, or finish it if it is too late";
 
 /** Moves collections, queues, event logs and locks to another space, or calls such a move off. */
 export async function move(
@@ -89,20 +90,24 @@ export async function move(
       printMoved(printer, plan, { outcome: "moved", entries, bytes, pausedMs });
     } catch (error) {
       if (session.signal.aborted) return endInterrupted(environment, options, session, plan);
-      // The mover has tried to call the move off. If that has failed too, clients are waiting.
+      // The mover has tried to call the move off, which may have failed too.
       const isOver = await readMove(client, plan.from, { signal: session.deadline }).then(
         (move) => move === undefined,
         () => false,
       );
-      if (isOver)
-        notice(environment, options, "the move is no longer under way, so nothing is frozen");
-      else environment.stderr.write(unfinishedWarning(plan));
-      throw error;
+      const state = isOver
+        ? "the move is no longer under way, so nothing is frozen"
+        : unfinishedText;
+      notice(environment, options, state);
+      if (!isMosaikError(error, "REJECTED") || !Object.hasOwn(error.data, "busy")) throw error;
+      throw new CliError("REJECTED", error.message, {
+        hint: "wait longer with --drain 1m, or add --force",
+      });
     }
   });
 }
 
-/** Never leaves a set frozen after Ctrl-C: the move is called off, or finished if it is too late for that. */
+/** After Ctrl-C, nobody has to wait for the data nodes: the move is called off, or finished if it is too late for that. */
 async function endInterrupted(
   environment: Environment,
   options: MoveFlags,
@@ -130,7 +135,7 @@ async function endInterrupted(
         : outcome === "finished";
     if (hasMoved) return printMoved(printer, plan, { outcome: "moved" });
   } catch (error) {
-    environment.stderr.write(unfinishedWarning(plan));
+    notice(environment, options, unfinishedText);
     throw error;
   }
   printCalledOff(printer, plan);
@@ -245,14 +250,6 @@ function planLines(plan: MovePlan): Line[] {
     ...routeFacts(plan),
     ["size", `${formatBytes(bytes)} in ${entries} ${entries === 1 ? "entry" : "entries"}`],
     ["pause", `writes to it wait for about ${formatDuration(pauseMs)}`],
-    ...(pauseMs > requestTimeoutMs
-      ? [
-          [
-            "warning",
-            `writes fail once they have waited for ${formatDuration(requestTimeoutMs)}`,
-          ] as const,
-        ]
-      : []),
     ...absent.map(
       (name) => ["warning", `'${name}' does not exist yet; check its spelling`] as const,
     ),
@@ -293,8 +290,4 @@ function printMoved(
 function printCalledOff(printer: Printer, { from, to, set }: Route): void {
   const text = `the move was called off, and everything stays in the space '${from}'`;
   printer.whole({ from, to, set, outcome: "called-off" }, text);
-}
-
-function unfinishedWarning({ to }: Route): string {
-  return `warning: the move is unfinished, and writes to its data may wait until you run this command again, or: mosaik data move --cancel --to ${to}\n`;
 }

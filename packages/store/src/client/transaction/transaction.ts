@@ -37,7 +37,7 @@ import { moveNoticeOf } from "../../engine/spaces/whereabouts.ts";
 import { checkReads, tieCollection } from "../../engine/transaction/operations.ts";
 import { allKeys } from "../../engine/transaction/range-set.ts";
 import { followDefinitions } from "../bounds.ts";
-import type { KeyspaceClient } from "../client.ts";
+import type { KeyspaceClient, OrderOptions } from "../client.ts";
 import { type CollectionDefinition, checkCollectionDefinition } from "../definition.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { Lease } from "../leases.ts";
@@ -230,7 +230,8 @@ async function runAttempts<Value>(
         if (following !== undefined) await following;
         // A reservation is of no use in the space that the collections have left.
         const isAtHome = used.every((one) => client.at(one) === home);
-        await commit(client, attempt, allFences, signal, isAtHome ? reservation : undefined);
+        const wait = { signal, deadline: deadline.signal };
+        await commit(client, attempt, allFences, wait, isAtHome ? reservation : undefined);
         return result.value;
       } catch (error) {
         if (!isMosaikError(error, "CONFLICT")) throw error;
@@ -331,7 +332,7 @@ async function commit(
   client: KeyspaceClient,
   attempt: Attempt,
   fences: readonly Call[],
-  signal: AbortSignal | undefined,
+  { signal, deadline }: Pick<OrderOptions, "signal" | "deadline">,
   reservation: HeldReservation | undefined,
 ): Promise<void> {
   const writes = attempt.writes();
@@ -347,7 +348,7 @@ async function commit(
     reservation !== undefined && calls.some(({ operation }) => operation === checkReads);
   if (!isReserved) reservation?.[Symbol.dispose]();
   try {
-    const write = () => client.write(calls, { signal, isUnordered: true });
+    const write = () => client.write(calls, { signal, deadline, isUnordered: true });
     const waitForMove = (error: unknown) => (moveNoticeOf(error) ? write() : Promise.reject(error));
     const { outputs } = await (isReserved
       ? reservation.commit(calls, signal).catch(waitForMove)

@@ -1,5 +1,5 @@
 /**
- * A move takes a set of collections and locks from one space to another. The two spaces never talk to each other: each
+ * A move takes a set of collections and locks from one space to another. The two spaces share no state: each
  * keeps a {@link Move} in its state, and a client drives them through these steps, any of which can be repeated.
  *
  * | step | source | target |
@@ -14,6 +14,9 @@
  *
  * The source alone decides the outcome. Until the commit it can call the move off, and afterwards it cannot. It keeps its
  * copy until the target serves, so a target that has lost the copy can get it again.
+ *
+ * The driver reports its progress to the source. Writes wait for as long as it does, and once it has stopped, the leader
+ * of the source becomes the driver, and ends the move.
  *
  * @module
  */
@@ -51,6 +54,8 @@ export interface Move {
   readonly set: MoveSet;
   /** When it began, in the time of the space. */
   readonly startedAt: number;
+  /** When it last made progress, in the time of the space. */
+  readonly progressAt: number;
   readonly phase: (typeof movePhases)[number];
   /** The version at which the set was frozen, or 0 until then. */
   readonly frozenAt: number;

@@ -134,7 +134,8 @@ export class Moves {
   whereabouts(subject: Subject, context: Pick<ReadContext, "table">): Whereabouts {
     const { move } = this.#head;
     const isHeldUp = move?.phase === "frozen" || move?.phase === "arriving";
-    if (isHeldUp && isInSet(move.set, subject)) return { kind: "moving", space: move.from };
+    if (isHeldUp && isInSet(move.set, subject))
+      return { kind: "moving", space: move.from, progressAt: move.progressAt };
     const { movedTo } = this.placeOf(subject);
     if (movedTo !== undefined) return { kind: "moved", space: movedTo };
     return { kind: this.has(subject, context) ? "here" : "absent" };
@@ -147,10 +148,16 @@ export class Moves {
   }
 
   /** Begins, advances or ends the current move. */
-  set(move: Move | null, past: Partial<PastMoves> = {}): void {
-    this.#head.move = move;
+  set(move: Omit<Move, "progressAt"> | null, past: Partial<PastMoves> = {}): void {
+    this.#head.move = move && { ...move, progressAt: this.#head.now };
     this.#head.pastMoves = { ...this.past, ...past, changedAt: this.#head.version };
     this.store.rewindTimers();
+  }
+
+  /** Notes that the current move has got further within its phase. */
+  noteProgress(): void {
+    const { move, now } = this.#head;
+    this.#head.move = move && { ...move, progressAt: now };
   }
 
   setPlace(subject: Subject, place: PlaceRecord): void {

@@ -79,8 +79,8 @@ export type Whereabouts =
   | { readonly kind: "here" }
   /** This space would serve it, but has nothing of it. */
   | { readonly kind: "absent" }
-  /** It is frozen for a move. `space` is the space that it is leaving. */
-  | { readonly kind: "moving"; readonly space: string }
+  /** It is frozen for a move. `space` is the space that it is leaving, and `progressAt` rises while the move gets further. */
+  | { readonly kind: "moving"; readonly space: string; readonly progressAt: number }
   | { readonly kind: "moved"; readonly space: string };
 
 /** The subject that decides where a call goes. */

@@ -25,7 +25,7 @@ export const findWhereabouts: ReadOperation<Subject, Whereabouts> = defineRead({
   output: layout.variant("kind", {
     here: {},
     absent: {},
-    moving: { space: layout.text() },
+    moving: { space: layout.text(), progressAt: layout.float },
     moved: { space: layout.text() },
   }),
   run: (_table, subject, context) => context.whereabouts(subject),

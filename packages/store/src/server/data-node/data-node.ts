@@ -37,6 +37,7 @@ import { type DataNodeStatus, keyspaceProtocol } from "../../engine/wire.ts";
 import { ScheduleTimers } from "../../work/jobs/schedule/schedule-timers.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { builtInKinds } from "../kinds.ts";
+import { AbandonedMoves } from "./abandoned-moves.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
 import { ClientRights } from "./client-rights.ts";
@@ -207,6 +208,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
   readonly #others: OtherKeyspaces;
   readonly #missing: MissingSpaces;
   readonly #duties: LeaderDuties;
+  readonly #moves: AbandonedMoves;
   readonly #crashes: CrashedHolders;
   readonly #quota: QuotaKeeper;
   readonly #links = new Set<ClientLink>();
@@ -245,6 +247,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     this.schedules = new ScheduleTimers(context);
     this.#loadTimers();
     this.#duties = new LeaderDuties(context, this);
+    this.#moves = new AbandonedMoves(context, discovery, this);
     this.#missing = new MissingSpaces(context, discovery, this, () => this.#quota.review());
     this.#quota = new QuotaKeeper(context, this, () => this.#missing.known());
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
@@ -433,6 +436,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     this.watches.flush();
     this.#followReservations();
     this.#duties.review();
+    this.#moves.review();
     this.#quota.warn();
   }
 
@@ -508,6 +512,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
   #stopServing(): void {
     this.#redialSeeds(false);
     this.#duties.close();
+    this.#moves.close();
     this.#quota.close();
     this.clock.close();
     for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();

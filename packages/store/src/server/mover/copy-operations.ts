@@ -65,6 +65,7 @@ import {
   movesCollection,
   needsOfMove,
   obstaclesIn,
+  reportProgress,
   stopLeases,
 } from "./operations.ts";
 
@@ -269,6 +270,8 @@ export const writeCopy: WriteOperation<PageStart & { readonly entries: Uint8Arra
         const value = offset === 0 ? entry.value : concatBytes(before, entry.value);
         store.adopt(collection, key, { ...entry, value }, payer);
       }
+      // After the commit, the writes wait here if the copy has to be repeated.
+      movesOf(context).noteProgress();
     },
   });
 
@@ -368,6 +371,7 @@ export const moveKind: Kind = {
     surveySet,
     readTies,
     beginMove,
+    reportProgress,
     stopLeases,
     checkMove,
     freezeSet,

@@ -2,13 +2,20 @@ import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { backoffMs, checkInteger, sleep } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { SpaceClient } from "../../client/space-client.ts";
-import { moveBackoff, moveDrainMsDefault, moveLimits, movePollMs } from "../../config.ts";
+import {
+  moveAbandonedMs,
+  moveBackoff,
+  moveDrainMsDefault,
+  moveLimits,
+  movePollMs,
+  moveProgressMs,
+} from "../../config.ts";
 import { readPage } from "../../engine/common-operations.ts";
 import { revokeLease } from "../../engine/lock/ending-operations.ts";
 import { leasesCollection, readLease, subjectOfLease } from "../../engine/lock/lease-operations.ts";
 import { type Call, call, type Operation } from "../../engine/operation.ts";
 import { isInSet, isSameSet, type Move, membersOf } from "../../engine/spaces/move.ts";
-import type { Subject } from "../../engine/spaces/names.ts";
+import { describeSubject, type Subject } from "../../engine/spaces/names.ts";
 import { keyAfter } from "../../engine/table.ts";
 import { getQueueStatus } from "../../work/jobs/queue/operations/reading.ts";
 import {
@@ -35,6 +42,7 @@ import {
   forgetSet,
   freezeSet,
   movesCollection,
+  reportProgress,
   stopLeases,
 } from "./operations.ts";
 
@@ -50,14 +58,17 @@ export interface MoveProgress {
 
 /** Options of {@link moveData}. */
 export interface MoveOptions {
-  /** Makes the move although its plan has objections. Default: false. */
+  /**
+   * Makes the move although its plan has objections, and ends the leases of the jobs and locks that outlast `drainMs`, as
+   * if their nodes had crashed. Default: false.
+   */
   readonly force?: boolean | undefined;
   /**
-   * How long running jobs may take to finish, and then how long held locks may take, in milliseconds. After that their
-   * leases are ended, as if their nodes had crashed. Default: 30 seconds.
+   * How long running jobs and held locks may take to finish, in milliseconds from the beginning of the move. No job of
+   * the set starts meanwhile. Default: 5 seconds.
    */
   readonly drainMs?: number | undefined;
-  /** Stops driving the move, and leaves it as it is. Repeat it, or call {@link cancelMove}. */
+  /** Stops driving the move, which the source then ends within 20 seconds. {@link cancelMove} ends it at once. */
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((progress: MoveProgress) => void) | undefined;
 }
@@ -75,9 +86,10 @@ export interface MoveResult {
 /**
  * Moves a set to another space, or continues that move if it was interrupted. It does nothing if the set is there.
  *
- * @throws the errors of `planMove`, and `REJECTED` if the plan has objections, or if somebody calls the move off.
+ * @throws the errors of `planMove`, and `REJECTED` if the plan has objections, if jobs or locks outlast `drainMs`, or if
+ * the move is called off.
  * @throws `UNAVAILABLE` or `NO_QUORUM` if a space stops answering. If the source can still call the move off, it has
- * done so, as it has after any other error. Otherwise the move has to be repeated.
+ * done so, as it has after any other error. Otherwise the source finishes the move once both spaces answer.
  */
 export async function moveData(
   client: KeyspaceClient,
@@ -114,9 +126,35 @@ export async function cancelMove(
 ): Promise<"called-off" | "finished" | "none"> {
   const move = await readMove(client, space, wait);
   if (move === undefined) return "none";
-  const mover = new Mover(client, move.from, move.to, { ...wait, drainMs: 0 });
-  if (await mover.callOff(move.id)) return "called-off";
-  await mover.finish(move.id);
+  return endMove(client, move, wait);
+}
+
+/**
+ * Ends a move as {@link cancelMove} does, but only if its driver has gone. The leaders of both spaces call this with the
+ * move that they have, which may be outdated. The target only drops the copy of a move that the source has called off.
+ */
+export async function endAbandonedMove(
+  client: KeyspaceClient,
+  seen: Move,
+  wait: WaitOptions,
+): Promise<"called-off" | "finished" | "none"> {
+  const { move, epoch, now } = await readMoveState(client, seen.from, wait);
+  const isAbandoned =
+    seen.phase === "arriving"
+      ? // A source that was restored or replaced since may have committed the move, and then this is the only copy.
+        move?.id !== seen.id && epoch < seen.id
+      : move?.id === seen.id && now >= move.progressAt + moveAbandonedMs;
+  return isAbandoned ? endMove(client, seen, wait) : "none";
+}
+
+async function endMove(
+  client: KeyspaceClient,
+  { id, from, to }: Move,
+  wait: WaitOptions,
+): Promise<"called-off" | "finished"> {
+  const mover = new Mover(client, from, to, { ...wait, drainMs: 0 });
+  if (await mover.callOff(id)) return "called-off";
+  await mover.finish(id);
   return "finished";
 }
 
@@ -129,6 +167,8 @@ class Mover {
   readonly #wait: WaitOptions;
   /** The version of the target at which this mover has found the copy complete. */
   #copiedAt: number | undefined;
+  /** When the source last heard of progress, on the monotonic clock. */
+  #progressMs = Number.NEGATIVE_INFINITY;
   #size = { entries: 0, bytes: 0 };
 
   constructor(
@@ -154,12 +194,14 @@ class Mover {
       // The source was asked second, so it has had this move, and has called it off.
       if (move === null && leftOver?.phase === "arriving" && leftOver.from === from)
         await this.#run(this.#target, discardSet, leftOver);
+      this.#progressMs = this.#client.context.clock.monotonic();
       await this.#attempt(() =>
         this.#run(this.#source, beginMove, { from, to, set, after: version }),
       );
     }
   }
 
+  /** Takes a move to its end. A command and a leader that has taken over both finish a move here. */
   async finish(id: number): Promise<Partial<MoveResult> & Pick<MoveResult, "pausedMs">> {
     const { clock } = this.#client.context;
     let frozenMs: number | undefined;
@@ -168,9 +210,10 @@ class Mover {
       const { move, epoch, version, now } = await this.#state(this.#source);
       if (move?.id !== id) break;
       if (move.frozenAt > 0) frozenMs ??= clock.monotonic();
+      const drainEndMs = clock.monotonic() + move.startedAt + this.#options.drainMs - now;
       await this.#attempt(async () => {
-        if (move.phase === "finishing-jobs") return this.#finishJobs(move);
-        if (move.phase === "finishing-locks") return this.#finishLocks(move);
+        if (move.phase === "finishing-jobs") return this.#finishJobs(move, drainEndMs);
+        if (move.phase === "finishing-locks") return this.#finishLocks(move, drainEndMs);
         if (move.phase === "frozen") {
           if (!(await this.#hasLostCommit(move, epoch))) await this.#copy(move);
           return this.#run(this.#source, commitMove, id);
@@ -187,7 +230,7 @@ class Mover {
     if (await this.#hasArrived(id)) return { ...(this.#size.entries > 0 && this.#size), pausedMs };
     throw new MosaikError(
       "REJECTED",
-      "the move was called off by somebody else, or its source was restored",
+      "the move was called off by somebody else or because it had stalled, or its source was restored; repeat it",
     );
   }
 
@@ -234,27 +277,51 @@ class Mover {
     } catch (error) {
       if (!isMosaikError(error, "CONFLICT")) throw error;
       // The target has ended the move, which it does only after the source has committed it or called it off.
+      const hasArrived = await this.#hasArrived(move.id);
       const current = (await this.#state(this.#source)).move;
-      if (current?.id !== move.id || current.phase !== "frozen") throw error;
+      if (current?.id !== move.id || (current.phase === "moved" && hasArrived)) throw error;
       const message = `the space "${move.from}" was restored to the middle of a move that had ended; \`mosaik doctor\` shows whether the set exists twice`;
       throw new MosaikError("REJECTED", message);
     }
   }
 
-  async #finishJobs(move: Move): Promise<void> {
+  async #finishJobs(move: Move, endMs: number): Promise<void> {
     const { clock } = this.#client.context;
-    const endMs = clock.monotonic() + this.#options.drainMs;
     for (;;) {
       const running = await this.#runningJobs(move);
       const waitingFor = [...running.values()].reduce((sum, count) => sum + count, 0);
       this.#report({ step: "finishing-jobs", waitingFor });
-      if (waitingFor === 0 || clock.monotonic() >= endMs) break;
+      const busy = [...running].filter(([, count]) => count > 0);
+      const queues = busy.map(([name]) => ({ sort: "collection", name }) as const);
+      if (waitingFor === 0 || this.#mustInterrupt(queues, endMs)) break;
+      await this.#noteProgress(move.id);
       await sleep(clock, movePollMs, this.#wait.signal);
       // If the move has been called off, jobs are starting again.
       const current = (await this.#state(this.#source)).move;
       if (current?.id !== move.id || current.phase !== move.phase) return;
     }
     await this.#run(this.#source, stopLeases, move.id);
+  }
+
+  /** Whether the time is over for these queues with running jobs and held locks. @throws `REJECTED` then, without `force`. */
+  #mustInterrupt(busy: readonly Subject[], endMs: number): boolean {
+    const { force, drainMs } = this.#options;
+    const [first] = busy;
+    if (first === undefined || this.#client.context.clock.monotonic() < endMs) return false;
+    PLANTED: if (globalThis.plantedBug === "move-interrupts") return true;
+    if (force) return true;
+    const what = `${describeSubject(first)} ${first.sort === "lock" ? "was still held" : "still had running jobs"}`;
+    const message = `the set was not moved, because ${what} after ${drainMs} ms. Try again later, allow more time, or use force to interrupt that work`;
+    const names = [...new Set(busy.map(({ name }) => name))].slice(0, moveLimits.names);
+    throw new MosaikError("REJECTED", message, { data: { busy: names } });
+  }
+
+  /** Tells the source now and then that the move is getting further. @throws `CONFLICT` if the move has ended. */
+  async #noteProgress(id: number): Promise<void> {
+    const nowMs = this.#client.context.clock.monotonic();
+    if (nowMs < this.#progressMs + moveProgressMs) return;
+    this.#progressMs = nowMs;
+    await this.#run(this.#source, reportProgress, id);
   }
 
   async #runningJobs({ set }: Move): Promise<Map<string, number>> {
@@ -271,9 +338,8 @@ class Mover {
   }
 
   /** No lease of the set is granted in this phase, so once none is left, none comes. */
-  async #finishLocks(move: Move): Promise<void> {
+  async #finishLocks(move: Move, endMs: number): Promise<void> {
     const { clock } = this.#client.context;
-    const endMs = clock.monotonic() + this.#options.drainMs;
     const revoked = new Set<string>();
     const check = call(movesCollection, checkMove, move.id);
     for (;;) {
@@ -286,10 +352,13 @@ class Mover {
       )
         return;
       const running = await this.#runningJobs(move);
-      // Only locks end by themselves. Workers and elected functions go on until they are told to stop.
+      // Locks and jobs end by themselves. Idle workers and elected functions go on until they are told to stop.
+      const isBusy = ({ sort, name }: Subject): boolean =>
+        sort === "lock" || (sort === "collection" && (running.get(name) ?? 0) > 0);
+      const busy = leases.map(({ subject }) => subject).filter(isBusy);
+      const interrupts = this.#mustInterrupt(busy, endMs);
       const due = leases.filter(
-        ({ id, subject }) =>
-          !revoked.has(id) && (subject.sort !== "lock" || clock.monotonic() >= endMs),
+        ({ id, subject }) => !revoked.has(id) && (interrupts || !isBusy(subject)),
       );
       const revoking = due.map(({ id, subject }) => {
         revoked.add(id);
@@ -302,6 +371,7 @@ class Mover {
         );
       });
       await Promise.all(revoking);
+      await this.#noteProgress(move.id);
       if (due.length === 0) await sleep(clock, movePollMs, this.#wait.signal);
     }
   }
@@ -346,6 +416,7 @@ class Mover {
       const written = this.#target.run(step, this.#wait);
       written.catch(() => {}); // It is awaited below, unless an earlier one has failed.
       if (writing.push(written) > moveLimits.pagesInFlight) await writing.shift();
+      await this.#noteProgress(id);
     };
     for (const collection of missing) {
       const { name } = collection;
@@ -375,7 +446,10 @@ class Mover {
         after = page.last;
       }
     }
-    await Promise.all(writing);
+    for (const written of writing) {
+      await written;
+      await this.#noteProgress(id);
+    }
     if ((await lacking()).length > 0) throw new MosaikError("CONFLICT", "the copy is incomplete");
     this.#report({ step: "switching", copiedBytes: bytes, bytes });
     this.#copiedAt = version;

@@ -202,6 +202,17 @@ export const beginMove: WriteOperation<
   },
 });
 
+/** Tells the source that the driver is at work, so that writes go on waiting and its leader leaves the move alone. */
+export const reportProgress: WriteOperation<number, void> = defineWrite({
+  ...step,
+  name: "move.progress",
+  input: layout.uint64,
+  run: (_table, id, context) => {
+    moveIn(context, id, "finishing-jobs", "finishing-locks", "frozen", "moved");
+    movesOf(context).noteProgress();
+  },
+});
+
 /** Stops granting leases for the set. */
 export const stopLeases: WriteOperation<number, void> = defineWrite({
   ...step,

@@ -4,16 +4,13 @@ import { formatSpan, listOf } from "../format.ts";
 import { type FoundProblem, found } from "../problem.ts";
 import { dataOf } from "./data.ts";
 
-/** A move is reported after this many milliseconds, which is twice as long as it usually waits for running jobs. */
+/** A move is reported after this many milliseconds. The data nodes would have ended an abandoned move long before. */
 const longMs = 60_000;
 
 /** A move as one of its two spaces reports it. */
 type Side = NonNullable<DataNodeReport["move"]> & { readonly ageMs: number };
 
-/**
- * Finds moves that have been under way for long. The spaces cannot tell whether a command still drives a move, and its
- * users wait either way.
- */
+/** Finds moves that have been under way for long. Their users wait, whether the copy is large or a space is down. */
 export function moveProblems({ spaces }: NetworkSnapshot): FoundProblem[] {
   const moves = new Map<string, { source?: Side; target?: Side }>();
   for (const { dataNodes } of spaces) {
@@ -37,8 +34,8 @@ export function moveProblems({ spaces }: NetworkSnapshot): FoundProblem[] {
       evidence: `it began ${formatSpan(ageMs)} ago and takes ${listOf(Object.values(set).flat())}; ${effect ?? leftover}`,
       remedy:
         phase === "moved"
-          ? "it can no longer be called off; unless its command still runs, repeat that command, or finish the move"
-          : "unless its command still runs, repeat that command, or call the move off",
+          ? "it can no longer be called off, and is finished once both spaces answer"
+          : "wait for its command, or call the move off",
       command: `mosaik data move --cancel --to ${to}`,
     });
   });
