@@ -8,7 +8,7 @@ export { Dice } from "./dice.ts";
 export { type FaultName, faultNames } from "./faults/index.ts";
 export type { CrashMode, Machine, MachineOptions } from "./machine.ts";
 export type { MovableSet, MoveStep } from "./movable-set.ts";
-export { movers } from "./movers.ts";
+export { abandonedMoveMsMax, movers } from "./movers.ts";
 export type { FaultRecord } from "./nemesis.ts";
 export { overlaps, type Period } from "./period.ts";
 export type { Process, Program } from "./process.ts";

@@ -11,5 +11,7 @@ export interface MoveStep {
   readonly set: MovableSet;
   readonly from: string;
   readonly to: string;
+  /** Whether the move may interrupt running jobs and held locks. */
+  readonly force: boolean;
   readonly step: "beginning" | "finishing-jobs" | "finishing-locks" | "copying" | "switching";
 }

@@ -19,6 +19,8 @@ interface Plan {
   readonly impatience: number;
   /** How long a move waits for jobs and locks, in milliseconds. */
   readonly drainMs: number;
+  /** Whether it interrupts them after that time. Otherwise it fails. */
+  readonly force: boolean;
 }
 
 const strikesAtMover: readonly FaultName[] = [
@@ -40,17 +42,21 @@ const strikes: readonly FaultName[] = [
 /** How long the moves go on, in milliseconds. It is enough for several of them, even if a mover is killed. */
 const stormMs = 15_000;
 
+/** The time in which the data nodes must end a move whose mover has gone, in milliseconds. */
+export const abandonedMoveMsMax = 20_000;
+
 /**
  * Operators who move the sets in `sim.sets` back and forth among some spaces. They are interrupted at any step, and then
- * repeat the move or call it off. In seeds that divide by four, nothing interrupts them. List this workload first, so that
- * no move is left when the others settle.
+ * repeat the move or call it off. In seeds that divide by four, nothing interrupts them, and in those that divide by five,
+ * they use no force. List this workload first, so that no move is left when the others settle.
  */
 export function movers({ spaceCount = 3, hasRestores = false } = {}): Workload<Plan> {
   const spaces = Array.from({ length: spaceCount }, (_, at) => (at ? `space-${at}` : "default"));
   return {
     name: "movers",
     plan: (dice, seed) => ({
-      drainMs: dice.pick([0, 300, 2_000, 2_000]),
+      drainMs: dice.pick([0, 300, 2_000, 2_000]) + (seed % 5 === 0 ? 1_000 : 0),
+      force: seed % 5 !== 0,
       ...(seed % 4 === 0
         ? { movers: 1, strikes: [], impatience: 0 }
         : {
@@ -81,7 +87,7 @@ class Moves implements WorkloadRun {
   readonly #dice: Dice;
   /** Each mover with the move that it comes back to, also after a crash. */
   readonly #movers = new Map<Machine, Attempt | undefined>();
-  /** The operator who tidies up in the end. */
+  /** The operator who looks for moves in the end, and tidies up after a restore. */
   readonly #lastMover: Machine;
   readonly #periods: Period[] = [];
   readonly #rounds = new Set<Promise<unknown>>();
@@ -106,6 +112,9 @@ class Moves implements WorkloadRun {
     const sim = this.#sim;
     while (sim.isStormy) await sim.sleep(100);
     await sim.expect("the movers have stopped", () => this.#rounds.size === 0, 300_000);
+    await sim.nemesis.healed();
+    await sim.untilSettled();
+    await this.#expectMovesToEnd();
     // A fault may have held back the request of a mover that has died since.
     for (let isLast = false; !isLast; await sim.sleep(500)) {
       isLast = sim.nemesis.ongoing.length === 0;
@@ -196,14 +205,14 @@ class Moves implements WorkloadRun {
   async #move(process: Process, attempt: Attempt): Promise<void> {
     const sim = this.#sim;
     const { set, from, to } = attempt;
-    const { drainMs, impatience } = this.#plan;
+    const { drainMs, force, impatience } = this.#plan;
     const interruption = new AbortController();
     let latest: MoveStep["step"] | undefined;
     const reach = (step: MoveStep["step"]): void => {
       if (step === latest || !process.isAlive) return;
       latest = step;
       sim.trace(`${process.machine.name} moves ${set.collections[0]} to ${to}: ${step}`);
-      for (const listener of sim.moveListeners) listener({ set, from, to, step });
+      for (const listener of sim.moveListeners) listener({ set, from, to, force, step });
       this.#strike(process, attempt);
       if (process.dice.chance(impatience))
         process.clock.after(this.#soonMs(), () => interruption.abort(new Interrupted()));
@@ -212,7 +221,7 @@ class Moves implements WorkloadRun {
     await moveData(
       process.node.data.client,
       { ...set, to },
-      { drainMs, signal: interruption.signal, onProgress: ({ step }) => reach(step) },
+      { drainMs, force, signal: interruption.signal, onProgress: ({ step }) => reach(step) },
     );
     sim.count("moves");
   }
@@ -235,12 +244,25 @@ class Moves implements WorkloadRun {
     return this.#dice.between(0, 8 * this.#sim.conditions.latencyMsMax);
   }
 
+  /** No mover is at work any more, so the data nodes have to end what is left. After a restore, they may not dare to. */
+  async #expectMovesToEnd(): Promise<void> {
+    const sim = this.#sim;
+    const { client } = this.#lastProcess.node.data;
+    for (const endMs = sim.now + abandonedMoveMsMax; sim.areSetsIntact; await sim.sleep(500)) {
+      const isLate = sim.now >= endMs;
+      const reading = sim.conditions.spaces.map((space) => readMove(client, space).catch(String));
+      const left = (await Promise.all(reading)).find((move) => move !== undefined);
+      if (left === undefined) return;
+      if (isLate) return sim.violation(`an abandoned move has not ended: ${JSON.stringify(left)}`);
+    }
+  }
+
   /** Finishes or calls off every move that a space knows of. Returns true if there was none. */
   async #endMoves(): Promise<boolean> {
     const sim = this.#sim;
     const process = this.#lastProcess;
     const { client } = process.node.data;
-    const { drainMs } = this.#plan;
+    const { drainMs, force } = this.#plan;
     let isQuiet = true;
     for (const space of sim.conditions.spaces) {
       try {
@@ -249,7 +271,8 @@ class Moves implements WorkloadRun {
         isQuiet = false;
         sim.trace(`the last mover finds in ${space}: ${JSON.stringify(move)}`);
         if (process.dice.chance(0.5)) sim.count(`cancelled: ${await cancelMove(client, space)}`);
-        else await moveData(client, { ...move.set, from: move.from, to: move.to }, { drainMs });
+        else
+          await moveData(client, { ...move.set, from: move.from, to: move.to }, { drainMs, force });
       } catch (error) {
         isQuiet = false;
         this.#failed(process, error);
@@ -265,6 +288,7 @@ class Moves implements WorkloadRun {
     if (error instanceof Interrupted) return sim.count("interruptedMoves");
     if (!isMosaikError(error)) throw error;
     sim.count(`failedMoves: ${error.code}`);
+    if (Object.hasOwn(error.data, "busy") && !this.#plan.force) return sim.count("busyMoves");
     const isAlone = this.#plan.movers === 1 && this.#plan.impatience === 0;
     if (isAlone && sim.faults.every(({ name }) => name === "move"))
       sim.violation(`although there was no fault, a move has failed with ${error}`);

@@ -16,6 +16,7 @@ import { shop } from "../../../packages/store/test/jobs/workflow/simulation/shop
 import { workflows } from "../../../packages/store/test/jobs/workflow/simulation/workload.ts";
 import { data } from "../../../packages/store/test/simulation/workload.ts";
 import { isolation } from "../../../packages/store/test/spaces/simulation/isolation.ts";
+import { movePromises } from "../../../packages/store/test/spaces/simulation/promises.ts";
 import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
@@ -54,8 +55,9 @@ const solitary: readonly Workload[] = [
   isolation,
   // It measures how long one fault interrupts the writes.
   liveness,
-  // It times its faults and its moves itself.
+  // They time their faults and their moves themselves.
   moveRaces,
+  movePromises,
   // It harms one data node itself, and the others must stay healthy.
   rollout,
   // It measures what each single fault costs.

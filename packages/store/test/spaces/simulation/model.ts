@@ -57,7 +57,8 @@ export function* checkWrites({ writes, counts }: Tenant, end: FinalState): Gener
     yield `the count is ${end.count} after ${counts.length} acknowledged and ${unknown} unknown increments`;
 }
 
-function* checkSequence(
+/** A list or a log has each acknowledged value once and in order, and none that has failed. */
+export function* checkSequence(
   name: string,
   writes: readonly Write[],
   values: readonly string[],

@@ -49,3 +49,27 @@ export const raceBugs: readonly PlantedBug[] = [
     seed: 1,
   },
 ];
+
+/** Bugs that make a move cost the application more than it may. */
+export const promiseBugs: readonly PlantedBug[] = [
+  {
+    name: "writes-ignore-progress",
+    bug: "a write gives up after ten seconds, although the copy is getting further",
+    seed: 1,
+  },
+  {
+    name: "abandoned-move-stays",
+    bug: "the leader leaves a move alone whose mover has gone",
+    seed: 1,
+  },
+  {
+    name: "committed-move-stays",
+    bug: "the leader calls an abandoned move off before its commit, but does not finish it afterwards",
+    seed: 1,
+  },
+  {
+    name: "move-interrupts",
+    bug: "a move ends the leases of running jobs and held locks without being forced",
+    seed: 1,
+  },
+];

@@ -20,6 +20,8 @@ export interface Stage {
   readonly pending: Set<Promise<unknown>>;
   /** The codes of the errors that calls have failed with. */
   readonly errors: string[];
+  /** The jobs and locks that were cut short. */
+  readonly interrupted: string[];
   /** The last number that was written to a register. */
   serial: number;
 }
@@ -181,8 +183,9 @@ export class Application implements Program {
         lock,
       });
     } catch (error) {
-      // A move does not wait for a holder for ever.
+      // A forced move does not wait for a holder for ever.
       if (!isMosaikError(error, "LEASE_LOST")) throw error;
+      this.#stage.interrupted.push(`the lock ${name}`);
     } finally {
       end();
       await lock.release();
@@ -205,6 +208,7 @@ export class Application implements Program {
             this.#tenant.runs.push(run);
             await this.#pause(process.dice.pick([10, 10, 800]));
             run.isAborted = signal.aborted;
+            if (signal.aborted) this.#stage.interrupted.push(`the job ${id}`);
           },
           { concurrency: 4, leaseMs: 1_500 },
         );

@@ -1,6 +1,7 @@
 import { movers, simulate } from "@mosaik/simulator";
 import { expect, inject, test } from "vitest";
 import { isolation } from "./isolation.ts";
+import { movePromises } from "./promises.ts";
 import { moves } from "./workload.ts";
 
 // More seeds: pnpm sim moves --seeds 200. Seed 4 has no faults.
@@ -11,6 +12,16 @@ test.each([22, 4, 25, 26, 27, 29].slice(0, inject("casesMax")))(
     expect(outcome).toMatchObject({ violations: [], errors: [] });
     expect(outcome.counts["moves"]).toBeGreaterThan(0);
     expect(outcome.counts["writes"]).toBeGreaterThan(0);
+  },
+);
+
+// More seeds: pnpm sim move-promises --seeds 200.
+test.each([2, 3, 4, 5].slice(0, inject("casesMax")))(
+  "slow, abandoned and blocked moves cost no more than they may in seed %i",
+  async (seed) => {
+    const outcome = await simulate([movePromises], seed);
+    expect(outcome).toMatchObject({ violations: [], errors: [] });
+    expect(outcome.counts["finishedByLeader"]).toBeGreaterThan(0);
   },
 );
 

@@ -40,6 +40,7 @@ class Story implements WorkloadRun {
   readonly #applications: Machine[];
   readonly #epochMs: number;
   readonly #verdict: string[] = [];
+  #hasSeenForce = false;
 
   constructor(sim: Simulation, plan: Plan, dice: Dice) {
     const stage = {
@@ -47,6 +48,7 @@ class Story implements WorkloadRun {
       journal: new Journal(sim),
       pending: new Set<never>(),
       errors: [],
+      interrupted: [],
       serial: 0,
     };
     this.#stage = stage;
@@ -65,6 +67,9 @@ class Story implements WorkloadRun {
       for (const tenant of this.#tenants.keys())
         machine.run((process) => new Application(stage, process, tenant, plan.roles));
     }
+    sim.moveListeners.push(({ force }) => {
+      this.#hasSeenForce ||= force;
+    });
     if (plan.aimsAtFreeze) sim.moveListeners.push((step) => this.#aim(step));
   }
 
@@ -132,7 +137,7 @@ class Story implements WorkloadRun {
   }
 
   *check(): Generator<string> {
-    const { sim, journal, errors } = this.#stage;
+    const { sim, journal, errors, interrupted } = this.#stage;
     for (const code of errors) sim.count(code);
     sim.count("doubles", sim.doubles.length);
     if (!sim.areSetsIntact) return;
@@ -149,8 +154,10 @@ class Story implements WorkloadRun {
       sim.count("jobRuns", tenant.runs.length);
     }
     sim.count("holdings", journal.holdings.size);
-    if (errors.length > 0 && sim.faults.every(({ name }) => name === "move"))
-      yield `a call has failed with ${errors[0]}, although there was no fault`;
+    if (sim.faults.some(({ name }) => name !== "move")) return;
+    if (errors.length > 0) yield `a call has failed with ${errors[0]}, although there was no fault`;
+    if (interrupted.length > 0 && !this.#hasSeenForce)
+      yield `a move has interrupted ${interrupted[0]}, although it was not forced`;
   }
 
   get #node(): Node {
