@@ -31,7 +31,7 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(demo.stderr()).toContain("pass  it continues over the same subscriptions");
   expect(demo.stderr()).toContain("pass  the queue leaves the aggregators");
   expect(demo.stderr()).toContain("pass  without a restart, every sensor and every recorder");
-  expect(demo.stderr()).toContain("pass  writes are paused for only a part of the move");
+  expect(demo.stderr()).toContain("pass  writes wait for only a part of the move");
   expect(demo.stderr()).toContain("pass  the queue keeps working while all 4 aggregators");
   expect(demo.stderr()).toContain("pass  no job was lost or run twice");
   expect(demo.stderr()).toContain("pass  every process shuts down cleanly");

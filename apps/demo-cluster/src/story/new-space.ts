@@ -111,6 +111,7 @@ async function moveQueue(stage: Stage): Promise<void> {
 
   const before = await findCopies();
   const plan = await patiently(() => planMove(data.client, request, { signal }));
+  const earlier = await readAccounts(stage);
   const startedAt = performance.now();
   const moved = await patiently(() => moveData(data.client, request, { signal }));
   const ms = Math.round(performance.now() - startedAt);
@@ -128,11 +129,11 @@ async function moveQueue(stage: Stage): Promise<void> {
     "without a restart, every sensor and every recorder follows it",
   );
   checks.note({
-    name: "writes are paused for only a part of the move, and resume",
-    ok: moved.pausedMs > 0 && moved.pausedMs < ms,
+    name: "writes wait for only a part of the move, and none of them fails",
+    ok: moved.pausedMs > 0 && moved.pausedMs < ms && repeated === earlier.repeated,
     ms: moved.pausedMs,
     targetMs: 1_000,
-    detail: `the estimate was ${plan.pauseMs} ms; no sensor waited longer than ${Math.round(longestMs)} ms, and ${repeated} writes had to be repeated`,
+    detail: `the estimate was ${plan.pauseMs} ms; no sensor waited longer than ${Math.round(longestMs)} ms, and ${repeated - earlier.repeated} writes had to be repeated`,
   });
 }
 
