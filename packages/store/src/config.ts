@@ -426,16 +426,16 @@ export const queueDeclinedMs = 60_000;
 
 /** How many places of collections and locks a client remembers, apart from the collections that have been moved. */
 export const placesMax = 10_000;
-/** The limits of asking the other spaces whether they have a collection that seems to be new. */
-export const inquiryLimits = {
-  /** How long the space that the definition names may be silent before the others are asked too, in milliseconds. */
-  ownWaitMs: 1_000,
-  /** How long each of the others may take, and how long soon after it has not answered. */
-  waitMs: 3_000,
-  silentWaitMs: 250,
-  /** The subjects in one message. */
-  subjects: 128,
-} as const;
+/** How long the space that a definition names may be silent before the default space is asked too, in milliseconds. */
+export const ownSpaceWaitMs = 1_000;
+/** How long a client waits for its catalog after a space in its own process has answered, in milliseconds. */
+export const catalogWaitMs = 3_000;
+/** How long a space keeps a name that a client is about to create, in milliseconds. It is several request timeouts. */
+export const namePermitMs = 60_000;
+/** How long an election or a schedule stays in its space after its last candidate has left, in milliseconds: 30 days. */
+export const nameMarkMs: number = 30 * 86_400_000;
+/** How long after a creation or a drop unused records of names are deleted, in milliseconds. A note and a permit end in it. */
+export const nameSweepMs: number = 2.5 * namePermitMs;
 /** How long data nodes tell their clients of a space that has no data nodes any more, in milliseconds: a day. */
 export const missingSpaceMs = 86_400_000;
 /** How often those who wait for a move look whether it is over, in milliseconds. */

@@ -16,6 +16,7 @@ import { shop } from "../../../packages/store/test/jobs/workflow/simulation/shop
 import { workflows } from "../../../packages/store/test/jobs/workflow/simulation/workload.ts";
 import { data } from "../../../packages/store/test/simulation/workload.ts";
 import { isolation } from "../../../packages/store/test/spaces/simulation/isolation.ts";
+import { names } from "../../../packages/store/test/spaces/simulation/names.ts";
 import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
@@ -56,6 +57,8 @@ const solitary: readonly Workload[] = [
   liveness,
   // It times its faults and its moves itself.
   moveRaces,
+  // It restores the default space itself.
+  names,
   // It harms one data node itself, and the others must stay healthy.
   rollout,
   // It measures what each single fault costs.

@@ -25,8 +25,6 @@ export class Simulation {
   readonly restores: (Period & { readonly space: string })[] = [];
   /** What may be moved from space to space. A workload adds its sets when it is created. */
   readonly sets: MovableSet[] = [];
-  /** The collections that a client has created for the second time, with a warning, because their space was silent. */
-  readonly doubles: string[] = [];
   /** They are called when a mover begins a step, which is the moment for a well-aimed fault. */
   readonly moveListeners: ((step: MoveStep) => void)[] = [];
   /** When a data node had started while the clock of one was behind, so that no majority may have known the time. */
@@ -95,9 +93,9 @@ export class Simulation {
     });
   }
 
-  /** False once nothing is promised of the sets: a restore of one space takes back its half of a move, and doubles diverge. */
+  /** False once nothing is promised of the sets: a restore of one space takes back its half of a move. */
   get areSetsIntact(): boolean {
-    return this.restores.length + this.doubles.length === 0;
+    return this.restores.length === 0;
   }
 
   /** Whether the nemesis still begins faults. */

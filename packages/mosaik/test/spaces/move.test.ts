@@ -68,7 +68,8 @@ describe("a move", () => {
       "v4999",
       "x",
     ]);
-    expect(await (await fresh.open(Orders)).get("k0")).toBe("new");
+    const Moved = defineMap("orders", { schema, space: to });
+    expect(await (await fresh.open(Moved)).get("k0")).toBe("new");
     await cluster.advance(60_000);
     expect(await orders.size()).toBe(5_001);
   });

@@ -169,34 +169,28 @@ describe("a changed space", () => {
     expect(await placesIn(home)).toEqual(["orders in default"]);
   });
 
-  test("creates nothing while the former space is silent, and warns once it has left", async () => {
-    const { cluster, node, events, warnings } = await twoSpaces();
+  test("creates nothing while the former space is silent, or has left", async () => {
+    const { cluster, node, events } = await twoSpaces();
     await node.open(Clicks);
     const Former = defineMap("clicks", { schema });
     const deployed = await cluster.addNode();
     await cluster.advance(1_000);
     cluster.pause(events);
-    await expect(deployed.open(Former)).rejects.toThrow(
-      'no data node of "events" says whether it exists there',
-    );
+    await expect(deployed.open(Former)).rejects.toThrow('the space "events"');
     cluster.resume(events);
     await events.close();
     await cluster.advance(1_000);
-    await (await cluster.addNode()).open(Former);
-    expect(warnings).toContainEqual(
-      expect.stringContaining('no data node of "events" could be asked'),
-    );
+    await expect((await cluster.addNode()).open(Former)).rejects.toThrow('the space "events"');
   });
 
-  test("warns even if the whole network has restarted without the former space", async () => {
-    const { cluster, node, home, events, warnings } = await twoSpaces();
+  test("creates nothing even if the whole network has restarted without the former space", async () => {
+    const { cluster, node, home, events } = await twoSpaces();
     await node.open(Clicks);
     for (const one of [node, events, home]) cluster.crash(one);
     await cluster.restart(home);
-    await home.open(defineMap("clicks", { schema }));
-    expect(warnings).toContainEqual(
-      expect.stringContaining('no data node of "events" could be asked'),
-    );
+    await expect(home.open(defineMap("clicks", { schema }))).rejects.toThrow('the space "events"');
+    await home.open(Orders);
+    expect(await placesIn(home)).toEqual(["orders in default"]);
   });
 
   test("elects one node, although two releases disagree about the space", async () => {

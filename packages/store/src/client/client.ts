@@ -139,6 +139,7 @@ export class KeyspaceClient implements Executor {
       : new SpaceClient(this.context, this.#discovery, space, {
           usage: this.usage,
           flush: () => this.#gatherer.flush(),
+          claim: (subject) => this.claim(subject, space),
           follow: (subject, to) => this.#places.follow(subject, to, space),
           relocate: (subject, to) => this.#places.relocate(subject, space, to),
           submit: (write) => this.#submit(write),
@@ -150,13 +151,21 @@ export class KeyspaceClient implements Executor {
 
   /**
    * Finds the space that has a collection, or in which it will be created. Call it before the first call on a
-   * collection, so that a definition with another `space` does not create a second, empty one.
+   * collection, so that a definition with another `space` does not read an empty one.
    *
    * @throws `UNAVAILABLE` or `NO_QUORUM` if this node finds no data node.
    */
   async locate(collection: Placed, options?: WaitOptions): Promise<string> {
     await this.together([collection], options);
     return this.spaceOf(collection);
+  }
+
+  /**
+   * Gets a space the name of something that it is to create, and returns the owner of the name. That is another space if
+   * the name is taken. Writes do this by themselves.
+   */
+  claim(subject: Subject, space: string): Promise<string> {
+    return this.#places.claim(subject, space);
   }
 
   /**
@@ -506,7 +515,7 @@ export class KeyspaceClient implements Executor {
     await asking.catch((error: unknown) => this.#retryAfterMove(client, error, undefined, ask));
   }
 
-  /** Repeats a request that was refused because of a move, for up to ten seconds. Other errors are thrown. */
+  /** Repeats a request that was refused because of a move or for want of a claim, for up to ten seconds. Other errors are thrown. */
   async #retryAfterMove<Result>(
     refusing: SpaceClient,
     refusal: unknown,
@@ -518,16 +527,21 @@ export class KeyspaceClient implements Executor {
     const startMs = clock.monotonic();
     let [client, error] = [refusing, refusal];
     for (let refusals = 1; ; refusals++) {
-      const { subject, movedTo } = moveNoticeOf(error) ?? {};
+      let { subject, movedTo, isUnclaimed } = moveNoticeOf(error) ?? {};
       // `waitMs` limits only the wait for a move that is under way, so a referral is followed even if it is 0.
-      const limitMs = movedTo === undefined ? Math.min(waitMs, requestTimeoutMs) : requestTimeoutMs;
+      const isHeldUp = movedTo === undefined && !isUnclaimed;
+      const limitMs = isHeldUp ? Math.min(waitMs, requestTimeoutMs) : requestTimeoutMs;
       if (subject === undefined || clock.monotonic() - startMs >= limitMs) throw error;
+      if (isUnclaimed) {
+        const owner = await this.claim(subject, client.space);
+        if (owner !== client.space) movedTo = owner;
+      }
       if (movedTo !== undefined) {
         const from = client;
         const switching = new Promise<void>((done) => from.redirect(subject, movedTo, done));
         await (signal === undefined ? switching : abortable(switching, signal));
       }
-      if (movedTo === undefined || refusals > 1)
+      if (isHeldUp || refusals > 1)
         await sleep(clock, backoffMs(moveBackoff, refusals, random), signal);
       try {
         const [next, result] = attempt();

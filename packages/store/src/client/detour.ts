@@ -1,5 +1,5 @@
 import { type Clock, isMosaikError } from "@mosaik/primitives";
-import { sleep } from "@mosaik/primitives/internal";
+import { sleep, waitAtMost } from "@mosaik/primitives/internal";
 import { movePollMs, requestTimeoutMs } from "../config.ts";
 import { type Subject, subjectOf, unitOf, type Whereabouts } from "../engine/spaces/names.ts";
 import { type MoveNotice, movingError } from "../engine/spaces/whereabouts.ts";
@@ -9,8 +9,11 @@ import type { WriteSession } from "./write-session.ts";
 /** What a detour needs from the client of its space, and from the client of all spaces. */
 export interface DetourHost {
   readonly clock: Clock;
+  readonly space: string;
   readonly session: WriteSession;
   whereabouts(subject: Subject): Promise<Whereabouts>;
+  /** Claims a name for this space, and returns its owner. */
+  claim(subject: Subject): Promise<string>;
   /** The space that a referral leads to. It is another if the one that it names has passed the subject on, and is gone. */
   follow(subject: Subject, space: string): Promise<string>;
   /** From now on, the calls for this subject go to that space. */
@@ -21,6 +24,7 @@ export interface DetourHost {
 
 /**
  * Keeps the writes that a space has refused because of a move, and sends them on when the move is over or called off.
+ * It does the same for the writes to a name that the space does not own, which it claims meanwhile.
  *
  * Only a write that was refused, or never sent, comes here, so none is applied twice. The writes to one collection keep
  * their order by three rules:
@@ -38,6 +42,10 @@ export class Detour {
   readonly #subjects = new Map<string, { readonly subject: Subject; movedTo?: string }>();
   /** Each is done once the client has switched, before any write is sent on. */
   readonly #redirections: { readonly unit: string; done(): void }[] = [];
+  /** The claims that are under way, by their units. A slow default space must not hold up the other subjects. */
+  readonly #claims = new Set<string>();
+  /** The errors of the claims that have failed since the last release, by their units. */
+  readonly #failures = new Map<string, unknown>();
   #isRunning = false;
   #mustDrain = false;
 
@@ -58,12 +66,13 @@ export class Detour {
     write.detouredAtMs ??= this.#host.clock.monotonic();
     // It may hold up a further collection, whose earlier writes are still under way.
     this.#mustDrain ||= !isOfOneCollection(write);
-    if (refusal !== undefined) this.#note(refusal.subject, refusal.movedTo);
     try {
       this.#keep(write);
     } catch (error) {
       write.failed(error);
     }
+    // A refusal names only the owner of a companion, while the grant of this node may name the companion.
+    if (refusal !== undefined) this.#note(refusal.subject, refusal.movedTo);
     void this.#run();
   }
 
@@ -108,6 +117,7 @@ export class Detour {
   async #ask(): Promise<Set<string>> {
     const free = new Set<string>();
     const asking = [...this.#subjects].map(async ([unit, { subject, movedTo }]) => {
+      if (this.#claims.has(unit) || this.#failures.has(unit)) return;
       try {
         const answer =
           movedTo === undefined
@@ -115,6 +125,8 @@ export class Detour {
             : ({ kind: "moved", space: movedTo } as const);
         if (answer.kind === "moved")
           this.#note(subject, await this.#host.follow(subject, answer.space));
+        else if (answer.kind === "absent" && answer.claim && answer.claim !== "owned")
+          await waitAtMost(this.#host.clock, movePollMs, this.#claim(subject, free));
         else if (answer.kind !== "moving") free.add(unit);
       } catch (error) {
         // The writes themselves will meet an error that lasts, and report it.
@@ -125,13 +137,29 @@ export class Detour {
     return free;
   }
 
+  /** If the claim ends after `free` has been used, the next round finds that the space owns the name. */
+  async #claim(subject: Subject, free: Set<string>): Promise<void> {
+    const unit = unitOf(subject);
+    this.#claims.add(unit);
+    try {
+      const owner = await this.#host.claim(subject);
+      if (owner === this.#host.space) free.add(unit);
+      else this.#note(subject, owner);
+    } catch (error) {
+      this.#failures.set(unit, error);
+    }
+    this.#claims.delete(unit);
+    void this.#run();
+  }
+
   /** Nothing here may be awaited, or a new write could overtake the old ones. */
   #release(free: ReadonlySet<string>): void {
     const { session, clock } = this.#host;
     session.divertWaiting();
     const frozen = new Map<string, Subject>();
     for (const [unit, { subject, movedTo }] of this.#subjects)
-      if (movedTo === undefined && !free.has(unit)) frozen.set(unit, subject);
+      if (movedTo === undefined && !free.has(unit) && !this.#failures.has(unit))
+        frozen.set(unit, subject);
     this.#spread(frozen);
     for (const [unit, { subject, movedTo }] of this.#subjects) {
       // What has moved, but shares a write with something frozen, is switched only when that write leaves.
@@ -150,11 +178,17 @@ export class Detour {
       const [first] = subjects;
       if (first === undefined || write.signal?.aborted) continue;
       const blocking = subjects.find((subject) => frozen.has(unitOf(subject)));
-      if (nowMs >= (write.detouredAtMs ?? nowMs) + requestTimeoutMs)
+      const units = subjects.map(unitOf);
+      const failure = units.map((unit) => this.#failures.get(unit)).find(Boolean);
+      // A claim has time limits of its own, and its error names the cause.
+      const isClaiming = units.some((unit) => this.#claims.has(unit));
+      if (failure !== undefined) write.failed(failure);
+      else if (!isClaiming && nowMs >= (write.detouredAtMs ?? nowMs) + requestTimeoutMs)
         write.failed(movingError(blocking ?? first));
       else if (blocking === undefined) this.#host.submit(write);
       else this.#keep(write);
     }
+    this.#failures.clear();
   }
 
   /**

@@ -25,7 +25,7 @@ export interface Open extends Service {
    * @throws `INCOMPATIBLE` if the name is already in use with another kind or codec. The message
    * says what is stored there.
    * @throws `UNAVAILABLE` if no data node of its space answers within ten seconds, and `NO_QUORUM` if a majority
-   * of them is missing. It is always safe to call `open` again.
+   * of them is missing. Creating also needs the default space. It is always safe to call `open` again.
    * @throws `NOT_ALLOWED` if the network uses tickets and this node has no grant for the collection
    * or queue. Opening an event log needs no grant, but each call on it does.
    * @example

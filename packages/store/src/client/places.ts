@@ -1,9 +1,10 @@
 import type { Discovery } from "@mosaik/discovery";
-import { MosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { abortable, backoffMs, Deadline, sleep, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import {
-  inquiryLimits,
+  catalogWaitMs,
+  ownSpaceWaitMs,
   placesMax,
   requestTimeoutMs,
   reservedPrefix,
@@ -11,9 +12,12 @@ import {
 } from "../config.ts";
 import { inventoryCollection, probe } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
+import { claimName, confirmName, wantName } from "../engine/spaces/claim-operations.ts";
 import {
   defaultSpace,
   describeSubject,
+  isTaken,
+  namesCollection,
   type Placed,
   type Subject,
   subjectOf,
@@ -23,23 +27,21 @@ import {
 } from "../engine/spaces/names.ts";
 import { findWhereabouts } from "../engine/spaces/whereabouts.ts";
 import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
-import { absentIfNotAllowed, Inquiry } from "./inquiry.ts";
 import { dataNodeOffer, everySpaceOffer, type Offer, spaceOffer } from "./offers.ts";
-import type { SpaceClient } from "./space-client.ts";
+import type { SpaceClient, SpaceRead } from "./space-client.ts";
 
 /**
- * What a client knows about the spaces in which things are. There is no directory: a thing is in the space that its
- * definition names, unless that space has referred the client to another, or another turns out to have it.
+ * What a client knows about the spaces in which things are. A thing is in the space that its definition names, unless that
+ * space refers the client to another, or lacks it while the default space has a record of it. See `spaces/owners.ts`.
  */
 export class Places implements Disposable {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
   readonly #clientOf: (space: string) => SpaceClient;
-  /** The things that are not where some definition says. Forgetting one could create it there anew. */
+  /** The things that are not where some definition says. If one were forgotten, it could look empty there. */
   readonly #displaced = new Map<string, string>();
   /** The places of the other things that were used lately. */
   readonly #recent = new Map<string, string>();
-  readonly #inquiries = new Map<string, Inquiry>();
   readonly #searches = new Map<string, Promise<void>>();
   /** The spaces for which it is settled which data nodes serve them. */
   readonly #reached = new Set([defaultSpace]);
@@ -105,16 +107,36 @@ export class Places implements Disposable {
   /**
    * Returns a space, unless it has no data node and another has the subject.
    *
-   * @param referrer - the space that has named it. It is not asked, because a data node there that lags would say "here".
+   * @param referrer - the space that has named it, and would only do so again.
    */
   async follow(subject: Subject, space: string, referrer?: string): Promise<string> {
-    if (this.#served.includes(space)) return space;
-    const asking = this.#served
-      .filter((one) => one !== referrer)
-      .map(async (other) =>
-        (await this.#inquiryOf(other).ask(subject))?.kind === "here" ? [other] : [],
-      );
-    return (await Promise.all(asking)).flat()[0] ?? space;
+    if (this.#served.includes(space) || !this.#served.includes(defaultSpace)) return space;
+    // The request that follows reports the space that is missing.
+    const { owner = space } = await this.#lookUp(subject).catch(() => ({ owner: space }));
+    return owner !== referrer && this.#served.includes(owner) ? owner : space;
+  }
+
+  /** Takes the steps that get a space a name, and returns the owner of the name, which may be another space. */
+  async claim(subject: Subject, space: string): Promise<string> {
+    const [own, home] = [this.#clientOf(space), this.#clientOf(defaultSpace)];
+    const isNamed = space !== defaultSpace;
+    try {
+      for (;;) {
+        const note = isNamed ? await own.runAhead(call(namesCollection, wantName, subject)) : 0;
+        const { owner, after } = await this.#lookUp(subject, space);
+        if (owner !== undefined && owner !== space) return owner;
+        // A referral to this space is as good as a record. It remains if the space was restored to before the move.
+        const isGiven =
+          (isNamed && owner === space) ||
+          (await home.runAhead(call(namesCollection, claimName, { subject, space, after })));
+        const confirming = call(namesCollection, confirmName, { subject, note });
+        if (isGiven && (!isNamed || (await own.runAhead(confirming)))) return space;
+      }
+    } catch (cause) {
+      // Whatever has become of the claim, the write that needs it has not been applied.
+      if (!isMosaikError(cause, "UNKNOWN_OUTCOME")) throw cause;
+      throw isMosaikError(cause.cause) ? cause.cause : own.explain();
+    }
   }
 
   /** Finds out where a collection is. It returns no promise if that is known. */
@@ -160,7 +182,11 @@ export class Places implements Disposable {
     if (!this.#reached.has(declared)) await this.#reach(declared);
     await this.meetNetwork(declared);
     const unit = unitOf(subject);
-    const found = await this.#find(subject, declared);
+    const found = await this.#find(subject, declared).catch((error: unknown) => {
+      // A node that has no grant for a name could not use it either, and its next request will say so.
+      if (isMosaikError(error, "NOT_ALLOWED", "grant")) return declared;
+      throw error;
+    });
     // A referral that has arrived meanwhile is more recent.
     if (this.#displaced.has(unit)) return;
     if (found === declared) return this.#remember(unit, declared);
@@ -168,79 +194,70 @@ export class Places implements Disposable {
     this.#reached.add(found);
   }
 
-  /** Asks the other spaces only if the declared one has nothing, so a client that finds its data never meets them. */
+  /** Asks the default space only if the declared one has nothing, so a client that finds its data does not need it. */
   async #find(subject: Subject, declared: string): Promise<string> {
-    const { clock, random } = this.#context;
     if (this.standsIn(declared)) return declared;
-    const client = this.#clientOf(declared);
-    const served = () => servedSpaces(this.#context, this.#discovery);
-    const isAlone = () => declared === defaultSpace && served().every((one) => one === declared);
-    // Only a data node knows of the spaces that are down.
-    if (isAlone()) await client.connected();
-    // The other spaces may have come back during that wait.
-    const { servedSpaces: seen, missingSpaces } = client.outlook;
-    if (isAlone() && seen.length + missingSpaces.length === 0) return declared;
+    if (declared === defaultSpace) {
+      const client = this.#clientOf(declared);
+      const isAlone = () => this.#served.every((one) => one === declared);
+      // Only a data node knows of the spaces that are down.
+      if (isAlone()) await client.connected();
+      const { servedSpaces: seen, missingSpaces } = client.outlook;
+      // The other spaces may have come back during that wait.
+      if (isAlone() && seen.length + missingSpaces.length === 0) return declared;
+    }
     PLANTED: if (globalThis.plantedBug === "asks-every-space")
-      await Promise.all(served().map((space) => this.#inquiryOf(space).ask(subject)));
-    const askOwn = () =>
-      client.run(call(inventoryCollection, findWhereabouts, subject)).catch(absentIfNotAllowed);
-    const spaceIn = (answer: Whereabouts) => ("space" in answer ? answer.space : declared);
-    // What has been moved must be found even if the space that it has left is down, or is no more.
-    let asking = served().includes(declared) ? askOwn() : undefined;
-    const patience = asking?.catch(() => {});
-    if (patience && (await waitAtMost(clock, inquiryLimits.ownWaitMs, patience))) {
-      const own = await asking;
+      await Promise.all(this.#served.map((space) => this.#ask(space, subject)));
+    if (declared === defaultSpace) return (await this.#lookUp(subject)).owner ?? declared;
+    const askOwn = async (): Promise<string | undefined> => {
+      const { output } = await this.#ask(declared, subject);
+      if (output.kind === "absent" && output.claim !== "owned") return undefined;
+      const space = spaceIn(output, declared);
       // The space to which it was moved may have passed it on, and have been stopped since.
-      if (own !== undefined && own.kind !== "absent" && served().includes(spaceIn(own)))
-        return spaceIn(own);
-    }
+      return space === declared || this.#served.includes(space) ? space : undefined;
+    };
+    // What has been moved must be found even if the space that it has left is down, or is no more.
+    if (!this.#served.includes(declared))
+      return (await this.#lookUp(subject)).owner ?? (await askOwn()) ?? declared;
+    const asking = askOwn();
+    const hasAnswered = await waitAtMost(
+      this.#context.clock,
+      ownSpaceWaitMs,
+      asking.catch(() => {}),
+    );
+    const own = hasAnswered ? await asking : undefined;
+    if (own !== undefined) return own;
+    const looking = this.#lookUp(subject).then(({ owner }) => owner);
+    const either = [asking.then((one) => one ?? looking), looking.then((one) => one ?? asking)];
+    return (await Promise.race(either)) ?? declared;
+  }
+
+  /**
+   * Finds the owner of a name through the default space, with the version at which that has answered.
+   *
+   * @param claimant - a space that is known not to have the name.
+   */
+  async #lookUp(
+    subject: Subject,
+    claimant?: string,
+  ): Promise<{ readonly owner: string | undefined; readonly after: number }> {
+    const { clock, random, signal } = this.#context;
     const endMs = clock.monotonic() + requestTimeoutMs;
-    const first = served();
-    // A client that was cut off may have lost a space from its catalog, which its data node still sees.
-    const candidates = () =>
-      [...new Set([...first, ...served(), ...client.outlook.servedSpaces])].filter(
-        (one) => one !== declared,
-      );
     for (let rounds = 1; ; rounds++) {
-      const others = candidates();
-      const answers = await Promise.all(others.map((space) => this.#inquiryOf(space).ask(subject)));
-      const holder = others.find((_, at) => answers[at]?.kind === "here");
-      if (holder !== undefined) return holder;
-      asking ??= askOwn();
-      const own = await asking;
-      if (own.kind !== "absent") return spaceIn(own);
-      // Something that was dropped after its move stays where it was moved to.
-      const referral = answers.find((answer) => answer !== undefined && "space" in answer);
-      if (referral !== undefined) return spaceIn(referral);
-      const silent = candidates().filter((one) => answers[others.indexOf(one)] === undefined);
-      // An election looks new whenever it has no candidate, so it must not depend on the other spaces.
-      if (silent.length === 0 || subject.sort !== "collection") {
-        const missing = [
-          ...silent,
-          ...client.outlook.missingSpaces.filter((one) => !others.includes(one)),
-        ];
-        this.#warnIfMissing(subject, declared, missing);
-        return declared;
-      }
-      if (clock.monotonic() >= endMs) throw unknownWhereabouts(subject, declared, silent);
-      client.requestStatus();
-      await sleep(clock, backoffMs(retryBackoff, rounds, random), this.#context.signal);
+      const { output, point } = await this.#ask(defaultSpace, subject);
+      const { recorded, awaited } = output.kind === "absent" ? output : {};
+      const isElsewhere = recorded !== undefined && recorded !== claimant;
+      const answer = isElsewhere ? (await this.#ask(recorded, subject)).output : output;
+      const after = point.version;
+      if (isTaken(answer)) return { owner: spaceIn(answer, recorded ?? defaultSpace), after };
+      if (awaited === undefined) return { owner: undefined, after };
+      if (clock.monotonic() >= endMs) throw unknownOwner(subject, awaited);
+      await sleep(clock, backoffMs(retryBackoff, rounds, random), signal);
     }
   }
 
-  #warnIfMissing(subject: Subject, declared: string, missing: readonly string[]): void {
-    if (missing.length === 0) return;
-    const message =
-      `${describeSubject(subject)} is taken to be new in the space "${declared}", but no data node of ` +
-      `${quoted(missing)} could be asked whether it exists there; if it does, \`mosaik doctor\` will report both`;
-    this.#context.log.warn(message, { name: subject.name, space: declared });
-  }
-
-  #inquiryOf(space: string): Inquiry {
-    const inquiry =
-      this.#inquiries.get(space) ?? new Inquiry(this.#context, this.#discovery, space);
-    this.#inquiries.set(space, inquiry);
-    return inquiry;
+  #ask(space: string, subject: Subject): Promise<SpaceRead<Whereabouts>> {
+    return this.#clientOf(space).read(call(inventoryCollection, findWhereabouts, subject));
   }
 
   /** Whether the default space serves this space too, as on a laptop. */
@@ -298,7 +315,7 @@ export class Places implements Disposable {
       await Promise.race([knowing, probing]);
       // A space in this very process answers before the catalog has arrived.
       if (this.#discovery.isJoining || this.#isAsking(dataNodeOffer))
-        await waitAtMost(this.#context.clock, inquiryLimits.waitMs, knowing);
+        await waitAtMost(this.#context.clock, catalogWaitMs, knowing);
       this.#hasSeenNetwork = true;
     } finally {
       done.abort();
@@ -319,17 +336,14 @@ function keyOf(ref: Placed): string {
   return unitOf(subjectOf(ref));
 }
 
-function quoted(spaces: readonly string[]): string {
-  return spaces.map((space) => `"${space}"`).join(", ");
+/** The space that an answer of the space `asked` leads to. */
+function spaceIn(answer: Whereabouts, asked: string): string {
+  return "space" in answer ? answer.space : asked;
 }
 
-function unknownWhereabouts(
-  subject: Subject,
-  declared: string,
-  silent: readonly string[],
-): MosaikError {
+function unknownOwner(subject: Subject, spaces: readonly string[]): MosaikError {
   const message =
-    `${describeSubject(subject)} is not in the space "${declared}", and was not created, because no data node of ` +
-    `${quoted(silent)} says whether it exists there; check that they run, and that this node can reach them`;
-  return new MosaikError("UNAVAILABLE", message, { data: { name: subject.name, spaces: silent } });
+    `${describeSubject(subject)} was not found or created, because the default space was restored, and has not yet ` +
+    `read the names in "${spaces.join('", "')}"; check that those data nodes run`;
+  return new MosaikError("UNAVAILABLE", message, { data: { name: subject.name, spaces } });
 }

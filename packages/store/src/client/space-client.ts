@@ -58,7 +58,7 @@ export interface SpaceRead<Output> extends ReadResult<Output> {
 }
 
 /** What the client of one space needs from the client of all. */
-export interface SpaceHost extends Pick<DetourHost, "follow" | "relocate" | "submit"> {
+export interface SpaceHost extends Pick<DetourHost, "claim" | "follow" | "relocate" | "submit"> {
   readonly usage: Usage;
   /** Sends the write that is being gathered, so that no later write overtakes it. */
   flush(): void;
@@ -175,6 +175,7 @@ export class SpaceClient {
     this.#detour = new Detour({
       ...spaceHost,
       clock: context.clock,
+      space,
       session: this.#writes,
       whereabouts: (subject) => this.run(call(inventoryCollection, findWhereabouts, subject)),
     });
@@ -298,6 +299,11 @@ export class SpaceClient {
   /** Makes an atomic write in this space. It fails if a move holds it up. */
   write(calls: readonly Call[], options?: WaitOptions): Promise<Written> {
     return this.#write(this.#writes, calls, options?.signal);
+  }
+
+  /** Like {@link run} for a write, but it passes the writes of the application, which may be waiting for it. */
+  async runAhead<Output>(call: Call<Output>): Promise<Output> {
+    return (await this.#write(this.#leaseWrites, [call], undefined)).outputs[0] as Output; // of that call
   }
 
   /** Sends a write that follows its collections if they are moved. */

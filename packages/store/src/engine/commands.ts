@@ -128,6 +128,10 @@ type TimedCommand = Stamp &
         /** The capacity of the leader. It is the quota until the other data nodes have stored theirs. */
         readonly capacity: Capacity;
         readonly overheadBytes: number;
+        /** Whether this is a space other than the default space. Default: false. */
+        readonly isNamedSpace?: boolean | undefined;
+        /** The other spaces that exist. Default: none. */
+        readonly spaces?: readonly string[] | undefined;
       }
   );
 
@@ -180,6 +184,8 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
     }),
     capacity,
     overheadBytes: layout.uint(),
+    isNamedSpace: layout.optional(layout.flag),
+    spaces: layout.optional(layout.list(layout.text())),
   },
   capacity: {
     capacity,

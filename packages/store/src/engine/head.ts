@@ -51,6 +51,21 @@ export interface ReservationState {
 /** Another space, and since when it has had no data node, or 0 while it has one. */
 export type OtherSpace = readonly [name: string, missingSinceMs: number];
 
+/** What a space knows about the owners of names, apart from its entries about single names. See `spaces/owners.ts`. */
+export interface NamesState {
+  /** False for the default space. */
+  readonly isNamedSpace: boolean;
+  /** The version at which a note, a permit or a record last changed, or a name was dropped; 0 if none ever has. */
+  readonly changedAt: number;
+  /** The notes up to this version are void. */
+  readonly voidedAt: number;
+  /** The spaces whose names the default space must read before it creates anything, and those that it has read in this epoch. */
+  readonly awaited: readonly string[];
+  readonly read: readonly string[];
+  /** The version at which it last stopped waiting for a space, or 0. */
+  readonly rebuiltAt: number;
+}
+
 /** The state of the key space, apart from its collections and sessions. */
 export interface Head {
   /** The instance of the group in which the key space first began. It is empty until then. */
@@ -68,6 +83,7 @@ export interface Head {
   /** The move in which this space is taking part. */
   move: Move | null;
   pastMoves: PastMoves;
+  names: NamesState;
   /** The other spaces that the leader has seen lately, by name. See `MissingSpaces`. */
   otherSpaces: readonly OtherSpace[];
 }

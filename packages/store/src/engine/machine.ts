@@ -41,6 +41,7 @@ import {
   type CollectionRef,
   type InventoryQuery,
   inCollection,
+  mayChangeData,
   type ReadContext,
   type Requirement,
   type WriteContext,
@@ -64,6 +65,7 @@ import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
 import { noPastMoves } from "./spaces/move.ts";
 import { Moves, type WithMoves } from "./spaces/moves.ts";
 import type { Subject } from "./spaces/names.ts";
+import { Owners } from "./spaces/owners.ts";
 import { type DueEntry, Store } from "./store.ts";
 import type { ReadonlyTable } from "./table.ts";
 import { TableView } from "./tables.ts";
@@ -116,6 +118,7 @@ const noOutcomes: CommandResult = { outcomes: new Uint8Array(), cost: 0 };
  * 5. An entry of the log begins no write once its budget is spent, except for its first write.
  * 6. A write that would change a reserved key is undone and ends its frame. Its data node proposes it again later.
  * 7. Nothing changes a collection that a move has frozen, and nothing reads one that has left or is still arriving.
+ * 8. No client creates a collection, an election or a schedule whose name the space does not own.
  */
 export class KeyspaceMachine
   implements StateMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine>
@@ -139,6 +142,7 @@ export class KeyspaceMachine
     reservations: noReservations,
     move: null,
     pastMoves: noPastMoves,
+    names: { isNamedSpace: false, changedAt: 0, voidedAt: 0, awaited: [], read: [], rebuiltAt: 0 },
     otherSpaces: [],
   };
   readonly #target: WriteTarget;
@@ -148,11 +152,14 @@ export class KeyspaceMachine
   #entryPosition: number | undefined;
   #spentBeforeEntry = 0;
   #readBudget = new Budget();
+  /** The write of a client that is being applied. */
+  #clientWrite: Write | undefined;
 
   constructor(engine: Engine, registry: Registry, host: MachineHost) {
     this.store = new Store(engine, {
       isStill: (name) => this.moves.isStill(name),
       isHidden: (name) => this.moves.isHidden(name),
+      checkNew: (name) => this.#clientWrite?.checkOwner(name),
     });
     this.quota = new Quota(this.store, this.#head);
     this.reservations = new Reservations(this.#head, this.store.budget);
@@ -161,7 +168,8 @@ export class KeyspaceMachine
     this.#registry = registry;
     this.#host = host;
     const { store, quota, reservations, moves } = this;
-    this.#target = { store, quota, reservations, moves, head: this.#head, registry };
+    const owners = new Owners(this.#head, moves);
+    this.#target = { store, quota, reservations, moves, owners, head: this.#head, registry };
   }
 
   /** The cost of the last {@link read}, in the units of budgets. */
@@ -217,6 +225,7 @@ export class KeyspaceMachine
       if (command.after !== this.#head.epoch) return noOutcomes;
       this.quota.setCapacities([command.capacity], command.overheadBytes);
       this.#begin(command.instance, command.predecessor);
+      this.#distrustRecords(command.isNamedSpace ?? false, command.spaces ?? []);
       return noOutcomes;
     }
     if (this.#isEntryFull) return "deferred";
@@ -295,7 +304,7 @@ export class KeyspaceMachine
       const context: ReadContext & WithMoves = {
         moves,
         checkPlace,
-        whereabouts: (subject) => moves.whereabouts(subject, context),
+        whereabouts: (subject) => this.#target.owners.whereabouts(subject, context),
         now: point.readAt,
         epoch: this.#head.epoch,
         peer,
@@ -411,6 +420,16 @@ export class KeyspaceMachine
     // The leases in this state can no longer be renewed, and the leader ends them like any that run out.
     for (const lock of predecessor.longLocks)
       this.#housekeep((context) => withholdLock(lock, context));
+  }
+
+  /** After a restore or a recovery, the default space may lack the records of names that the other spaces have. */
+  #distrustRecords(isNamedSpace: boolean, spaces: readonly string[]): void {
+    const head = this.#head;
+    // A new network must not wait for a space whose founders have not all started.
+    let awaited = isNamedSpace || head.graceUntil === 0 ? [] : spaces;
+    PLANTED: if (globalThis.plantedBug === "trusts-restored-records") awaited = [];
+    // A restore may also bring back a note, whose claim has been replaced since.
+    head.names = { ...head.names, isNamedSpace, awaited, read: [], voidedAt: head.version };
   }
 
   /** Removes expired, evicted and dropped entries, for about this many units of work. */
@@ -575,6 +594,7 @@ export class KeyspaceMachine
     // Nobody could split a write of the data nodes, so refusing it would repeat it for ever.
     const isOfClient = context.peer !== "";
     budget.begin(isOfClient);
+    if (isOfClient) this.#clientWrite = context;
     try {
       const request = new ByteReader(bytes);
       beginWriteOutcome(outcomes, context.version);
@@ -585,6 +605,8 @@ export class KeyspaceMachine
         checksReads ||= call.operation === checkReads;
         budget.isEnforced = isOfClient;
         budget.charge(costs.call);
+        // Even a write that would create nothing is refused, or it could overtake an earlier write that has to wait.
+        if (mayChangeData(call.operation)) this.#clientWrite?.checkOwner(collection.name);
         if (this.#registry.boundsOwnWork(call)) budget.isEnforced = false;
         const { length } = outcomes;
         call.operation.output.write(outcomes, sizeCheck.run(call));
@@ -600,6 +622,7 @@ export class KeyspaceMachine
       return "refused";
     } finally {
       budget.isEnforced = false;
+      this.#clientWrite = undefined;
     }
     // A write that has advanced a move cannot be undone, and says nothing about how the application uses its data.
     const isOfApplication = isOfClient && this.moves.past.changedAt < context.version;

@@ -29,10 +29,11 @@ export interface CollectionRef extends Placed {
  * - `quota`: up to the quota, and up to the limit of its collection.
  * - `reserve`: into the reserve for jobs and schedules above the quota.
  * - `locks`: into the reserve for leases and locks.
+ * - `names`: into the reserve for the records of names.
  * - `always`: it is never refused. Its growth must be bounded by what is stored already. Once it has begun, the
  *   budget does not stop it either, so it must bound its own work.
  */
-export type Allowance = "quota" | "reserve" | "locks" | "always";
+export type Allowance = "quota" | "reserve" | "locks" | "names" | "always";
 
 /** A collection of the key space. */
 export interface CollectionInfo extends Omit<CollectionRef, "bounds"> {
@@ -101,6 +102,23 @@ export interface ReadContext {
   checkPlace(subject: Subject, use?: "lease"): void;
   /** The table of another collection. The needs of the operation must cover whatever it reveals of that table. */
   table(collection: CollectionRef): ReadonlyTable;
+}
+
+/** What a write can do about the owners of names. `Owners` in `spaces/owners.ts` describes each method. */
+export interface NameWrites {
+  checkWrite(subject: Subject, context: WriteContext): void;
+  want(subject: Subject, context: WriteContext): number;
+  claim(subject: Subject, space: string, after: number, context: WriteContext): boolean;
+  confirm(subject: Subject, note: number, context: WriteContext): boolean;
+  record(subject: Subject, space: string, after: number, context: WriteContext): boolean;
+  mark(subject: Subject, context: WriteContext): void;
+  voidNotes(context: WriteContext): void;
+  finishReading(space: string, context: WriteContext): void;
+}
+
+/** The owners of the state machine that runs a write. A transaction's draft has none, so it must not run such a write. */
+export function ownersOf(context: WriteContext): NameWrites {
+  return (context as WriteContext & { readonly owners: NameWrites }).owners; // as `Write` has
 }
 
 /**
@@ -272,6 +290,11 @@ export type Operation<Input, Output> = ReadOperation<Input, Output> | WriteOpera
 
 /** An operation with any input. */
 export type AnyOperation = Operation<unknown, unknown>;
+
+/** False for a read, and for a write that only checks what a transaction has read. */
+export function mayChangeData({ access, needs }: AnyOperation): boolean {
+  return access === "write" && needs !== "read";
+}
 
 /** Declares a read. */
 export function defineRead<Input, Output>(

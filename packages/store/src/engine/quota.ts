@@ -4,6 +4,7 @@ import { quotaReserveBytesMin, quotaReserveShare, quotaWarningShare } from "../c
 import type { Capacity, QuotaState } from "./head.ts";
 import { holdersCollection, leasesCollection, noticesCollection } from "./lock/lease-operations.ts";
 import { electionsCollection, locksCollection, schedulersCollection } from "./lock/operations.ts";
+import { namesCollection } from "./spaces/names.ts";
 import type { Store } from "./store.ts";
 import type { Footprint } from "./stored-collection.ts";
 import { compareKeys } from "./table.ts";
@@ -31,8 +32,8 @@ export function reserveAbove(quotaBytes: number): number {
 /**
  * Measures a store against its quota.
  *
- * The quota limits the application's data. Some writes must go on when it is reached, so there are two reserves above
- * it: one for leases and locks, and one for jobs and schedules. Neither can use up the other.
+ * The quota limits the application's data. Some writes must go on when it is reached, so there are three reserves above
+ * it: for leases and locks, for jobs and schedules, and for the records of names. None can use up another.
  */
 export class Quota {
   readonly #store: Store;
@@ -74,9 +75,19 @@ export class Quota {
     return bytes;
   }
 
+  /** Whether the key space is full, and the records of names have used up their reserve. */
+  get lacksRoomForNames(): boolean {
+    return this.storedBytes > this.limitBytes && this.#namesBytes > this.reserveBytes;
+  }
+
+  get #namesBytes(): number {
+    const names = this.#store.peek(namesCollection);
+    return names === undefined ? 0 : this.sizeOf(names);
+  }
+
   /** The size that counts against the quota, which covers all collections, queues and schedules. */
   get usedBytes(): number {
-    return this.storedBytes - this.coordinationBytes;
+    return this.storedBytes - this.coordinationBytes - this.#namesBytes;
   }
 
   get level(): QuotaLevel {

@@ -29,7 +29,13 @@ export class SizeCheck {
   readonly #quota: Quota;
   readonly #context: WriteContext;
   /** By how many bytes the calls with each allowance have grown the store. */
-  readonly #growth: Record<Allowance, number> = { quota: 0, reserve: 0, locks: 0, always: 0 };
+  readonly #growth: Record<Allowance, number> = {
+    quota: 0,
+    reserve: 0,
+    locks: 0,
+    names: 0,
+    always: 0,
+  };
   /** The part of that growth which the quota of a ticket may refuse. */
   #ticketGrowth = 0;
   /** By how many bytes the calls with the allowance `quota` have grown the content. */
@@ -86,6 +92,7 @@ export class SizeCheck {
       throw quota.refusal(growth.quota > 0 ? growth.quota : this.#contentGrowth);
     if (growth.reserve > 0 && quota.exceeds(scheduledReserveShare))
       throw quota.refusal(growth.reserve);
+    if (growth.names > 0 && quota.lacksRoomForNames) throw quota.refusal(growth.names);
     if (growth.locks > 0 && quota.storedBytes > quota.limitBytes) {
       PLANTED: if (globalThis.plantedBug === "endless-locks") return;
       if (quota.coordinationBytes > quota.reserveBytes) throw tooManyLeases(quota);

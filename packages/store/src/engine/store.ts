@@ -63,6 +63,8 @@ export interface DueEntry {
 interface MovingCollections {
   isStill(name: string): boolean;
   isHidden(name: string): boolean;
+  /** Throws if the current write may not create a collection, because its name may belong to another space. */
+  checkNew?(name: string): void;
 }
 
 const noMoves: MovingCollections = { isStill: () => false, isHidden: () => false };
@@ -173,7 +175,11 @@ export class Store {
 
   /** The collection with a name, which is created if it does not exist. It gets the bounds of `ref` only if it has none yet. */
   create(ref: CollectionRef): StoredCollection {
-    const collection = this.find(ref) ?? this.#add(ref);
+    let collection = this.find(ref);
+    if (collection === undefined) {
+      this.#moves.checkNew?.(ref.name);
+      collection = this.#add(ref);
+    }
     if (collection.bounds === undefined && ref.bounds !== undefined)
       this.setBounds(collection, { bounds: ref.bounds, configured: [] });
     return collection;
@@ -184,6 +190,8 @@ export class Store {
     former: CollectionRef & Pick<StoredCollection, "configured" | "ties">,
   ): StoredCollection {
     const { configured, ties } = former;
+    // Its name is not new, so it needs no check.
+    if (this.find(former) === undefined) this.#add(former);
     return Object.assign(this.create(former), { configured, ties });
   }
 

@@ -1,7 +1,7 @@
 import { cborCodec } from "@mosaik/primitives";
 import { inBatches, type Layout, layout } from "@mosaik/primitives/internal";
 import { defineProtocol, type Link, type Protocol } from "@mosaik/transport";
-import { inquiryLimits, messageBytesMax, messageBytesTarget, peerLimits } from "../config.ts";
+import { messageBytesMax, messageBytesTarget, peerLimits } from "../config.ts";
 import {
   type FrameFailure,
   frameFailureLayout,
@@ -10,8 +10,6 @@ import {
   type WriteFrame,
 } from "./commands.ts";
 import { type CollectionRef, collectionLayout, entryLayout, keyLayout } from "./operation.ts";
-import type { Subject } from "./spaces/names.ts";
-import { subjectLayout } from "./spaces/whereabouts.ts";
 import type { Entry, Key } from "./table.ts";
 
 /** Encodes plain data. @throws `INVALID_VALUE` for anything else. */
@@ -101,8 +99,6 @@ export type Request =
       readonly isReferred?: boolean | undefined;
     }
   | { readonly kind: "unwatch"; readonly id: number }
-  /** Asks where some subjects are. The data node answers from its own state, even if it has no majority. */
-  | { readonly kind: "find"; readonly subjects: readonly Subject[] }
   /** Asked by another data node. */
   | { readonly kind: "what-time"; readonly round: number };
 
@@ -135,8 +131,6 @@ export type Reply =
   | { readonly kind: "not-watched"; readonly id: number; readonly outcome: Uint8Array }
   /** The turn of one of the client's reservations has come. */
   | { readonly kind: "reserved"; readonly id: number }
-  /** The outcome of `findWhereabouts` for each. */
-  | { readonly kind: "found"; readonly outcomes: readonly Uint8Array[] }
   | { readonly kind: "time"; readonly round: number; readonly wallMs: number };
 
 /** Any message of the protocol. */
@@ -185,8 +179,6 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
   "what-time": { round: id },
   time: { round: id, wallMs: layout.float },
   reserved: { id },
-  find: { subjects: layout.list(subjectLayout, inquiryLimits.subjects) },
-  found: { outcomes: layout.list(bytes, inquiryLimits.subjects) },
 });
 
 const message = {

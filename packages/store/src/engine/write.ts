@@ -1,5 +1,5 @@
 import { invariant } from "@mosaik/primitives/internal";
-import { spareBytes, spareTicketShare } from "../config.ts";
+import { reservedPrefix, spareBytes, spareTicketShare } from "../config.ts";
 import type { StoredBounds } from "./bounds.ts";
 import type { Head } from "./head.ts";
 import type {
@@ -19,6 +19,7 @@ import type { Registry } from "./registry.ts";
 import type { Reservations } from "./reservations.ts";
 import type { Moves, WithMoves } from "./spaces/moves.ts";
 import { attachmentSeparator, type Subject, unitOf, type Whereabouts } from "./spaces/names.ts";
+import type { Owners } from "./spaces/owners.ts";
 import type { Store } from "./store.ts";
 import type { Table } from "./table.ts";
 import { WritableTable } from "./tables.ts";
@@ -29,6 +30,7 @@ export interface WriteTarget {
   readonly quota: Quota;
   readonly reservations: Reservations;
   readonly moves: Moves;
+  readonly owners: Owners;
   readonly head: Head;
   readonly registry: Registry;
 }
@@ -105,13 +107,25 @@ export class Write implements WriteContext, WithMoves {
     return this.#target.moves;
   }
 
+  get owners(): Owners {
+    return this.#target.owners;
+  }
+
   whereabouts(subject: Subject): Whereabouts {
-    return this.#target.moves.whereabouts(subject, this);
+    return this.#target.owners.whereabouts(subject, this);
+  }
+
+  /** Refuses this write unless the space owns the name of a collection. */
+  checkOwner(name: string): void {
+    if (!name.startsWith(reservedPrefix))
+      this.owners.checkWrite({ sort: "collection", name }, this, this.#placedAfter);
   }
 
   checkPlace(subject: Subject, use?: "lease"): void {
     const refusal = this.#target.moves.refusal(subject, use ?? "write", this.#placedAfter);
     if (refusal !== undefined) throw refusal;
+    // The machine checks the owner of a collection, because a write may use one that is absent without creating it.
+    if (subject.sort !== "collection") this.owners.checkWrite(subject, this);
     const unit = unitOf(subject);
     this.#firstUnit ??= unit;
     if (unit === this.#firstUnit) return;
@@ -175,6 +189,7 @@ export class Write implements WriteContext, WithMoves {
     if (collection === undefined) return;
     registry.kindOf(ref).dropping?.(this.table(ref), this, ref);
     store.drop(collection, this.version);
+    this.owners.dropped(ref.name, this);
     // A map that stayed would belong to no space once its owner is created again elsewhere.
     const start = ref.name + attachmentSeparator;
     for (;;) {

@@ -9,6 +9,7 @@ import { eventLogKind } from "../work/event-log/operations/log-operations.ts";
 import { scheduleKind } from "../work/jobs/schedule/firing-operations.ts";
 import { queueKind } from "../work/queue-kind.ts";
 import { moveKind } from "./mover/copy-operations.ts";
+import { namesKind } from "./names/operations.ts";
 import { toolsKind } from "./tools/operations.ts";
 
 /**
@@ -24,6 +25,7 @@ export const builtInKinds: readonly Kind[] = [
   scheduleKind,
   toolsKind,
   moveKind,
+  namesKind,
   // the application's
   mapKind,
   setKind,

@@ -36,6 +36,8 @@ function detourIn(world: World) {
     } as unknown as WriteSession, // an idle session
     whereabouts: async ({ name }) =>
       name === "frozen" ? { kind: "moving", space: "default" } : { kind: "here" },
+    space: "default",
+    claim: async () => "default",
     follow: async (_, space) => space,
     relocate: ({ name }) => relocated.push(name),
     submit: (write) => submitted.push(write),

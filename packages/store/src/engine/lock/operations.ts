@@ -6,6 +6,7 @@ import {
   defineWrite,
   type Kind,
   keyLayout,
+  ownersOf,
   type WriteContext,
   type WriteOperation,
 } from "../operation.ts";
@@ -27,6 +28,7 @@ import {
   leasesCollection,
   readLease,
   sortOf,
+  subjectOfLease,
 } from "./lease-operations.ts";
 
 /** The locks of `node.lock`. */
@@ -129,9 +131,16 @@ export const claimLock: WriteOperation<
     table.put(prefix + counterKey(ticket), layout.encode(leaseIdLayout, lease));
     table.put(claimKey(name, lease), layout.encode(claimLayout, claim));
     if (!isFree) handOver(table, name, context);
+    markName(collection, name, context);
     return { token: claim.token, version: context.version };
   },
 });
+
+/** A free lock leaves nothing behind, but an election or a schedule must be found while it has no candidate. */
+function markName(collection: CollectionRef, key: Key, context: WriteContext): void {
+  if (sortOf(collection) !== "lock")
+    ownersOf(context).mark(subjectOfLease({ collection, key }), context);
+}
 
 /** Until this time, a holder of the lock from before a restore may not have heard of the restore. */
 function graceEnd(table: Table, name: Key, { graceUntil }: WriteContext): number {
@@ -181,11 +190,12 @@ export const lockKind: Kind = {
     return isOfClaims ? needToHold(sortOf(collection), name) : undefined;
   },
   expired: (table, key, _entry, context) => handOver(table, key.slice(1), context),
-  leaseEnded: (table, { id, key: name }, context) => {
+  leaseEnded: (table, { id, key: name, collection }, context) => {
     const entry = table.get(claimKey(name, id));
     if (entry === undefined) return;
     table.delete(claimKey(name, id));
     table.delete(queuePrefix(name) + counterKey(readClaim(entry).ticket));
     handOver(table, name, context);
+    markName(collection, name, context);
   },
 };

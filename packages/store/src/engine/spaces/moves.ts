@@ -8,7 +8,7 @@ import type { ReadContext } from "../operation.ts";
 import type { Quota } from "../quota.ts";
 import type { Registry } from "../registry.ts";
 import type { Store } from "../store.ts";
-import { textKey } from "../table.ts";
+import { type Key, textKey } from "../table.ts";
 import { isInSet, type Move, matchesLock, type PastMoves } from "./move.ts";
 import { ownerOf, type Subject, subjectOfUnit, unitOf, type Whereabouts } from "./names.ts";
 import { movingError } from "./whereabouts.ts";
@@ -105,6 +105,14 @@ export class Moves {
     if (this.#cached.size >= cachedCollectionsMax) this.#cached.clear();
     this.#cached.set(unit, place);
     return place;
+  }
+
+  /** The first units from `start` on that have a {@link PlaceRecord}, as keys. */
+  placedFrom(start: Key, limit: number): Key[] {
+    const keys: Key[] = [];
+    for (const [key] of this.#engine.scan({ start }, enginePrefixes.places))
+      if (keys.push(key) >= limit) break;
+    return keys;
   }
 
   /**

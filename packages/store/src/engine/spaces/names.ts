@@ -77,11 +77,33 @@ export interface Placed {
 export type Whereabouts =
   /** It is stored here. */
   | { readonly kind: "here" }
-  /** This space would serve it, but has nothing of it. */
-  | { readonly kind: "absent" }
+  /** This space has nothing of it. */
+  | {
+      readonly kind: "absent";
+      /**
+       * What a write to it takes in this space. Without a value, the name is free and the write would be accepted.
+       *
+       * - `owned`: nothing, because the name belongs to this space.
+       * - `needed`: the name has to be claimed first.
+       * - `wanted`: the same, and a client has begun to claim it.
+       * - `unknown`: the default space has to rebuild its records first, and has not read the `awaited` spaces yet.
+       */
+      readonly claim?: "owned" | "needed" | "wanted" | "unknown" | undefined;
+      /** The space that the record in the default space names. */
+      readonly recorded?: string | undefined;
+      readonly awaited?: readonly string[] | undefined;
+    }
   /** It is frozen for a move. `space` is the space that it is leaving. */
   | { readonly kind: "moving"; readonly space: string }
   | { readonly kind: "moved"; readonly space: string };
+
+/** Whether an answer keeps all other spaces from getting the name. */
+export function isTaken(answer: Whereabouts): boolean {
+  return answer.kind !== "absent" || answer.claim === "owned" || answer.claim === "wanted";
+}
+
+/** The collection in which a space keeps track of who owns a name. See `owners.ts`. */
+export const namesCollection = { name: "mosaik/names", kind: "names", codec: "" } as const;
 
 /** The subject that decides where a call goes. */
 export function subjectOf({ name, subject }: Placed): Subject {

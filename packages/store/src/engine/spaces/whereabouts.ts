@@ -24,7 +24,11 @@ export const findWhereabouts: ReadOperation<Subject, Whereabouts> = defineRead({
   input: subjectLayout,
   output: layout.variant("kind", {
     here: {},
-    absent: {},
+    absent: {
+      claim: layout.optional(layout.oneOf(["owned", "needed", "wanted", "unknown"])),
+      recorded: layout.optional(layout.text()),
+      awaited: layout.optional(layout.list(layout.text())),
+    },
     moving: { space: layout.text() },
     moved: { space: layout.text() },
   }),
@@ -50,16 +54,28 @@ export function movingError(subject: Subject, movedTo?: string): MosaikError {
   return new MosaikError("UNAVAILABLE", message, { detail: "moving", data });
 }
 
-/** What a {@link movingError} says. */
+/** The refusal of a write that has had no effect, because its space does not own the name. Clients then claim it. */
+export function unclaimedError(subject: Subject): MosaikError {
+  const message = `${describeSubject(subject)} has no space yet, so nothing was done; try again`;
+  const data = { unit: unitOf(subject), isUnclaimed: true };
+  return new MosaikError("UNAVAILABLE", message, { detail: "moving", data });
+}
+
+/** What a {@link movingError} or an {@link unclaimedError} says. */
 export interface MoveNotice {
   readonly subject: Subject;
   readonly movedTo: string | undefined;
+  readonly isUnclaimed: boolean;
 }
 
-/** Reads a {@link movingError}, and returns `undefined` for anything else. */
+/** Reads such an error, and returns `undefined` for anything else. */
 export function moveNoticeOf(error: unknown): MoveNotice | undefined {
   if (!isMosaikError(error, "UNAVAILABLE", "moving")) return undefined;
-  const { unit, movedTo } = error.data;
+  const { unit, movedTo, isUnclaimed } = error.data;
   const subject = subjectOfUnit(String(unit));
-  return { subject, movedTo: typeof movedTo === "string" ? movedTo : undefined };
+  return {
+    subject,
+    movedTo: typeof movedTo === "string" ? movedTo : undefined,
+    isUnclaimed: isUnclaimed === true,
+  };
 }

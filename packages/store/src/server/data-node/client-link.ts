@@ -10,14 +10,10 @@ import {
   turnLimits,
 } from "../../config.ts";
 import type { CommandResult, FrameFailure, Stamp, WriteFrame } from "../../engine/commands.ts";
-import { inventoryCollection } from "../../engine/common-operations.ts";
 import { unlessEngineFails } from "../../engine/engine.ts";
 import type { Reservation } from "../../engine/head.ts";
-import { call, type Requirement } from "../../engine/operation.ts";
+import type { Requirement } from "../../engine/operation.ts";
 import type { Registry } from "../../engine/registry.ts";
-import { encodeRead } from "../../engine/requests.ts";
-import type { Subject } from "../../engine/spaces/names.ts";
-import { findWhereabouts } from "../../engine/spaces/whereabouts.ts";
 import {
   type DataNodeStatus,
   type KeyspaceLink,
@@ -228,8 +224,6 @@ export class ClientLink implements FrameSource {
       case "ping":
         this.#wantsStatus = true;
         return this.sendStatus();
-      case "find":
-        return this.#find(message.subjects);
       case "what-time":
         if (this.#link.full) return;
         return void this.#link.send({
@@ -240,19 +234,6 @@ export class ClientLink implements FrameSource {
       default:
         return this.#link.close("protocol-violation", `a client does not send "${message.kind}"`);
     }
-  }
-
-  /** Answers from the state that this data node has, if it has any. */
-  #find(subjects: readonly Subject[]): void {
-    const { machine } = this.#server.member;
-    const { epoch, now } = machine.head;
-    const outcomes = (epoch === 0 ? [] : subjects).flatMap((subject) => {
-      const request = encodeRead(call(inventoryCollection, findWhereabouts, subject), undefined);
-      return unlessEngineFails(() => machine.read(request, now, this.#rights.reader)) ?? [];
-    });
-    if (outcomes.length === subjects.length) this.#link.send({ kind: "found", outcomes });
-    // One message for each link keeps a client from using these to get around its turns.
-    this.close();
   }
 
   #followRate(): void {

@@ -9,9 +9,9 @@ import {
 } from "../../engine/commands.ts";
 import type { Reader } from "../../engine/machine.ts";
 import {
-  type AnyOperation,
   type CollectionRef,
   inCollection,
+  mayChangeData,
   type Requirement,
 } from "../../engine/operation.ts";
 import type { Registry } from "../../engine/registry.ts";
@@ -148,11 +148,6 @@ export function encodeRefusal(collection: CollectionRef | undefined, error: unkn
 
 function isToChange({ anyOf: [grant] }: Requirement): boolean {
   return !grant.startsWith("read:") && !grant.startsWith("list:");
-}
-
-/** The check of a transaction runs in the log, but only reads. */
-function mayChangeData({ access, needs }: AnyOperation): boolean {
-  return access === "write" && needs !== "read";
 }
 
 /** In the log, every data node would have to carry out the reads, and again after each restart. */

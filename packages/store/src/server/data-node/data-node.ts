@@ -48,6 +48,7 @@ import { LeaseAudits } from "./lease-audits.ts";
 import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
 import { MissingSpaces } from "./missing-spaces.ts";
+import { NameKeeper } from "./name-keeper.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
 import { whyFailed, whyOffline } from "./outages.ts";
 import { PeerLoads } from "./peer-loads.ts";
@@ -206,6 +207,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
   readonly #discovery: Discovery;
   readonly #others: OtherKeyspaces;
   readonly #missing: MissingSpaces;
+  readonly #names: NameKeeper;
   readonly #duties: LeaderDuties;
   readonly #crashes: CrashedHolders;
   readonly #quota: QuotaKeeper;
@@ -247,6 +249,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     this.#duties = new LeaderDuties(context, this);
     this.#missing = new MissingSpaces(context, discovery, this, () => this.#quota.review());
     this.#quota = new QuotaKeeper(context, this, () => this.#missing.known());
+    this.#names = new NameKeeper(context, discovery, this);
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
     this.#afterWrites = new OncePerTurn(context.clock, () => this.#followWrites());
     this.clock = new AgreedClock(context, space, () => this.#flush.schedule());
@@ -274,6 +277,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
       { [Symbol.dispose]: () => void readers.delete(space) },
       { [Symbol.dispose]: () => void reporters.delete(reporter) },
       this.#crashes,
+      this.#names,
       new FailoverLog(context, group.overview),
       this.turns,
       this.audits,
@@ -325,6 +329,10 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     const clients = [...this.#links].filter(({ isOfClient }) => isOfClient);
     const watches = clients.reduce((sum, { watchCount }) => sum + watchCount, 0);
     return { clients: clients.length, watches };
+  }
+
+  otherSpaces(): string[] {
+    return [...this.#missing.served, ...this.#missing.list()].sort();
   }
 
   stamp(): Stamp | undefined {
@@ -434,6 +442,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     this.#followReservations();
     this.#duties.review();
     this.#quota.warn();
+    this.#names.followWrites();
   }
 
   #followReservations(): void {
@@ -459,6 +468,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     this.#followWrites();
     this.#redialSeeds(leader === undefined);
     this.#quota.review();
+    this.#names.review();
     const problem = this.#problem();
     if (problem === undefined) this.#others.serving();
     this.#crashes.setLeading(role === "leader" && problem === undefined);

@@ -8,6 +8,7 @@ import { expireLeases } from "../../engine/lock/ending-operations.ts";
 import { leasesCollection } from "../../engine/lock/lease-operations.ts";
 import { call } from "../../engine/operation.ts";
 import { decodeFailure, encodeWrite } from "../../engine/requests.ts";
+import { defaultSpace } from "../../engine/spaces/names.ts";
 import { schedulesCollection } from "../../work/jobs/schedule/record-operations.ts";
 import type { KeyspaceMember } from "./member.ts";
 
@@ -97,6 +98,8 @@ export class LeaderDuties {
         predecessor: leases.addLocksTo(predecessor),
         capacity: this.#member.capacity,
         overheadBytes: recordOverheadBytes[this.#member.isDurable ? "disk" : "memory"],
+        isNamedSpace: this.#member.space !== defaultSpace,
+        spaces: this.#member.otherSpaces(),
       });
       return;
     }

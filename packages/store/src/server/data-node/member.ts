@@ -26,4 +26,6 @@ export interface KeyspaceMember {
   readonly hasBegun: boolean;
   /** What this data node knew of the machines that were replaced. */
   readonly predecessor: ReplacedState;
+  /** The other spaces that exist, with those that have no data node now. */
+  otherSpaces(): string[];
 }

@@ -8,7 +8,8 @@ import { revokeLease } from "../../engine/lock/ending-operations.ts";
 import { leasesCollection, readLease, subjectOfLease } from "../../engine/lock/lease-operations.ts";
 import { type Call, call, type Operation } from "../../engine/operation.ts";
 import { isInSet, isSameSet, type Move, membersOf } from "../../engine/spaces/move.ts";
-import type { Subject } from "../../engine/spaces/names.ts";
+import { describeSubject, type Subject } from "../../engine/spaces/names.ts";
+import { moveNoticeOf } from "../../engine/spaces/whereabouts.ts";
 import { keyAfter } from "../../engine/table.ts";
 import { getQueueStatus } from "../../work/jobs/queue/operations/reading.ts";
 import {
@@ -155,9 +156,21 @@ class Mover {
       if (move === null && leftOver?.phase === "arriving" && leftOver.from === from)
         await this.#run(this.#target, discardSet, leftOver);
       await this.#attempt(() =>
-        this.#run(this.#source, beginMove, { from, to, set, after: version }),
+        this.#run(this.#source, beginMove, { from, to, set, after: version }).catch((error) =>
+          this.#claimMember(error),
+        ),
       );
     }
+  }
+
+  /** Gets the source a member that does not exist yet, if that is why it has refused to begin. */
+  async #claimMember(refusal: unknown): Promise<void> {
+    const notice = moveNoticeOf(refusal);
+    if (!notice?.isUnclaimed) throw refusal;
+    const owner = await this.#client.claim(notice.subject, this.#source.space);
+    if (owner === this.#source.space) return;
+    const message = `${describeSubject(notice.subject)} is in the space "${owner}"`;
+    throw new MosaikError("REJECTED", message);
   }
 
   async finish(id: number): Promise<Partial<MoveResult> & Pick<MoveResult, "pausedMs">> {

@@ -14,6 +14,7 @@ import {
   defineRead,
   defineWrite,
   noInput,
+  ownersOf,
   type ReadContext,
   type ReadOperation,
   type Requirement,
@@ -198,6 +199,8 @@ export const beginMove: WriteOperation<
     if (moves.past.changedAt > after) throw new MosaikError("CONFLICT", "another move came first");
     refuseOtherMove(context);
     refuseObstacles(context, route.set, "source");
+    // The target will own every member, even one that does not exist yet, so the source must have them to give.
+    for (const member of membersOf(route.set)) ownersOf(context).checkWrite(member, context);
     moves.set({ ...route, id, startedAt, phase: "finishing-jobs", frozenAt: 0 });
   },
 });

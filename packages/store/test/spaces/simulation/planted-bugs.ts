@@ -31,6 +31,20 @@ export const isolationBugs: readonly PlantedBug[] = [
   },
 ];
 
+/** Bugs that give a name two owners. */
+export const nameBugs: readonly PlantedBug[] = [
+  {
+    name: "note-is-overlooked",
+    bug: "a record counts as unused while its space is still creating the name",
+    seed: 1,
+  },
+  {
+    name: "trusts-restored-records",
+    bug: "a restored default space gives names away before it has read those of the other spaces",
+    seed: 1,
+  },
+];
+
 /** Bugs that only show if a client hears nothing at the right moment of a move. */
 export const raceBugs: readonly PlantedBug[] = [
   {

@@ -1,4 +1,4 @@
-import { isMosaikError, type LogFacts } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process, Program, Simulation } from "@mosaik/simulator";
 import type { RegisterInput } from "@mosaik/testing";
@@ -48,13 +48,6 @@ export class Application implements Program {
     };
     for (const role of played) void this.#repeat(steps[role]);
     void this.#work();
-  }
-
-  /** A definition with the wrong space may open an empty collection, but never in silence. */
-  logged(message: string, facts: LogFacts | undefined): void {
-    const name = String(facts?.["name"]);
-    if (message.includes("is taken to be new") && this.#tenant.set.collections.includes(name))
-      this.#stage.sim.doubles.push(name);
   }
 
   ended(isCrash: boolean): void {

@@ -1,6 +1,7 @@
 import { movers, simulate } from "@mosaik/simulator";
 import { expect, inject, test } from "vitest";
 import { isolation } from "./isolation.ts";
+import { names } from "./names.ts";
 import { moves } from "./workload.ts";
 
 // More seeds: pnpm sim moves --seeds 200. Seed 4 has no faults.
@@ -21,5 +22,14 @@ test.each([1, 4, 2, 3, 5, 6].slice(0, inject("casesMax")))(
     const outcome = await simulate([isolation], seed);
     expect(outcome).toMatchObject({ violations: [], errors: [] });
     expect(outcome.counts["healthyCalls"]).toBeGreaterThan(100);
+  },
+);
+
+test.each([1, 2, 3, 4].slice(0, inject("casesMax")))(
+  "a name has one owner in seed %i",
+  async (seed) => {
+    const outcome = await simulate([names], seed);
+    expect(outcome).toMatchObject({ violations: [], errors: [] });
+    expect(outcome.counts["redemptions"]).toBeGreaterThan(10);
   },
 );

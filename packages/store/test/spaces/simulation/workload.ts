@@ -134,7 +134,6 @@ class Story implements WorkloadRun {
   *check(): Generator<string> {
     const { sim, journal, errors } = this.#stage;
     for (const code of errors) sim.count(code);
-    sim.count("doubles", sim.doubles.length);
     if (!sim.areSetsIntact) return;
     for (const { processes, number } of this.#applications) {
       for (const pause of processes.flatMap(({ pauses }) => pauses))

@@ -1,0 +1,98 @@
+import type { KeyspaceClient } from "../../client/client.ts";
+import type { SpaceClient } from "../../client/space-client.ts";
+import { inventoryCollection } from "../../engine/common-operations.ts";
+import { call } from "../../engine/operation.ts";
+import {
+  defaultSpace,
+  isTaken,
+  namesCollection,
+  type Subject,
+  subjectOfUnit,
+} from "../../engine/spaces/names.ts";
+import { findWhereabouts } from "../../engine/spaces/whereabouts.ts";
+import {
+  finishReading,
+  type ListedName,
+  listNames,
+  mendRecord,
+  nameLists,
+  voidNotes,
+} from "./operations.ts";
+
+/** Rebuilds the records of one space for an epoch of the default space. */
+export async function rebuildRecords(
+  client: KeyspaceClient,
+  space: string,
+  epoch: number,
+): Promise<void> {
+  await client.inSpace(space).run(call(namesCollection, voidNotes, null));
+  await addRecords(client, space);
+  await client.inSpace().run(call(namesCollection, finishReading, { space, epoch }));
+}
+
+/** Makes sure that every name of a space has a record that leads to it. */
+export async function addRecords(client: KeyspaceClient, space: string): Promise<void> {
+  const [home, own] = [client.inSpace(), client.inSpace(space)];
+  const add = async (subject: Subject): Promise<void> => {
+    for (;;) {
+      const { output: atHome, point } = await ask(home, subject);
+      // If the default space has it too, the operator has to choose, and `mosaik doctor` says so.
+      if (atHome.kind === "here" || atHome.kind === "moving") return;
+      const recorded = atHome.kind === "moved" ? atHome.space : atHome.recorded;
+      if (recorded === space) return;
+      // The space is asked second, so that its answer is not older than the record.
+      const { output: there } = await ask(own, subject);
+      const hasIt = there.kind === "here" || (there.kind === "absent" && there.claim === "owned");
+      // A referral is better than no record, but must not replace the record of the space that it leads to.
+      if (!hasIt && (recorded !== undefined || there.kind === "absent")) return;
+      const mending = call(namesCollection, mendRecord, { subject, space, after: point.version });
+      if (await home.run(mending)) return;
+    }
+  };
+  for (const list of nameLists) {
+    for await (const { names } of pagesOf(own, list))
+      await Promise.all(names.map(({ name }) => add(subjectOfUnit(name))));
+  }
+}
+
+/** Deletes the records that name a space for something that it does not have, or no longer has. */
+export function deleteUnusedRecords(client: KeyspaceClient, space: string): Promise<void> {
+  return deleteRecords(
+    client,
+    async (subject, recorded) =>
+      recorded === space && !isTaken((await ask(client.inSpace(space), subject)).output),
+  );
+}
+
+/** Deletes the records that `isUnused` picks, unless they have changed since before it was asked. */
+export async function deleteRecords(
+  client: KeyspaceClient,
+  isUnused: (subject: Subject, recorded: string) => boolean | Promise<boolean>,
+): Promise<void> {
+  const home = client.inSpace();
+  for await (const { names, version: after } of pagesOf(home, "entries")) {
+    const deleting = names.map(async ({ name, recorded }) => {
+      const subject = subjectOfUnit(name);
+      if (recorded !== undefined && (await isUnused(subject, recorded)))
+        await home.run(call(namesCollection, mendRecord, { subject, space: defaultSpace, after }));
+    });
+    await Promise.all(deleting);
+  }
+}
+
+function ask(space: SpaceClient, subject: Subject) {
+  return space.read(call(inventoryCollection, findWhereabouts, subject));
+}
+
+async function* pagesOf(
+  space: SpaceClient,
+  list: (typeof nameLists)[number],
+): AsyncGenerator<{ readonly names: readonly ListedName[]; readonly version: number }> {
+  for (let after = ""; ; ) {
+    const { output, point } = await space.read(call(namesCollection, listNames, { list, after }));
+    const last = output.at(-1);
+    if (last === undefined) return;
+    yield { names: output, version: point.version };
+    after = last.name;
+  }
+}
