@@ -33,7 +33,7 @@ export async function rebuildRecords(
 /** Makes sure that every name of a space has a record that leads to it. */
 export async function addRecords(client: KeyspaceClient, space: string): Promise<void> {
   const [home, own] = [client.inSpace(), client.inSpace(space)];
-  const add = async (subject: Subject): Promise<void> => {
+  const add = async (subject: Subject, wasStored: boolean): Promise<void> => {
     for (;;) {
       const { output: atHome, point } = await ask(home, subject);
       // If the default space has it too, the operator has to choose, and `mosaik doctor` says so.
@@ -42,16 +42,19 @@ export async function addRecords(client: KeyspaceClient, space: string): Promise
       if (recorded === space) return;
       // The space is asked second, so that its answer is not older than the record.
       const { output: there } = await ask(own, subject);
-      const hasIt = there.kind === "here" || (there.kind === "absent" && there.claim === "owned");
-      // A referral is better than no record, but must not replace the record of the space that it leads to.
-      if (!hasIt && (recorded !== undefined || there.kind === "absent")) return;
+      if (there.kind === "absent" && there.claim !== "owned") return;
+      // The source of a move answers for what is arriving here.
+      if (there.kind === "moving" && there.space !== space) return;
+      // An old referral is better than no record, but must not replace the record of the space that it leads to.
+      if (there.kind === "moved" && !wasStored && recorded !== undefined) return;
       const mending = call(namesCollection, mendRecord, { subject, space, after: point.version });
       if (await home.run(mending)) return;
     }
   };
   for (const list of nameLists) {
+    const wasStored = list === "collections" || list === "moving";
     for await (const { names } of pagesOf(own, list))
-      await Promise.all(names.map(({ name }) => add(subjectOfUnit(name))));
+      await Promise.all(names.map(({ name }) => add(subjectOfUnit(name), wasStored)));
   }
 }
 
