@@ -220,9 +220,11 @@ test("the doctor finds names that are in two spaces", async () => {
   await (await home.open(Orders("default"))).set("a", 1);
   await (await home.open(defineMap("prices", { schema: z.number() }))).set("a", 1);
   void home.schedule("cleanup", "0 3 * * *", () => {});
-  // The two spaces are started apart, so neither can know of the other's names.
+  // The other space gets its names from a default space that is then lost.
+  const lost = await node({ data: "memory", founders: 1, space: "default" });
   const space = "events";
   const events = await node({ data: "memory", founders: 1, space });
+  await events.connect(at(lost));
   await (await events.open(Orders(space))).set("a", 2);
   void events.schedule("cleanup", "0 3 * * *", () => {}, { space });
   await home.lock("import");
@@ -230,6 +232,7 @@ test("the doctor finds names that are in two spaces", async () => {
   await home.lock("export");
   for (const one of [home, events])
     await vi.waitUntil(async () => !(await one.schedule.list().next()).done, 30_000);
+  await lost.close();
   await events.connect(at(home));
   await vi.waitUntil(() => home.data.client.spaces().length === 2, 30_000);
   const { exitCode, findings } = await doctor(ward(home));
