@@ -16,6 +16,7 @@ import { leasesCollection, readLease, subjectOfLease } from "../../engine/lock/l
 import { type Call, call, type Operation } from "../../engine/operation.ts";
 import { isInSet, isSameSet, type Move, membersOf } from "../../engine/spaces/move.ts";
 import { describeSubject, type Subject } from "../../engine/spaces/names.ts";
+import { moveNoticeOf } from "../../engine/spaces/whereabouts.ts";
 import { keyAfter } from "../../engine/table.ts";
 import { getQueueStatus } from "../../work/jobs/queue/operations/reading.ts";
 import {
@@ -196,9 +197,21 @@ class Mover {
         await this.#run(this.#target, discardSet, leftOver);
       this.#progressMs = this.#client.context.clock.monotonic();
       await this.#attempt(() =>
-        this.#run(this.#source, beginMove, { from, to, set, after: version }),
+        this.#run(this.#source, beginMove, { from, to, set, after: version }).catch((error) =>
+          this.#claimMember(error),
+        ),
       );
     }
+  }
+
+  /** Gets the source a member that does not exist yet, if that is why it has refused to begin. */
+  async #claimMember(refusal: unknown): Promise<void> {
+    const notice = moveNoticeOf(refusal);
+    if (!notice?.isUnclaimed) throw refusal;
+    const owner = await this.#client.claim(notice.subject, this.#source.space);
+    if (owner === this.#source.space) return;
+    const message = `${describeSubject(notice.subject)} is in the space "${owner}"`;
+    throw new MosaikError("REJECTED", message);
   }
 
   /** Takes a move to its end. A command and a leader that has taken over both finish a move here. */

@@ -3,13 +3,7 @@ import { formatBytes } from "@mosaik/primitives/internal";
 import { withFacts } from "@mosaik/transport/internal";
 import { placement, quotaBytesDefault } from "../../config.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
-import {
-  existingSpaces,
-  mergeRecords,
-  recordIn,
-  type SpaceRecord,
-} from "../../engine/spaces/records.ts";
-import { type DataNodeInit, type RunningSpace, startSpace } from "../data-node/data-node.ts";
+import { mergeRecords, recordIn, type SpaceRecord } from "../../engine/spaces/records.ts";
 import type { Founding } from "../data-node/data-node-api.ts";
 import type { Reporter } from "../diagnostics/reporter.ts";
 import { type NodeFile, writeNodeFile } from "./node-file.ts";
@@ -264,7 +258,7 @@ export class Replicas {
       exists,
       quotaBytes: Math.floor(this.quotaBytes / this.#spaces.length),
       reporters: this.reporters,
-      knownSpaces: () => existingSpaces(this.#records),
+      records: () => this.#records,
       changed: this.#changed,
     });
     const replica: Replica = {
