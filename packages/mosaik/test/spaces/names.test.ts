@@ -68,7 +68,9 @@ test("the writes that wait for a claim keep their order", { tags: "slow" }, asyn
   const pushes = [];
   for (let at = 0; at < 60; at++, await cluster.advance(5)) pushes.push(line.push(at));
   await cluster.advanceUntil(Promise.all(pushes));
-  expect(await Array.fromAsync(line.values())).toEqual([...pushes.keys()]);
+  const values = [];
+  for await (const value of line.values()) values.push(value);
+  expect(values).toEqual([...pushes.keys()]);
 });
 
 test("a move takes the name of a collection that does not exist yet", async () => {

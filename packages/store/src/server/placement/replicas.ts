@@ -4,6 +4,7 @@ import { withFacts } from "@mosaik/transport/internal";
 import { placement, quotaBytesDefault } from "../../config.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { mergeRecords, recordIn, type SpaceRecord } from "../../engine/spaces/records.ts";
+import { type DataNodeInit, type RunningSpace, startSpace } from "../data-node/data-node.ts";
 import type { Founding } from "../data-node/data-node-api.ts";
 import type { Reporter } from "../diagnostics/reporter.ts";
 import { type NodeFile, writeNodeFile } from "./node-file.ts";
