@@ -4,10 +4,14 @@ import type { FaultName } from "./faults/index.ts";
 
 /** The cluster and the faults of a seed. */
 export interface Conditions {
-  /** The key spaces, each of which has data nodes of its own. The first is `"default"`. */
+  /** The key spaces. The first is `"default"`. */
   readonly spaces: readonly string[];
-  /** How many data nodes each space begins with. Up to three are founders, and the others are spares. */
+  /** Whether every data node lists all spaces. Otherwise, each space has data nodes of its own. */
+  readonly sharesDataNodes: boolean;
+  /** How many data nodes list each space at first. Up to three are founders. On disk, the others may hold nothing. */
   readonly dataNodes: number;
+  /** How long a data node may be away before its spaces are copied to others, in milliseconds. Default: as in production. */
+  readonly replaceAfterMs?: number | undefined;
   /** Whether the data nodes keep their data on disk rather than in memory. */
   readonly isDurable: boolean;
   /** Whether the first data node has no seeds and starts the key space alone, while all others have it as their only seed. */
@@ -30,6 +34,7 @@ export interface Conditions {
 
 const defaults: Conditions = {
   spaces: ["default"],
+  sharesDataNodes: false,
   dataNodes: 3,
   isDurable: true,
   seedsPointOneWay: false,
@@ -53,6 +58,8 @@ export function combineConditions(
   const faults = dice.sample(all, dice.between(1, all.length)).flatMap((one) => one.faults);
   return {
     spaces: [...new Set(all.flatMap((one) => one.spaces))],
+    sharesDataNodes: all.some((one) => one.sharesDataNodes),
+    replaceAfterMs: all.find((one) => one.replaceAfterMs)?.replaceAfterMs,
     dataNodes: Math.max(...all.map((one) => one.dataNodes)),
     isDurable: all.some((one) => one.isDurable),
     seedsPointOneWay: all.some((one) => one.seedsPointOneWay),

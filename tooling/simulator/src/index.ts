@@ -6,7 +6,7 @@
 export type { Conditions } from "./conditions.ts";
 export { Dice } from "./dice.ts";
 export { type FaultName, faultNames } from "./faults/index.ts";
-export type { CrashMode, Machine, MachineOptions } from "./machine.ts";
+export type { CrashMode, DataGroup, Machine, MachineOptions } from "./machine.ts";
 export type { MovableSet, MoveStep } from "./movable-set.ts";
 export { movers } from "./movers.ts";
 export type { FaultRecord } from "./nemesis.ts";

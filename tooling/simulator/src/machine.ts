@@ -13,6 +13,7 @@ import {
   silentLogger,
 } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
+import type { ServedSpace } from "@mosaik/store";
 import type { ServiceFactories } from "@mosaik/transport";
 import type { Node, NodeOptions } from "mosaik";
 import type { Dice } from "./dice.ts";
@@ -27,8 +28,8 @@ export type CrashMode = "killed" | CrashOutcome;
 /** Options of a {@link Machine}. */
 export interface MachineOptions {
   readonly name: string;
-  /** Makes it a data node of this space. */
-  readonly space?: string;
+  /** Makes it a data node that may hold these spaces. */
+  readonly spaces?: readonly string[];
   /** Keeps the nemesis from choosing it as a victim, as an observer needs. Faults of the whole network still reach it. */
   readonly isSpared?: boolean;
   /** Whether every process has the same key. Default: a data node does unless the seeds point one way, and any other node gets a new key in half of its lives. */
@@ -47,14 +48,15 @@ export interface MachineOptions {
   readonly twinOf?: { readonly machine: Machine; readonly disk: "copied" | "shared" };
 }
 
-type DataGroup = NonNullable<Node["dataNode"]>["group"];
+/** A data node's member of the group that replicates a space. */
+export type DataGroup = ServedSpace["group"];
 
 /** A simulated machine. Its address, its disk and the error of its clock outlive its processes. */
 export class Machine {
   readonly number: number;
   readonly name: string;
-  /** The space whose data it keeps. A client has none. */
-  readonly space: string | undefined;
+  /** The spaces that it may hold. A client has none. */
+  readonly spaces: readonly string[];
   readonly isDataNode: boolean;
   readonly isSpared: boolean;
   readonly isTwin: boolean;
@@ -63,6 +65,8 @@ export class Machine {
   readonly processes: Process[] = [];
   /** The capacity of a data node from its next start on, in bytes. Default: no limit. */
   quotaBytes: number | undefined;
+  /** The tags of its node from its next start on. Default: those in its options. */
+  tags: readonly string[] | undefined;
   /** How many times longer than usual its disk takes to make a write durable. */
   diskSlowness = 1;
   isDiskFull = false;
@@ -87,8 +91,8 @@ export class Machine {
     this.#clockErrorMs = options.clockErrorMs ?? 0;
     this.number = number;
     this.name = options.name;
-    this.space = options.space;
-    this.isDataNode = options.space !== undefined;
+    this.spaces = options.spaces ?? [];
+    this.isDataNode = this.spaces.length > 0;
     this.isSpared = options.isSpared ?? false;
     this.isTwin = twinOf !== undefined;
     const diskOptions = { random: this.#dice, onCall: (call: DiskCall) => this.#diskCall(call) };
@@ -123,9 +127,19 @@ export class Machine {
     return last?.isAlive ? last : undefined;
   }
 
-  /** Its member of the key space's group, if it is a data node that runs. */
+  get dataNode(): Node["dataNode"] {
+    return this.process?.node.dataNode;
+  }
+
+  /** Its member of the group of its first space, if it runs and holds that space. */
   get group(): DataGroup | undefined {
-    return this.process?.node.dataNode?.group;
+    const [space] = this.spaces;
+    return space === undefined ? undefined : this.groupOf(space);
+  }
+
+  /** Its member of the group of a space, if it runs and holds that space. */
+  groupOf(space: string): DataGroup | undefined {
+    return this.dataNode?.spaces.get(space)?.group;
   }
 
   get status(): DataGroup["status"]["value"] | undefined {
@@ -183,6 +197,7 @@ export class Machine {
         seeds: sim.seedsOf(this),
         ...(admit && { admit, tickets: ["member"] }),
         ...options,
+        ...(this.tags && { tags: [...this.tags] }),
         ...(this.isDataNode && { data: "memory" }),
         secretKey: this.#key,
         transport: this.isListening ? transport : withoutAddresses(transport),

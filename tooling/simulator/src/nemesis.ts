@@ -18,7 +18,7 @@ export interface FaultRecord extends Period {
 /** What a workload may decide about a fault that it asks for. The seed decides the rest. */
 export interface InflictOptions {
   readonly victim?: Machine | undefined;
-  /** The space whose leader or data nodes it hits, unless the victim is a data node. */
+  /** The space whose leader or data nodes it hits, unless the victim is a data node of another space. */
   readonly space?: string | undefined;
   readonly ms?: number | undefined;
 }
@@ -94,8 +94,9 @@ export class Nemesis {
     sim.count("faults");
     this.faults.push(record);
     for (const listener of this.listeners) listener(record);
+    const hit = victim.spaces.includes(space) ? space : (victim.spaces[0] ?? space);
     const running = fault
-      .inflict({ sim, nemesis: this, dice: this.#dice, victim, space: victim.space ?? space, ms })
+      .inflict({ sim, nemesis: this, dice: this.#dice, victim, space: hit, ms })
       .catch((error: unknown) => void sim.errors.push(error))
       .finally(() => {
         record.to = sim.now;

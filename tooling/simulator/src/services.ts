@@ -29,11 +29,12 @@ export function simulatedServices(machine: Machine, conditions: Conditions): Ser
   return {
     ...services,
     dataNode: wiredDataNode({
-      space: machine.space,
+      space: machine.spaces,
       founders: isOnlySeed ? "this-node" : Math.min(dataNodes, 3),
       mayBeSeed: isOnlySeed,
       storage: isDurable ? onDisk : memoryStorage(),
       engine: modelEngine,
+      replaceAfterMs: conditions.replaceAfterMs,
       quotaBytes: machine.quotaBytes,
       tuning: snapshotEntries === undefined ? {} : { snapshotEntries, snapshotTrailing: 10 },
       timings: { bootstrapDelayMs: 500 },

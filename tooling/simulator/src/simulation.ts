@@ -47,7 +47,7 @@ export class Simulation {
     this.network = cluster.surroundings.network;
     this.#print = print;
     this.nemesis = new Nemesis(this);
-    for (const space of conditions.spaces)
+    for (const space of conditions.sharesDataNodes ? ["default"] : conditions.spaces)
       for (let left = conditions.dataNodes; left > 0; left--) this.addDataNode(space);
   }
 
@@ -71,27 +71,33 @@ export class Simulation {
     return this.machines.filter(({ isDataNode }) => isDataNode);
   }
 
+  /** The data nodes that may hold a space. */
   dataNodesOf(space: string): Machine[] {
-    return this.machines.filter((machine) => machine.space === space);
+    return this.machines.filter(({ spaces }) => spaces.includes(space));
+  }
+
+  /** The data nodes that run and hold a space. */
+  holdersOf(space: string): Machine[] {
+    return this.machines.filter((machine) => machine.groupOf(space) !== undefined);
   }
 
   /** The data node that leads a space. A leader that was cut off may not know yet that it has a successor, so the highest term counts. */
   leaderOf(space: string): Machine | undefined {
-    const leaders = this.dataNodesOf(space).filter(({ status }) => status?.role === "leader");
-    return leaders.sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
+    const statusOf = (machine: Machine) => machine.groupOf(space)?.status.value;
+    const leaders = this.dataNodesOf(space).filter((one) => statusOf(one)?.role === "leader");
+    return leaders.sort((a, b) => (statusOf(b)?.term ?? 0) - (statusOf(a)?.term ?? 0))[0];
   }
 
-  /** Whether all data nodes run in one instance of their space, and each says that another may be stopped. */
+  /** Whether all data nodes run, the holders of each space are in one instance of it, and each says that another may be stopped. */
   get isSettled(): boolean {
     return this.conditions.spaces.every((space) => {
-      const instance = this.leaderOf(space)?.status?.instance;
-      return this.dataNodesOf(space).every(
-        ({ status, process }) =>
-          status?.settled &&
-          status.instance === instance &&
-          !process?.isClosing &&
-          !process?.isPaused,
-      );
+      const instance = this.leaderOf(space)?.groupOf(space)?.status.value.instance;
+      return this.dataNodesOf(space).every((machine) => {
+        const { process, dataNode } = machine;
+        if (instance === undefined || process?.isClosing || process?.isPaused) return false;
+        const status = machine.groupOf(space)?.status.value;
+        return status ? status.settled && status.instance === instance : dataNode?.settled;
+      });
     });
   }
 
@@ -127,9 +133,11 @@ export class Simulation {
     return machine;
   }
 
-  addDataNode(space: string, twinOf?: MachineOptions["twinOf"]): Machine {
-    const name = `data node ${this.#machines.length}${space === "default" ? "" : ` of ${space}`}`;
-    return this.addMachine({ name, space, ...(twinOf && { twinOf }) });
+  /** Adds a data node that may hold a space, and all other spaces too if they share their data nodes. */
+  addDataNode(space: string, more: Pick<MachineOptions, "twinOf" | "options"> = {}): Machine {
+    const spaces = this.conditions.sharesDataNodes ? this.conditions.spaces : [space];
+    const name = `data node ${this.#machines.length}${spaces.includes("default") ? "" : ` of ${space}`}`;
+    return this.addMachine({ name, spaces, ...more });
   }
 
   /** The addresses that a machine dials first: those of the data nodes, or without data nodes those of the first clients. */
@@ -140,7 +148,7 @@ export class Simulation {
     const seeds = this.conditions.seedsPointOneWay ? known.slice(0, 1) : known;
     const others = seeds.filter((other) => other !== machine && other.isListening);
     // The seeds are spread over the spaces, or a node could not join while the first space is down.
-    const rankOf = (one: Machine) => others.filter(({ space }) => space === one.space).indexOf(one);
+    const rankOf = (one: Machine) => others.filter(({ spaces }) => spaces[0] === one.spaces[0]).indexOf(one);
     const spread = others.toSorted((a, b) => rankOf(a) - rankOf(b));
     return spread.slice(0, 3).map(({ address }) => address);
   }
@@ -183,9 +191,7 @@ export class Simulation {
   /** Waits until a condition holds. It is a violation if it does not within a time. */
   async expect(what: string, holds: () => boolean, withinMs = recoveryMs): Promise<void> {
     if (await this.until(holds, withinMs)) return;
-    const states = this.dataNodes.map(({ name, status }) =>
-      `${name}: ${status?.state} ${status?.role} ${status?.reason ?? ""}`.trim(),
-    );
+    const states = this.dataNodes.map(describeDataNode);
     this.violation(
       `after ${withinMs} ms, it is still not true that ${what} [${states.join("; ")}]`,
     );
@@ -212,4 +218,13 @@ export class Simulation {
     this.trace(`VIOLATION: ${text}`);
     this.violations.push(text);
   }
+}
+
+function describeDataNode({ name, dataNode }: Machine): string {
+  if (dataNode === undefined) return `${name}: down`;
+  const replicas = Array.from(dataNode.spaces, ([space, { group }]) => {
+    const { state, role, settled, reason = "" } = group.status.value;
+    return `${space} ${state} ${role}${settled ? "" : " unsettled"} ${reason}`.trim();
+  });
+  return `${name}: ${replicas.join(", ") || "holds nothing"}`;
 }

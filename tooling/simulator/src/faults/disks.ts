@@ -1,5 +1,5 @@
 import { groupTimings } from "@mosaik/groups";
-import type { MemoryDisk } from "@mosaik/groups/memory";
+import { MemoryDisk } from "@mosaik/groups/memory";
 import type { Digest } from "@mosaik/primitives";
 import { type Fault, keep, risky, type Strike } from "./fault.ts";
 
@@ -53,9 +53,12 @@ async function failedDisk({ sim, nemesis, dice, victim, ms }: Strike): Promise<v
   if (victim.status?.state === "halted") await nemesis.restart(victim, "killed", nemesis.drawMs());
 }
 
-/** The data node comes back with an empty disk. */
+/** The data node comes back with an empty disk, or without the files of one space. */
 function wipe(strike: Strike): Promise<void> {
-  return whileDown(strike, (disk, group) => disk.destroy(group));
+  return whileDown(strike, (disk, group) => {
+    if (strike.dice.chance(0.5)) disk.restore(new MemoryDisk());
+    else disk.destroy(group);
+  });
 }
 
 /** The data node comes back with an earlier copy of its disk, and has forgotten what it promised since. */
@@ -89,12 +92,13 @@ async function corrupt(strike: Strike): Promise<void> {
 
 /** Keeps a data node away for longer than a silent voter is waited for, and removes the state of another one meanwhile. */
 async function corruptWhileAway({ sim, nemesis, dice, space, ms }: Strike): Promise<void> {
-  const [away, harmed] = dice.sample(sim.dataNodesOf(space), 2);
+  const [away, harmed] = dice.sample(sim.holdersOf(space), 2);
   // Another fault could keep the third data node from getting what the harmed one has confirmed.
   if (away === undefined || harmed === undefined || nemesis.ongoing.length > 1) return;
   away.crash();
   await sim.sleep(groupTimings.demoteAfterMs + 3_000);
-  const { disk, group } = harmed;
+  const { disk } = harmed;
+  const group = harmed.groupOf(space);
   const state = group && stateFileOf(disk, group.id);
   if (group !== undefined && state !== undefined) {
     harmed.crash("dropped");
@@ -108,10 +112,11 @@ async function corruptWhileAway({ sim, nemesis, dice, space, ms }: Strike): Prom
 
 /** Cuts the power of a data node, and harms its files before it starts again. */
 async function whileDown(
-  { sim, victim, ms }: Strike,
+  { sim, victim, space, ms }: Strike,
   harm: (disk: MemoryDisk, group: Digest) => void,
 ): Promise<void> {
-  const { disk, group } = victim;
+  const { disk } = victim;
+  const group = victim.groupOf(space);
   if (group === undefined || !sim.isSettled) return;
   victim.crash("dropped");
   harm(disk, group.id);

@@ -17,7 +17,7 @@ export interface Strike {
   readonly nemesis: Nemesis;
   readonly dice: Dice;
   readonly victim: Machine;
-  /** The space of the victim, or any space if the victim is a client. */
+  /** A space that the victim may hold, or any space if the victim is a client. */
   readonly space: string;
   /** How long it should last, in milliseconds. */
   readonly ms: number;

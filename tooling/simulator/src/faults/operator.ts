@@ -28,8 +28,9 @@ async function scale({ sim, space }: Strike): Promise<void> {
 async function leave({ sim, victim, space }: Strike): Promise<void> {
   if (sim.dataNodesOf(space).length <= 3) await sim.addDataNode(space).start();
   if (!(await sim.until(() => sim.isSettled, 10_000))) return;
-  await victim.group?.leave().catch(ignoreMosaikError);
-  if (victim.status?.state !== "closed") return;
+  const hasLeft = await victim.dataNode?.leave().then(() => true, ignoreMosaikError);
+  // A member in memory closes even if nobody has confirmed that it has left.
+  if (!hasLeft && (sim.conditions.isDurable || victim.status?.state !== "closed")) return;
   victim.remove();
   await victim.stop();
   sim.count("left");
@@ -37,11 +38,12 @@ async function leave({ sim, victim, space }: Strike): Promise<void> {
 
 /** Makes the victim the leader. */
 async function transfer({ sim, victim, space }: Strike): Promise<void> {
-  if (victim.group !== undefined) sim.leaderOf(space)?.group?.transferLeadership(victim.group.me);
+  const successor = victim.groupOf(space)?.me;
+  if (successor !== undefined) sim.leaderOf(space)?.groupOf(space)?.transferLeadership(successor);
 }
 
-async function configure({ dice, victim }: Strike): Promise<void> {
-  const configuring = victim.group?.configure({ votersMax: dice.between(3, 5) });
+async function configure({ dice, victim, space }: Strike): Promise<void> {
+  const configuring = victim.groupOf(space)?.configure({ votersMax: dice.between(3, 5) });
   // The promises of a process that crashes never settle.
   await Promise.race([configuring?.catch(ignoreMosaikError), victim.process?.ended]);
 }
@@ -51,7 +53,7 @@ async function clone({ sim, nemesis, victim, space, ms }: Strike): Promise<void>
   // Until it is noticed, a clone votes too, so a new leader could lose what the original has confirmed. The
   // documentation says so. The clone is therefore started only while the leader can be expected to stay.
   if (sim.leaderOf(space) === victim || nemesis.ongoing.length > 1) return;
-  const twin = sim.addDataNode(space, { machine: victim, disk: "copied" });
+  const twin = sim.addDataNode(space, { twinOf: { machine: victim, disk: "copied" } });
   await twin.startOnce();
   sim.count("twins");
   await sim.sleep(ms + nemesis.drawMs());
@@ -68,7 +70,7 @@ async function clone({ sim, nemesis, victim, space, ms }: Strike): Promise<void>
 
 /** Tries to start a second process on the disk of a data node. */
 async function shareDisk({ sim, victim, space }: Strike): Promise<void> {
-  const twin = sim.addDataNode(space, { machine: victim, disk: "shared" });
+  const twin = sim.addDataNode(space, { twinOf: { machine: victim, disk: "shared" } });
   const refusal = await twin.startOnce().catch((error: unknown) => error);
   if (!isMosaikError(refusal, "STORAGE_LOCKED"))
     sim.violation(`a second process on a disk that is in use was not locked out: ${refusal}`);
@@ -79,7 +81,7 @@ async function shareDisk({ sim, victim, space }: Strike): Promise<void> {
 /** Restores a backup that was taken a moment ago. */
 async function restore(strike: Strike): Promise<void> {
   const { sim, dice, ms } = strike;
-  const member = quietMember(strike, dice.sample(sim.dataNodesOf(strike.space), 1)[0]);
+  const member = quietMember(strike, dice.sample(sim.holdersOf(strike.space), 1)[0]);
   if (member === undefined) return;
   await using inspection = await member.node.diagnostics.inspect(member.node.peer);
   const backup: Uint8Array[] = [];
@@ -106,14 +108,15 @@ async function recover(strike: Strike): Promise<void> {
 }
 
 /** The node and the group of a data node, if an operator would work on it now. */
-function quietMember({ nemesis }: Strike, machine: Machine | undefined) {
+function quietMember({ nemesis, space }: Strike, machine: Machine | undefined) {
   // An operator works on a quiet cluster. Clients that are cut off stay so, since they are the ones at risk.
   const others = nemesis.ongoing.slice(0, -1);
   if (!others.every(({ name }) => name === "isolate" || name === "isolate-client")) return;
   const node = machine?.process?.node;
   // A backup from before the key space first began belongs to no key space, and its restore is reported as a loss.
-  if (node?.dataNode?.settled !== true) return;
-  return { node, group: node.dataNode.group.id };
+  const held = node?.dataNode?.spaces.get(space);
+  if (node === undefined || held?.settled !== true) return;
+  return { node, group: held.group.id };
 }
 
 /** Begins a new epoch of the key space. Half of the time, a client is cut off meanwhile and still relies on its leases. */
