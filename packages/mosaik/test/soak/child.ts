@@ -1,7 +1,8 @@
 import { openSync, writeSync } from "node:fs";
 import { flushCompileCache } from "node:module";
+import type { GroupStatus } from "@mosaik/groups";
 import { RecoverAction } from "@mosaik/groups/internal";
-import { createNode } from "mosaik";
+import { createNode, isMosaikError } from "mosaik";
 import { Firewall } from "./firewall.ts";
 import {
   type Heartbeat,
@@ -9,6 +10,7 @@ import {
   type Line,
   machineMs,
   type Order,
+  type Replica,
   type Running,
 } from "./messages.ts";
 
@@ -18,7 +20,10 @@ const stallCheckMs = 100;
 /** A process whose timers are later than this counts as paused, in milliseconds. */
 const latenessMsMax = 250;
 
-/** Runs the nodes of a process with the default options, until SIGTERM closes them. */
+/** How long a data node may be away before it is replaced, in milliseconds. The default would make a lost disk cost minutes. */
+const replaceAfterMs = 20_000;
+
+/** Runs the nodes of a process with otherwise default options, until SIGTERM closes them. */
 export async function runProcess(launch: Launch): Promise<void> {
   const firewall = new Firewall();
   firewall.block(launch.blocked);
@@ -68,27 +73,46 @@ async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Runn
     dir,
     founders,
     space: spaces,
+    tuning: { data: { replaceAfterMs } },
   });
   const { dataNode } = node;
   if (dataNode === undefined) throw new Error("a node with a folder is not a data node");
+  let leaving: "no" | "asked" | "done" = "no";
   return {
     describe: () => {
-      const { online, state, reason, instance, alarms } = dataNode.group.status.value;
-      const leads: Record<string, number> = {};
-      for (const [space, { group }] of dataNode.spaces) {
-        const { role, term } = group.status.value;
-        if (role === "leader") leads[space] = term;
-      }
-      const status = { online, state, reason, leads, instance, settled: dataNode.settled };
-      return { isWriting: false, dataNode: { ...status, alarms: alarms.map((one) => one.reason) } };
+      const holds = Object.fromEntries(
+        Array.from(dataNode.spaces, ([space, { group }]) => [space, replicaOf(group.status.value)]),
+      );
+      const hasLeft = leaving === "done";
+      return { isWriting: false, dataNode: { settled: dataNode.settled, hasLeft, holds } };
     },
     obey: async ({ kind }) => {
-      if (kind !== "recover") return;
-      await using inspection = await node.diagnostics.inspect(node.peer);
-      await inspection.act(RecoverAction, { group: dataNode.group.id });
+      if (kind === "recover") {
+        await using inspection = await node.diagnostics.inspect(node.peer);
+        for (const { group } of dataNode.spaces.values())
+          await inspection.act(RecoverAction, { group: group.id });
+      } else if (kind === "leave" && leaving === "no") {
+        leaving = "asked";
+        try {
+          await dataNode.leave();
+          leaving = "done";
+        } catch (error) {
+          if (!isMosaikError(error)) throw error;
+          process.stderr.write(`leave() has failed: ${error}\n`);
+          leaving = "no";
+        }
+      }
     },
     close: () => node.close(),
   };
+}
+
+function replicaOf(status: GroupStatus): Replica {
+  const { online, state, reason, instance, alarms, role, term, members, settings } = status;
+  const replica = { online, state, reason, instance, alarms: alarms.map((one) => one.reason) };
+  if (role !== "leader" || settings === undefined) return replica;
+  const voters = members.filter(({ voting, bonded }) => voting && bonded).length;
+  return { ...replica, leads: { term, voters, target: settings.votersMax } };
 }
 
 /** Reports each time in which this process did not run its timers, because it was stopped or the machine was busy. */

@@ -21,6 +21,7 @@ import {
   machineMs,
   type Order,
   type Part,
+  type Replica,
 } from "./messages.ts";
 import { buildUndoLibrary, Disk } from "./power/disk.ts";
 import type { Model } from "./workloads/workload.ts";
@@ -116,9 +117,13 @@ export class Cluster {
 
   /** The leader of a space with the highest term, or any data node if there is none. */
   leaderOf(space: string): Host {
-    const termOf = ({ status }: Host): number => status?.leads[space] ?? 0;
+    const termOf = ({ status }: Host): number => status?.holds[space]?.leads?.term ?? 0;
     const leaders = this.dataNodes.filter((host) => termOf(host) > 0);
     return leaders.sort((a, b) => termOf(b) - termOf(a))[0] ?? this.pick(this.dataNodes);
+  }
+
+  holdersOf(space: string): Host[] {
+    return this.dataNodes.filter(({ status }) => status?.holds[space] !== undefined);
   }
 
   /** The numbers of the clients that have a role. */
@@ -172,6 +177,14 @@ export class Cluster {
     host.output.close();
   }
 
+  /** Waits until the other data nodes have taken the replicas of one. The order is repeated, because faults fail it. */
+  drain(host: Host): Promise<void> {
+    return this.expect(`${host.name} has left`, () => {
+      host.tell({ kind: "leave" });
+      return host.status?.hasLeft === true;
+    });
+  }
+
   /** Cuts some machines off from all others. An empty list heals the network. */
   partition(apart: readonly Host[]): void {
     this.#apart = new Set(apart);
@@ -195,17 +208,21 @@ export class Cluster {
     );
   }
 
-  /** Waits until all data nodes run in one instance, and each says that another may be stopped, as `/readyz` does. */
+  /** Waits until each space has as many replicas as it can, in one instance, and each data node says that another may be stopped. */
   async settle(): Promise<void> {
     // The others need a moment to notice what has just been done to one of them.
     const since = this.now + 300;
-    await this.expect("the data nodes have settled", () => {
-      const instance = this.leaderOf("default").status?.instance;
-      return this.dataNodes.every(
-        ({ status, heartbeat }) =>
-          status?.settled && status.instance === instance && (heartbeat?.at ?? 0) > since,
-      );
-    });
+    const isSettled = ({ status, heartbeat }: Host) => status?.settled && (heartbeat?.at ?? 0) > since;
+    const isWhole = (space: string): boolean => {
+      const { leads, instance } = this.leaderOf(space).status?.holds[space] ?? {};
+      if (leads === undefined || leads.voters < Math.min(leads.target, this.dataNodes.length))
+        return false;
+      return this.holdersOf(space).every(({ status }) => status?.holds[space]?.instance === instance);
+    };
+    await this.expect(
+      "the data nodes have settled",
+      () => this.dataNodes.every(isSettled) && this.spaces.every(isWhole),
+    );
   }
 
   /** Waits until a condition holds. Throws if that takes too long, if a process has ended by itself, or after a violation. */
@@ -304,6 +321,7 @@ export class Cluster {
   #add(name: string, part: Part, disk?: Disk): Host {
     const host = new Host(this, name, part, disk);
     this.hosts.push(host);
+    this.partition([...this.#apart]); // those that are cut off must not reach the new machine
     return host;
   }
 
@@ -342,6 +360,11 @@ export class Host {
 
   get status(): Heartbeat["dataNode"] {
     return this.heartbeat?.dataNode;
+  }
+
+  /** Its replica of the default space. */
+  get replica(): Replica | undefined {
+    return this.status?.holds["default"];
   }
 
   get pid(): number | undefined {

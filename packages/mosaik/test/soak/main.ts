@@ -16,7 +16,7 @@ import { Witness } from "./witness.ts";
  * The programs and the checks of the simulator, on data nodes and clients in real processes:
  *
  *   pnpm soak all [options]          all workloads under partitions, pauses, kill -9, power failures, deploys, lost disks,
- *                                    greedy clients and moves
+ *                                    greedy clients, moves, and machines that come and go
  *   pnpm soak operations [options]   deploys, scaling, spares, accidents of disks and a recovery, one at a time
  *
  *   --minutes 5      how long new faults begin; the run goes on until each has happened once

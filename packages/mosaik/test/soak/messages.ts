@@ -67,6 +67,8 @@ export type Order =
   | { readonly kind: "block"; readonly ports: readonly number[] }
   /** Clients start or stop writing. */
   | { readonly kind: "write" | "rest" }
+  /** A data node calls `leave()`, unless it is waiting for an earlier call. */
+  | { readonly kind: "leave" }
   /** A data node does what `mosaik data recover` does. */
   | { readonly kind: "recover" };
 
@@ -76,14 +78,21 @@ export interface Heartbeat {
   readonly isWriting: boolean;
   readonly dataNode?: {
     readonly settled: boolean;
-    readonly online: boolean;
-    readonly state: string;
-    readonly reason: string | undefined;
-    /** The terms of the spaces that it leads. */
-    readonly leads: Readonly<Record<string, number>>;
-    readonly instance: string;
-    readonly alarms: readonly string[];
+    readonly hasLeft: boolean;
+    /** Its replicas, by the name of their space. */
+    readonly holds: Readonly<Record<string, Replica>>;
   };
+}
+
+/** What a data node says about a space that it holds. */
+export interface Replica {
+  readonly online: boolean;
+  readonly state: string;
+  readonly reason: string | undefined;
+  readonly instance: string;
+  readonly alarms: readonly string[];
+  /** Set if it leads the space: its term, how many voters answer, and how many there should be. */
+  readonly leads?: { readonly term: number; readonly voters: number; readonly target: number };
 }
 
 /** A line of the journal: an event of a program, something to count, or a time in which the timers of a client did not run. */

@@ -17,6 +17,7 @@ const episodes: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await addDataNodes(cluster, 2);
     for (const host of sample(cluster.random, cluster.dataNodes, 2)) {
       await cluster.settle();
+      await cluster.drain(host);
       await cluster.remove(host, "close");
     }
   },
@@ -26,7 +27,7 @@ const episodes: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await addDataNodes(cluster, 1);
   },
 
-  /** The second loss leaves one of the first three voters, so writes go on only if the spare has got a vote. */
+  /** The second loss leaves one of the first three voters, so writes go on only if the spare has replaced the first. */
   async "spare takes over"({ cluster }) {
     const voters = sample(cluster.random, cluster.dataNodes, 2);
     await addDataNodes(cluster, 1);
@@ -89,7 +90,7 @@ const episodes: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     async "full disk"({ cluster }: Scene) {
       const host = cluster.pick(cluster.dataNodes);
       execFileSync("prlimit", [`--pid=${host.pid}`, "--fsize=1024:"]);
-      await cluster.expect(`${host.name} has halted`, () => host.status?.state === "halted");
+      await cluster.expect(`${host.name} has halted`, () => host.replica?.state === "halted");
       await expectWrites(cluster);
       execFileSync("prlimit", [`--pid=${host.pid}`, "--fsize=unlimited:"]);
     },
@@ -100,20 +101,20 @@ const episodes: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await quieten(cluster, witness);
     witness.isQuiet = true;
     const survivor = cluster.leaderOf("default");
-    const instance = survivor.status?.instance;
+    const instance = survivor.replica?.instance;
     const period = { from: cluster.now, to: Number.POSITIVE_INFINITY };
     cluster.journal.restores.push(period);
     const lost = cluster.dataNodes.filter((host) => host !== survivor);
     await Promise.all(lost.map((host) => cluster.remove(host, "kill")));
     await cluster.expect(
       "the survivor has lost its majority",
-      () => survivor.status?.online === false,
+      () => survivor.replica?.online === false,
     );
     const resyncs = witness.resyncs;
     survivor.tell({ kind: "recover" });
     await cluster.expect(
       "the survivor has recovered",
-      () => survivor.status?.instance !== instance,
+      () => survivor.replica?.instance !== instance,
     );
     await addDataNodes(cluster, lost.length);
     await cluster.settle();

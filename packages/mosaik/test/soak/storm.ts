@@ -64,6 +64,9 @@ const lanes: readonly Lane[] = [
       "deploy-clients": (storm) => storm.deploy(storm.cluster.clients),
       wipe: (storm) =>
         storm.wipe(storm.cluster.pick([storm.leader, ...storm.some("dataNodes", 1)])),
+      "scale-kill": (storm) => storm.scale((hosts) => storm.kill(hosts)),
+      "scale-power": (storm) => storm.scale((hosts) => storm.cutPower(hosts)),
+      "scale-partition": (storm) => storm.scale((hosts) => storm.cutOff(hosts)),
     },
   },
   {
@@ -84,7 +87,7 @@ const lanes: readonly Lane[] = [
 /** `pnpm soak all`: five data nodes with two spaces, and ten clients with all workloads, under all faults at once. */
 export const storm: SoakStory = {
   dataNodes: 5,
-  // Five voters, or three voters and two spares.
+  // Three founders make the default space grow to five voters.
   founders: (seed) => (seed % 3 === 2 ? 3 : 5),
   spaces: ["default", "second"],
   canLosePower: true,
@@ -124,6 +127,7 @@ export const storm: SoakStory = {
     ...["shipped orders", "handled events", "stream items", "topic messages", "calls"],
     "audits with every step",
     ...(faults.some((name) => name.startsWith("greedy-")) ? ["greedy calls"] : []),
+    ...(faults.some((name) => name.startsWith("scale-")) ? ["faults during a drain"] : []),
     ...(faults.some((name) => name.startsWith("power-"))
       ? ["unsynced writes lost or torn", "power failures in a sync of the journal"]
       : []),
@@ -146,6 +150,7 @@ class Storm {
   #hasFailed = false;
   /** Set while an operator waits for healthy data nodes, which partitions would keep from happening. */
   #isOperating = false;
+  #isPartitioned = false;
 
   constructor(scene: Scene) {
     const { cluster, node, faults } = scene;
@@ -219,14 +224,21 @@ class Storm {
   }
 
   async partition(apart: readonly Host[]): Promise<string> {
+    await this.cluster.expect("the operator has finished", () => !this.#isOperating);
+    await this.cutOff(apart);
+    await sleep(this.#durationMs()); // the faults of the processes also get a whole network
+    return namesOf(apart);
+  }
+
+  async cutOff(apart: readonly Host[]): Promise<string> {
     const { cluster } = this;
-    await cluster.expect("the operator has finished", () => !this.#isOperating);
+    this.#isPartitioned = true;
     cluster.partition(apart);
     const from = cluster.now + 2_000; // the order takes a moment to reach a busy process
     await sleep(this.#durationMs());
     if (apart.every(({ part }) => part.kind === "clients")) expectCutOff(cluster, apart, from);
     cluster.partition([]);
-    await sleep(this.#durationMs()); // the faults of the processes also get a whole network
+    this.#isPartitioned = false;
     return namesOf(apart);
   }
 
@@ -285,6 +297,31 @@ class Storm {
     await host.start();
     await this.#settle();
     return host.name;
+  }
+
+  /** Adds a data node and drains another. As soon as the first copy has begun, a fault hits some of those that take part. */
+  async scale(harm: (hosts: readonly Host[]) => Promise<string>): Promise<string> {
+    const { cluster } = this;
+    this.#isOperating = true;
+    await cluster.expect("the network is whole", () => !this.#isPartitioned);
+    await cluster.settle();
+    const space = cluster.pick(cluster.spaces);
+    const old = cluster.pick(cluster.holdersOf(space));
+    const added = await cluster.addDataNode(3);
+    await added.start();
+    await cluster.expect(`${added.name} has joined`, () => added.status?.settled === true);
+    await cluster.expect(`a copy to ${added.name} begins`, () => {
+      old.tell({ kind: "leave" });
+      // All five hold the default space, so the new data node gets at least that.
+      return Object.keys(added.status?.holds ?? {}).length > 0;
+    });
+    if (!old.status?.hasLeft) cluster.count("faults during a drain");
+    const involved = new Set([added, old, cluster.leaderOf(space), cluster.leaderOf("default")]);
+    const hit = await harm(sample(cluster.random, [...involved], cluster.pick([1, 2])));
+    this.#isOperating = false;
+    await cluster.drain(old);
+    await cluster.remove(old, "close");
+    return `${added.name} for ${old.name}, hitting ${hit}`;
   }
 
   /** Starts a greedy client, and kills it while its calls are pending. */
