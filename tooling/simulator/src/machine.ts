@@ -55,8 +55,8 @@ export type DataGroup = ServedSpace["group"];
 export class Machine {
   readonly number: number;
   readonly name: string;
-  /** The spaces that it may hold. A client has none. */
-  readonly spaces: readonly string[];
+  /** The spaces that it may hold, from its next start on. A client has none. */
+  spaces: readonly string[];
   readonly isDataNode: boolean;
   readonly isSpared: boolean;
   readonly isTwin: boolean;
@@ -205,7 +205,7 @@ export class Machine {
       },
       adapt: (standard) => ({
         ...standard,
-        ...simulatedServices(this, sim.conditions),
+        ...simulatedServices(this, sim),
         ...services?.(this),
       }),
     });

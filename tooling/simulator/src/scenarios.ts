@@ -14,6 +14,7 @@ import { events } from "../../../packages/store/test/event-log/simulation/worklo
 import { queue } from "../../../packages/store/test/jobs/queue/simulation/workload.ts";
 import { shop } from "../../../packages/store/test/jobs/workflow/simulation/shop/workload.ts";
 import { workflows } from "../../../packages/store/test/jobs/workflow/simulation/workload.ts";
+import { placement } from "../../../packages/store/test/placement/simulation/workload.ts";
 import { data } from "../../../packages/store/test/simulation/workload.ts";
 import { isolation } from "../../../packages/store/test/spaces/simulation/isolation.ts";
 import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
@@ -58,6 +59,8 @@ const solitary: readonly Workload[] = [
   moveRaces,
   // It harms one data node itself, and the others must stay healthy.
   rollout,
+  // Its data nodes share their spaces, and it decides when machines come and go.
+  placement,
   // It measures what each single fault costs.
   reconnect,
   // Their models judge only the faults that they name.

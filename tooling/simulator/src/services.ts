@@ -1,12 +1,12 @@
 // What a simulated node has in place of the real world.
-import { groups } from "@mosaik/groups";
+import { groups, type LogStorage } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
 import { type Ed25519, peerId, WatchSource } from "@mosaik/primitives";
 import { wiredDataNode } from "@mosaik/store/internal";
 import { modelEngine } from "@mosaik/store/internal/memory";
 import { diagnostics, type ServiceFactories, type TransportFactory } from "@mosaik/transport";
-import type { Conditions } from "./conditions.ts";
 import type { Machine } from "./machine.ts";
+import type { Simulation } from "./simulation.ts";
 
 /** Signatures that cost nothing. Real ones would take most of the time of a seed, and no node here lies. */
 export const unsigned: Ed25519 = {
@@ -19,9 +19,17 @@ export const unsigned: Ed25519 = {
 };
 
 /** The services that replace those of `createNode`, because they would use real files. */
-export function simulatedServices(machine: Machine, conditions: Conditions): ServiceFactories {
+export function simulatedServices(machine: Machine, sim: Simulation): ServiceFactories {
+  const { conditions } = sim;
   // The segments are small, so that even a short log has several files.
-  const onDisk = memoryStorage({ disk: machine.disk, tuning: { segmentBytesMax: 16_384 } });
+  const storage = memoryStorage({ disk: machine.disk, tuning: { segmentBytesMax: 16_384 } });
+  const onDisk: LogStorage = {
+    ...storage,
+    destroy: (group) => {
+      for (const listener of sim.deletionListeners) listener(machine, group);
+      return storage.destroy(group);
+    },
+  };
   const services = { groups: groups({ storage: onDisk }), diagnostics: diagnostics() };
   if (!machine.isDataNode) return services;
   const { dataNodes, isDurable, snapshotEntries, seedsPointOneWay } = conditions;

@@ -1,3 +1,4 @@
+import type { GroupId } from "@mosaik/primitives";
 import { hashText } from "@mosaik/primitives/internal";
 import type { World } from "@mosaik/testing";
 import type { MemoryConditions, MemoryNetwork } from "@mosaik/transport/memory";
@@ -29,6 +30,8 @@ export class Simulation {
   readonly doubles: string[] = [];
   /** They are called when a mover begins a step, which is the moment for a well-aimed fault. */
   readonly moveListeners: ((step: MoveStep) => void)[] = [];
+  /** They are called just before a data node deletes the files of a group. */
+  readonly deletionListeners: ((machine: Machine, group: GroupId) => void)[] = [];
   /** When a data node had started while the clock of one was behind, so that no majority may have known the time. */
   readonly timeUnknown: Period[] = [];
   readonly violations: string[] = [];

@@ -1,0 +1,38 @@
+import { simulate } from "@mosaik/simulator";
+import { expect, inject, test } from "vitest";
+import type { Plan, Step } from "./plan.ts";
+import { placement } from "./workload.ts";
+
+const twelve = ["default", ..."abcdefghijk"];
+
+/** Plays some steps on twelve equal spaces. Without faults, the model lets no call fail and no lock be lost. */
+function play(steps: readonly Step[]) {
+  const spaces = Object.fromEntries(twelve.map((space) => [space, 20_480]));
+  const plan: Plan = { spaces, hasDomains: false, steps, faults: [], trial: "nothing" };
+  return simulate([{ ...placement, plan: () => plan }], 1);
+}
+
+const grow = (count: number): Step => ({ kind: "grow", machines: Array(count).fill("large") });
+
+// More seeds: pnpm sim placement --seeds 200. The planted bugs run the seeds without faults.
+test.each([11, 8].slice(0, inject("casesMax")))(
+  "placement keeps its rules under faults in seed %i",
+  async (seed) => {
+    const outcome = await simulate([placement], seed);
+    expect(outcome).toMatchObject({ violations: [], errors: [] });
+    expect(outcome.counts["faultsInCopies"]).toBeGreaterThan(0);
+  },
+);
+
+test("twelve spaces spread from three machines to six and drain back, and no call fails", async () => {
+  const [measure, drain] = [{ kind: "measure" }, { kind: "drain", by: "action" }] as const;
+  const outcome = await play([measure, grow(3), measure, drain, drain, drain]);
+  expect(outcome).toMatchObject({ violations: [], errors: [], counts: { drains: 3 } });
+  const { busiestBytesOf3 = 0, busiestBytesOf6 = 0 } = outcome.counts;
+  expect(busiestBytesOf6 / busiestBytesOf3).toBeLessThanOrEqual(0.6);
+});
+
+test("thirty machines settle", async () => {
+  const outcome = await play([grow(27)]);
+  expect(outcome).toMatchObject({ violations: [], errors: [] });
+});
