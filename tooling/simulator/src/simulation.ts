@@ -151,7 +151,8 @@ export class Simulation {
     const seeds = this.conditions.seedsPointOneWay ? known.slice(0, 1) : known;
     const others = seeds.filter((other) => other !== machine && other.isListening);
     // The seeds are spread over the spaces, or a node could not join while the first space is down.
-    const rankOf = (one: Machine) => others.filter(({ spaces }) => spaces[0] === one.spaces[0]).indexOf(one);
+    const rankOf = (one: Machine) =>
+      others.filter(({ spaces }) => spaces[0] === one.spaces[0]).indexOf(one);
     const spread = others.toSorted((a, b) => rankOf(a) - rankOf(b));
     return spread.slice(0, 3).map(({ address }) => address);
   }

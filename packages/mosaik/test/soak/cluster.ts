@@ -212,12 +212,15 @@ export class Cluster {
   async settle(): Promise<void> {
     // The others need a moment to notice what has just been done to one of them.
     const since = this.now + 300;
-    const isSettled = ({ status, heartbeat }: Host) => status?.settled && (heartbeat?.at ?? 0) > since;
+    const isSettled = ({ status, heartbeat }: Host) =>
+      status?.settled && (heartbeat?.at ?? 0) > since;
     const isWhole = (space: string): boolean => {
       const { leads, instance } = this.leaderOf(space).status?.holds[space] ?? {};
       if (leads === undefined || leads.voters < Math.min(leads.target, this.dataNodes.length))
         return false;
-      return this.holdersOf(space).every(({ status }) => status?.holds[space]?.instance === instance);
+      return this.holdersOf(space).every(
+        ({ status }) => status?.holds[space]?.instance === instance,
+      );
     };
     await this.expect(
       "the data nodes have settled",

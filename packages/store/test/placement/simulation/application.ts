@@ -17,9 +17,17 @@ export class Application {
   readonly #space: string;
   readonly #keys: readonly string[];
   #confirmed = 0;
+  /** When the last write that was confirmed had begun. */
+  #confirmedCallAt = 0;
   #attempts = 0;
 
-  constructor(sim: Simulation, model: PlacementModel, process: Process, space: string, bytes: number) {
+  constructor(
+    sim: Simulation,
+    model: PlacementModel,
+    process: Process,
+    space: string,
+    bytes: number,
+  ) {
     this.#sim = sim;
     this.#model = model;
     this.#process = process;
@@ -45,8 +53,8 @@ export class Application {
       if ((await texts.get(key)) !== textOf(key))
         this.#sim.violation(`${this.#space} has lost the entry ${key}`);
     }
-    const before = this.#confirmed;
-    await this.#sim.expect(`${this.#space} takes writes`, () => this.#confirmed > before);
+    const since = this.#sim.now;
+    await this.#sim.expect(`${this.#space} takes writes`, () => this.#confirmedCallAt > since);
   }
 
   #texts() {
@@ -57,16 +65,17 @@ export class Application {
   async #count(counters: SharedMap<string, number>): Promise<void> {
     const { clock, dice } = this.#process;
     for (; ; await sleep(clock, dice.between(100, 1_500))) {
-      const mayGoBack = this.isBeingRestored;
+      const calledAt = this.#sim.now;
       this.#attempts++;
       const count = await counters.increment("n").catch((error: unknown) => this.#failed(error));
       if (count === undefined) continue;
-      const isLost = count <= this.#confirmed && !mayGoBack && !this.isBeingRestored;
+      const isLost = count <= this.#confirmed && !this.isBeingRestored;
       if (isLost || count > this.#attempts) {
         const history = `${this.#attempts} attempts, of which the last had confirmed ${this.#confirmed}`;
         this.#sim.violation(`the counter in ${this.#space} is ${count} after ${history}`);
       }
       this.#confirmed = count;
+      this.#confirmedCallAt = calledAt;
       this.#sim.count("writes");
     }
   }

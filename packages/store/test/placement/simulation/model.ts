@@ -102,7 +102,8 @@ export class PlacementModel {
     const domainsOf = (machines: readonly Machine[]) =>
       new Set(machines.map(({ tags }) => String(tags))).size;
     const views = [...this.#spaces.values()].map(({ view }) => view);
-    const leaderships = (machine: Machine) => views.filter((view) => view?.leader === machine).length;
+    const leaderships = (machine: Machine) =>
+      views.filter((view) => view?.leader === machine).length;
     for (const [name, { view }] of this.#spaces) {
       if (view === undefined) return yield `${name} has never had a leader`;
       const { members, voters, leader } = view;
@@ -115,7 +116,8 @@ export class PlacementModel {
       for (const machine of this.#sim.dataNodes) {
         const id = this.#sim.leaderOf(name)?.groupOf(name)?.id;
         const hasFiles = id !== undefined && machine.disk.files(id).length > 0;
-        if (hasFiles && !members.includes(machine)) yield `${where}, but ${machine.name} keeps files`;
+        if (hasFiles && !members.includes(machine))
+          yield `${where}, but ${machine.name} keeps files`;
         if (this.drained.has(machine) && members.includes(machine))
           yield `${where}, although ${machine.name} is drained`;
       }
@@ -218,13 +220,14 @@ export class PlacementModel {
   #checkChange(space: string, before: View, after: View): void {
     const sim = this.#sim;
     const added = after.members.filter((one) => !before.members.includes(one));
-    this.moves += added.length + before.members.filter((one) => !after.members.includes(one)).length;
+    this.moves +=
+      added.length + before.members.filter((one) => !after.members.includes(one)).length;
     // A new leader may lack the last change of the leader before it.
     if (after.term !== before.term) return;
     for (const voter of before.voters.filter((one) => !after.voters.includes(one))) {
-      // Raft takes the vote of a silent member by itself.
-      const mayBeSilent = this.hasHadFaults && after.members.includes(voter);
-      if (after.voters.length < after.target && !mayBeSilent)
+      // Raft makes a learner of a member that is silent or shuts down.
+      const mayBeAway = this.hasHadFaults || voter.process?.isClosing !== false;
+      if (after.voters.length < after.target && !(mayBeAway && after.members.includes(voter)))
         sim.violation(`${voter.name} has lost its vote in ${space} before a successor had one`);
     }
     if (after.target < before.target) {

@@ -15,7 +15,7 @@ function play(steps: readonly Step[]) {
 const grow = (count: number): Step => ({ kind: "grow", machines: Array(count).fill("large") });
 
 // More seeds: pnpm sim placement --seeds 200. The planted bugs run the seeds without faults.
-test.each([11, 8].slice(0, inject("casesMax")))(
+test.each([9, 11].slice(0, inject("casesMax")))(
   "placement keeps its rules under faults in seed %i",
   async (seed) => {
     const outcome = await simulate([placement], seed);

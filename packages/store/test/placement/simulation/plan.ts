@@ -57,7 +57,8 @@ export function drawPlan(dice: Dice, seed: number): Plan {
   // A space can be lost beside a majority of the default space only if there are enough machines.
   const count = trial === "lost-space" ? 4 : dice.between(1, trial === "outsiders" ? 2 : 3);
   steps.push({ kind: "grow", machines: Array(count).fill("large") });
-  const drains = trial === "lost-space" ? 0 : dice.between(0, trial === "nothing" ? count : count - 1);
+  const drains =
+    trial === "lost-space" ? 0 : dice.between(0, trial === "nothing" ? count : count - 1);
   for (let left = drains; left > 0; left--) steps.push(drain());
   if (drains > 0 && dice.chance(0.3)) steps.push({ kind: "undo" });
   const some = (): number => dice.between(1, 6) * 10 * KiB;

@@ -30,7 +30,7 @@ export const placementBugs: readonly PlantedBug<Plan>[] = [
     name: "room-is-not-checked",
     bug: "A machine is given a space that is too large for it.",
     needs: ({ steps: [first] }) => first?.kind === "grow" && first.machines.includes("small"),
-    seed: 1,
+    seed: 2,
   },
   {
     name: "many-copies-to-one-target",

@@ -66,16 +66,21 @@ class PlacementRun implements WorkloadRun {
       await this.#take(step);
       await this.#sim.sleep(this.#dice.between(500, 4_000));
     }
-    // The load is spread only after a pause, and those copies are disturbed too.
-    await this.#sim.until(() => this.#sim.now - this.#model.changedAt > restMs, 2 * restMs);
-    this.#model.onCopy = () => {};
   }
 
   async settle(): Promise<void> {
+    const [sim, model] = [this.#sim, this.#model];
+    const { trial } = this.#plan;
     await this.#rest();
-    this.#sim.trace(`trial: ${this.#plan.trial}`);
+    model.onCopy = () => {};
+    const { moves, changedAt } = model;
+    sim.trace(`trial: ${trial}`);
     await this.#try();
     await this.#rest();
+    if (trial === "nothing" && model.changedAt > changedAt)
+      sim.violation("a network at rest has changed by itself");
+    if (trial === "rollout" && model.moves > moves)
+      sim.violation("a rolling restart has moved data");
     await Promise.all([...this.#applications.values()].map((one) => one.verify()));
   }
 
@@ -119,7 +124,6 @@ class PlacementRun implements WorkloadRun {
       case "grow": {
         const added = step.machines.map((size) => this.#equip(sim.addDataNode("default"), size));
         await Promise.all(added.map((machine) => machine.start()));
-        const isReady = ({ dataNode }: Machine) => dataNode && dataNode.unreadySpace === undefined;
         return sim.expect("the new machines are ready", () => added.every(isReady), patienceMs);
       }
       case "drain":
@@ -150,7 +154,8 @@ class PlacementRun implements WorkloadRun {
     const isEmpty = (): boolean => model.spacesOf(machine).length === 0;
     await sim.expect(`${machine.name} is empty`, isEmpty, by === "leave" ? 0 : patienceMs);
     // The action does not wait, and a copy to the machine may have been ordered just before it.
-    if (by === "action") await this.#insist("wait for the drain", () => this.#ask(machine, "leave"));
+    if (by === "action")
+      await this.#insist("wait for the drain", () => this.#ask(machine, "leave"));
     model.drained.add(machine);
     sim.count("drains");
   }
@@ -201,18 +206,11 @@ class PlacementRun implements WorkloadRun {
   }
 
   async #try(): Promise<void> {
-    const [sim, model] = [this.#sim, this.#model];
-    const { moves, changedAt } = model;
     switch (this.#plan.trial) {
       case "nothing":
-        await this.#rest();
-        if (model.changedAt > changedAt) sim.violation("a network at rest has changed by itself");
         return;
       case "rollout":
-        await this.#restartAll();
-        await this.#rest();
-        if (model.moves > moves) sim.violation("a rolling restart has moved data");
-        return;
+        return this.#restartAll();
       case "return":
         return this.#loseHolder();
       case "outsiders":
@@ -225,10 +223,12 @@ class PlacementRun implements WorkloadRun {
   }
 
   async #restartAll(change?: (machine: Machine) => void): Promise<void> {
-    for (const machine of this.#sim.dataNodes) {
+    const sim = this.#sim;
+    for (const machine of sim.dataNodes) {
       change?.(machine);
       await machine.restart("close", this.#dice.between(300, 3_000));
-      await this.#sim.untilSettled();
+      // A new space keeps its machines from being settled until it has enough founders.
+      await sim.expect("the next machine may stop", () => sim.dataNodes.every(isHealthy));
     }
   }
 
@@ -248,7 +248,8 @@ class PlacementRun implements WorkloadRun {
   /** Machines without a copy of the default space lose their power, and then reach only each other and three new ones. */
   async #cutOffOutsiders(): Promise<void> {
     const [sim, model] = [this.#sim, this.#model];
-    const outsiders = () => sim.dataNodes.filter((one) => !model.membersOf("default").includes(one));
+    const outsiders = () =>
+      sim.dataNodes.filter((one) => !model.membersOf("default").includes(one));
     while (outsiders().length === 0) {
       await this.#take({ kind: "grow", machines: ["large"] });
       await this.#rest();
@@ -256,7 +257,9 @@ class PlacementRun implements WorkloadRun {
     model.noteHarm();
     const old = outsiders();
     const options = { seeds: old.map(({ address }) => address) };
-    const added = [1, 2, 3].map(() => this.#equip(sim.addDataNode("default", { options }), "large"));
+    const added = [1, 2, 3].map(() =>
+      this.#equip(sim.addDataNode("default", { options }), "large"),
+    );
     using _cut = sim.network.partition([...old, ...added].map(({ peer }) => peer));
     await Promise.all(old.map((machine) => machine.restart("dropped", 100)));
     await Promise.all(added.map((machine) => machine.start()));
@@ -300,7 +303,18 @@ class PlacementRun implements WorkloadRun {
     application.isBeingRestored = true;
     const target = await inspectLeader();
     await uploadSnapshot(target.inspection, target.group, backup);
-    await this.#rest();
+    await sim.sleep(1_000);
+    await sim.untilSettled();
+    await application.verify();
     application.isBeingRestored = false;
   }
+}
+
+function isReady({ dataNode }: Machine): boolean {
+  return dataNode !== undefined && dataNode.unreadySpace === undefined;
+}
+
+function isHealthy(machine: Machine): boolean {
+  const replicas = [...(machine.dataNode?.spaces.values() ?? [])];
+  return isReady(machine) && replicas.every(({ settled }) => settled);
 }
