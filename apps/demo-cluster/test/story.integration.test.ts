@@ -13,7 +13,8 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   const lines = demo.stdout().trimEnd().split("\n");
   const result = JSON.parse(lines.at(-1) ?? "");
   const failed = result.checks.filter((check: { ok: boolean }) => !check.ok);
-  expect(failed, demo.stderr()).toEqual([]);
+  // The failed checks come first, because a long output is cut in the logs of CI.
+  expect(failed, `${JSON.stringify(failed)}\n${demo.stderr()}`).toEqual([]);
   expect(result).toMatchObject({ ok: true, streams: 3 });
   expect(result.nodes).toBeGreaterThanOrEqual(10);
   expect(result.items).toBeGreaterThan(1_000);
@@ -31,7 +32,7 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(demo.stderr()).toContain("pass  it continues over the same subscriptions");
   expect(demo.stderr()).toContain("pass  the queue leaves the aggregators");
   expect(demo.stderr()).toContain("pass  without a restart, every sensor and every recorder");
-  expect(demo.stderr()).toContain("pass  writes are paused for only a part of the move");
+  expect(demo.stderr()).toContain("pass  writes wait for only a part of the move");
   expect(demo.stderr()).toContain("pass  the queue keeps working while all 4 aggregators");
   expect(demo.stderr()).toContain("pass  no job was lost or run twice");
   expect(demo.stderr()).toContain("pass  every process shuts down cleanly");

@@ -286,19 +286,26 @@ test("an interruption at the last step leaves the data where the command says, a
   await (await client.open(Clicks)).append("after");
 });
 
-test("a move whose command was killed is shown, keeps backups away, and is called off or repeated", async () => {
+test("a move does not interrupt a running job", async () => {
+  await using _job = await holdJob();
+  const { exitCode, err } = await mosaik("data move emails --to jobs --drain 100ms --yes");
+  expect([exitCode, err]).toEqual([1, expect.stringMatching(/still had running jobs.*--force/s)]);
+  expect(await places()).toContain("emails in default");
+});
+
+test("a move is shown, keeps backups away, and is called off by hand or when its command is killed", async () => {
   const line = "data move emails --to jobs --drain 10m --yes";
-  const abandonMove = async (): Promise<void> => {
+  const startMove = async () => {
     const command = startCommand(...line.split(" "), ...operating());
     await vi.waitFor(async () => {
       const { err } = await mosaik("data status");
       expect(err).toMatch(/^default: .*a move from 'default' to 'jobs'/m);
     }, patience);
-    await kill(command);
+    return command;
   };
   {
     await using _job = await holdJob();
-    await abandonMove();
+    const first = await startMove();
     const files = readdirSync(folder);
     expect((await mosaik("data backup during.backup")).err).toContain("error[CONFLICT]");
     expect((await mosaik("data restore moved.backup --space jobs --yes")).err).toContain(
@@ -306,7 +313,12 @@ test("a move whose command was killed is shown, keeps backups away, and is calle
     );
     expect(readdirSync(folder)).toEqual(files);
     expect(await json("data move --cancel --yes")).toMatchObject({ outcome: "called-off" });
-    await abandonMove();
+    await kill(first);
+    await kill(await startMove());
+    await vi.waitFor(
+      async () => expect((await mosaik("data status")).err).not.toContain("a move from"),
+      patience,
+    );
   }
   expect(await json(line)).toMatchObject({ outcome: "moved" });
   expect(await places()).toContain("emails in jobs");
@@ -350,6 +362,25 @@ test("recovery is for one space, and is refused while that has a majority", asyn
   expect((await mosaik("data recover --yes")).err).toContain("there is nothing to recover");
   for (const line of ["data recover --space jobs", "groups recover mosaik/keyspace/jobs"])
     expect((await mosaik(`${line} --yes`)).err).toContain("mosaik/keyspace/jobs has a majority");
+});
+
+test("a space is not forgotten if its data node leaves the catalog during a command", async () => {
+  const [dying, slow] = [running.get("events"), running.get("jobs")];
+  for (const child of [dying, slow]) child?.kill("SIGSTOP");
+  // The command waits for the slow data node for longer than it takes to notice the death of the other.
+  const listing = mosaik("log ls");
+  try {
+    const peers = () => [...client.discovery.catalog.value.peers.values()];
+    const hasJoined = () => peers().some(({ tags }) => tags.has("cli"));
+    await vi.waitUntil(hasJoined, { ...patience, interval: 20 });
+  } finally {
+    await kill(dying);
+    await listing;
+    slow?.kill("SIGCONT");
+    start("events");
+  }
+  await whenReady();
+  expect((await listing).err).toContain("the space 'events' does not answer");
 });
 
 test("while a space is down, the others are listed and used, and no backup leaves it out in silence", async () => {

@@ -17,6 +17,7 @@ import { workflows } from "../../../packages/store/test/jobs/workflow/simulation
 import { placement } from "../../../packages/store/test/placement/simulation/workload.ts";
 import { data } from "../../../packages/store/test/simulation/workload.ts";
 import { isolation } from "../../../packages/store/test/spaces/simulation/isolation.ts";
+import { movePromises } from "../../../packages/store/test/spaces/simulation/promises.ts";
 import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
@@ -55,8 +56,9 @@ const solitary: readonly Workload[] = [
   isolation,
   // It measures how long one fault interrupts the writes.
   liveness,
-  // It times its faults and its moves itself.
+  // They time their faults and their moves themselves.
   moveRaces,
+  movePromises,
   // It harms one data node itself, and the others must stay healthy.
   rollout,
   // Its data nodes share their spaces, and it decides when machines come and go.

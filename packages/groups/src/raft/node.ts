@@ -17,7 +17,6 @@ import type { Effects, Input, RaftInit, RaftStatus } from "./effects.ts";
 import {
   campaign,
   countOwnVote,
-  hasLongestLog,
   onElectionTimeout,
   onLaterTerm,
   onVoteReply,
@@ -39,6 +38,7 @@ import {
   onAppendReply,
   onConfigure,
   onHeartbeatReply,
+  onLeaderPaused,
   onLeaderTick,
   onLeave,
   onPlace,
@@ -48,6 +48,7 @@ import {
   soleReadIndex,
 } from "./leader.ts";
 import type { RaftEntry } from "./log.ts";
+import { hasLongestLog } from "./longest-log.ts";
 import { isSuccessor, type MemberId, type MemberKind, noInstance } from "./membership.ts";
 import type { BootstrapReply, BootstrapRequest, Message } from "./messages.ts";
 import { ObserverRole } from "./observer.ts";
@@ -224,7 +225,9 @@ export class RaftNode {
       case "tick":
         return this.#tick();
       case "loop-delay":
-        return core.adaptiveTimeout.allowFor(input.delayMs);
+        core.adaptiveTimeout.allowFor(input.delayMs);
+        if (core.role.state === "leader") onLeaderPaused(core, core.role, input.delayMs);
+        return;
       case "received":
         return this.#receive(input.from, input.message);
       case "propose":
@@ -441,6 +444,8 @@ export class RaftNode {
       case "fetch-reply":
         return core.logFetch?.received(core, from, message);
       case "timeout-now":
+        // The pause that the leader has just had may have stopped the whole machine.
+        if (message.unlessSlow && core.adaptiveTimeout.isExtended) return;
         // This election skips the pre-vote and deposes the leader, so only the current leader may
         // ask for it. A late request from an earlier term would disrupt the group for nothing (R11,
         // R15).
@@ -499,6 +504,7 @@ function statusOf(core: Core): RaftStatus {
     isChanging: membership.voterSets(commit).length > 1,
     configurationIndex: membership.latestIndex,
     lastIndex: log.lastIndex,
+    lastTerm: log.lastTerm,
     commit,
     sentCommit,
     knowsCommits: log.termAt(commit) === term,
