@@ -6,7 +6,7 @@ import { placement, requestTimeoutMs } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
-import { Coordinator, stillHasData } from "../placement/coordinator.ts";
+import { Coordinator, notThePlanner, stillHasData } from "../placement/coordinator.ts";
 import { blankFile, checkHeldSpaces, type NodeFile, readNodeFile } from "../placement/node-file.ts";
 import type { NodeReport, Order } from "../placement/planner/reports.ts";
 import { Readiness } from "../placement/readiness.ts";
@@ -215,7 +215,7 @@ export class RunningDataNode implements DataNode {
 
   #planner(): Coordinator {
     if (this.#coordinator !== undefined) return this.#coordinator.running;
-    throw new RangeError("this data node does not lead the default space; try again");
+    throw notThePlanner();
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { Discovery } from "@mosaik/discovery";
-import type { PeerId, Timer } from "@mosaik/primitives";
+import { MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { abortable, Deadline } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
@@ -129,9 +129,7 @@ export class Coordinator implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#closing.abort(
-      new RangeError("this data node no longer leads the default space; try again"),
-    );
+    this.#closing.abort(notThePlanner());
     this.#timer?.cancel();
     this.#catalog[Symbol.dispose]();
     for (const { link } of this.#channels.values()) link.close();
@@ -305,6 +303,11 @@ export class Coordinator implements Disposable {
   #explained(drain: Drain): Drain {
     return drain.reason === undefined ? drain : { ...drain, reason: this.#named(drain.reason) };
   }
+}
+
+/** The error of an action that another data node may accept. A `RangeError` would tell its sender that it was refused. */
+export function notThePlanner(): MosaikError {
+  return new MosaikError("UNAVAILABLE", "this data node does not lead the default space; try again");
 }
 
 /** The refusal to found a space again. */
