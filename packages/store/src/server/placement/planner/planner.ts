@@ -59,6 +59,8 @@ export class Planner {
   readonly #planned = new Map<string, { readonly peer: string; readonly sinceMs: number }>();
   /** For each space, the last target whose copy never began. */
   readonly #passedOver = new Map<string, string>();
+  /** How far the copy of each space has got, and since when. */
+  readonly #progress = new Map<string, { readonly step: string; readonly sinceMs: number }>();
   /** The data nodes with their health, and since when that has been so. */
   #calm = { nodes: "", sinceMs: 0 };
 
@@ -159,7 +161,9 @@ export class Planner {
     }
     const planned = this.#planned.get(name);
     if (planned !== undefined) return this.#copy(space, planned.peer, layout, plan, nowMs);
-    if (staying.some((peer) => isCatchingUp(peer, space, layout))) return void plan.busy.add(name);
+    const receiver = staying.find((peer) => isCatchingUp(peer, space, layout));
+    if (receiver !== undefined) return this.#awaitCopy(name, receiver, layout, plan, nowMs);
+    this.#progress.delete(name);
     if (staying.length < replicas) return this.#addHolder(space, staying, layout, plan, nowMs);
     const going = holders.find((peer) => !staying.includes(peer));
     if (!staying.every((peer) => isPresent(peer, space, layout))) {
@@ -207,6 +211,19 @@ export class Planner {
     order(plan, peer, { kind: "hold", space: name, neededBytes });
     if (layout.replicaOf(peer, name) !== undefined)
       order(plan, space.leader, { kind: "admit", space: name, peer });
+  }
+
+  /** A copy raises no alarm while it gets on, so one that stands still has to be reported here. */
+  #awaitCopy(space: string, peer: string, layout: Layout, plan: Plan, nowMs: number): void {
+    plan.busy.add(space);
+    const { phase, done } = layout.replicaOf(peer, space)?.progress ?? {};
+    const step = `${peer} ${phase} ${done}`;
+    const before = this.#progress.get(space);
+    if (before?.step !== step) this.#progress.set(space, { step, sinceMs: nowMs });
+    else if (nowMs - before.sinceMs >= placement.copyStallMs) {
+      const message = `the copy of the space "${space}" to ${peer} makes no progress: check the disk and the connections of that data node, or drain it`;
+      plan.obstacles.push({ space, message });
+    }
   }
 
   #dismiss(peer: string, space: LedSpace, layout: Layout, plan: Plan): void {
