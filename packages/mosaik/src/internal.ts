@@ -28,6 +28,7 @@ export {
   bestReport,
   groupsOf,
   hasMargin,
+  isPlaced,
   memberCountOf,
   type ObservedGroup,
   type ObservedMember,
@@ -39,12 +40,20 @@ export {
   type ObservedNode,
 } from "./operations/snapshot/observed-node.ts";
 export {
+  formatDrain,
+  formatHeld,
+  type HeldReplica,
+  type Machine,
+  type ObservedPlacement,
+  placementOf,
+} from "./operations/snapshot/placement.ts";
+export {
   type ComparedReport,
   compareReports,
   perSecond,
   sumOf,
 } from "./operations/snapshot/rates.ts";
-export { spacesOffered } from "./operations/snapshot/spaces.ts";
+export { missingSpacesOf, spacesOffered } from "./operations/snapshot/spaces.ts";
 export {
   type ObservedProducer,
   type ObservedRefusal,

@@ -41,6 +41,7 @@ export type { LockSort } from "./engine/rights.ts";
 export { keyspaceMachineName, spaceOfMachine } from "./engine/spaces/machine-names.ts";
 export type { Move, MoveSet } from "./engine/spaces/move.ts";
 export { attachedName, checkSpace, defaultSpace } from "./engine/spaces/names.ts";
+export { existingSpaces, mergeRecords, type SpaceRecord } from "./engine/spaces/records.ts";
 export type { Entry, Key, Range } from "./engine/table.ts";
 export { checkReads } from "./engine/transaction/operations.ts";
 export type { Change } from "./engine/wire.ts";

@@ -2,7 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import { MosaikError } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import type { Keyspace } from "@mosaik/store";
-import { dataNodeOffer } from "@mosaik/store/internal";
+import { placementOffer } from "@mosaik/store/internal";
 import type { DiagnosticsService } from "@mosaik/transport";
 
 /** How long the other data nodes get to answer after the first one, in milliseconds. */
@@ -34,10 +34,10 @@ export async function dataAccessOf(
   { key, signal }: { readonly key?: string | undefined; readonly signal?: AbortSignal | undefined },
 ): Promise<DataAccess> {
   const catalog = node.discovery.catalog.value;
-  // An application that mounts the inspector may be a data node itself. It holds the data, and is its own operator.
-  if (catalog.me.offers.get(dataNodeOffer.kind)?.has(dataNodeOffer.id))
+  // An application that mounts the inspector may be a data node itself. It may hold the data, and is its own operator.
+  if (catalog.me.offers.get(placementOffer.kind)?.has(placementOffer.id))
     return { mayRead: true, mayAct: true };
-  const dataNodes = catalog.offering(dataNodeOffer.kind, dataNodeOffer.id);
+  const dataNodes = catalog.offering(placementOffer.kind, placementOffer.id);
   if (dataNodes.length === 0)
     throw new MosaikError("UNAVAILABLE", "the network has no running data node");
   const answered = new AbortController();

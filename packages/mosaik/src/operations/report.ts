@@ -3,7 +3,7 @@ import { GroupsSection } from "@mosaik/groups/internal";
 import type { Clock, Infer } from "@mosaik/primitives";
 import { checkOptions, hideOptions, type OptionNames } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
-import { ClientSection, DataNodeSection } from "@mosaik/store/internal";
+import { ClientSection, DataNodeSection, PlacementSection } from "@mosaik/store/internal";
 import { StreamsSection } from "@mosaik/streams/internal";
 import {
   ConnectionsSection,
@@ -53,6 +53,8 @@ export interface NodeReport {
   readonly groups?: Infer<typeof GroupsSection.value> | undefined;
   /** The shared data that it holds, if it is a data node. */
   readonly dataNode?: Infer<typeof DataNodeSection.value> | undefined;
+  /** The replicas that it holds and the spaces that it remembers, if it is a data node. */
+  readonly placement?: Infer<typeof PlacementSection.value> | undefined;
   /** Its state as a client of the data nodes. */
   readonly dataClient?: Infer<typeof ClientSection.value> | undefined;
 }
@@ -80,6 +82,7 @@ const requests: { readonly [Field in ReportField]: SectionRequest<NodeReport[Fie
   streams: { section: StreamsSection },
   groups: { section: GroupsSection },
   dataNode: { section: DataNodeSection },
+  placement: { section: PlacementSection },
   dataClient: { section: ClientSection },
 };
 

@@ -1,7 +1,7 @@
 import { spaceOfMachine } from "@mosaik/store/internal";
 import { hasHungDisk, type ObservedGroup, type ObservedMember } from "../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../snapshot/network-snapshot.ts";
-import { spacesOffered } from "../snapshot/spaces.ts";
+import { isDataNode, spacesOffered } from "../snapshot/spaces.ts";
 import { countOf } from "./format.ts";
 import { isKeyspace, plainName } from "./problems/groups.ts";
 
@@ -25,13 +25,21 @@ export class StopCheck {
   obstacle(snapshot: NetworkSnapshot): string | undefined {
     const isIt = ({ peer }: { readonly peer: string }): boolean => this.#is(snapshot, peer);
     const all = snapshot.groups.filter(isKeyspace);
-    const unseen = snapshot.nodes
-      .filter(isIt)
+    const running = snapshot.nodes.filter(isIt);
+    const known = running.length > 0 ? running : snapshot.gone.filter(isIt);
+    const unseen = known
       .flatMap(spacesOffered)
       .find((space) => !all.some(({ name }) => spaceOfMachine(name) === space));
     if (unseen !== undefined) return "the data nodes do not answer, or do not allow inspection";
     const its = all.filter(({ members }) => members.some(isIt));
-    if (its.length === 0) return "no data node of that name is known";
+    if (its.length === 0) {
+      if (!known.some(isDataNode)) return "no data node of that name is known";
+      // It seems to hold nothing. If it can answer, it has to confirm that, because it may just have been given a copy.
+      const isAwaited = running.some(
+        ({ access, groups }) => (access === "opening" || access === "open") && !groups,
+      );
+      return isAwaited ? "it has not said yet what it holds" : undefined;
+    }
     // A member whose disk hangs confirms no write anyway. If two disks hang, one has to be replaced first.
     const groups = its.filter(({ members }) =>
       members.filter(isIt).some(({ own }) => own === undefined || !hasHungDisk(own)),
@@ -68,7 +76,9 @@ export class StopCheck {
       `${plainName(group)} needs ${needed} of its ${countOf(group.voters, "voter")}`,
     ];
     for (const member of group.members) {
-      if (!member.voting || this.#is(snapshot, member.peer)) continue;
+      // A replica that has moved away may still take itself for a voter.
+      const votes = member.voting && member.id in group.best.members;
+      if (!votes || this.#is(snapshot, member.peer)) continue;
       const reason = hasLostFiles(snapshot, member) ? "has lost its files" : whyNot(member);
       if (reason === undefined) fit.push(member);
       else reasons.push(`${snapshot.nameOf(member.peer)} ${reason}`);

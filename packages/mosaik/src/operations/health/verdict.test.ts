@@ -89,6 +89,22 @@ test("the summary calls the group of the data nodes the shared data, and does no
   );
 });
 
+test("a copy that arrives is a problem only if its space lacks a voter", () => {
+  const assessWith = (away: readonly string[], machine = keyspaceMachineName("default")) => {
+    const [first] = members(trio, away);
+    const learner = { peer: "db-4", kind: "data", voting: false, bonded: true };
+    const of = { machine, members: { ...first?.groups?.["g"]?.members, "db-4#1": learner } };
+    const catchUp = { phase: "download", done: 1, total: 9 };
+    const groups = { g: membership("db-4", trio, { ...of, online: false, catchUp }) };
+    const offline = { name: "group.offline", message: "", since: 0, facts: { group: "g" } };
+    const receiver = node("db-4", { groups, problems: [offline] });
+    return titles(assess([...members(trio, away, of), receiver]));
+  };
+  expect(assessWith([])).toEqual([]);
+  expect(assessWith(trio.slice(2))).toContain("db-4 is catching up in the key space");
+  expect(assessWith([], "ledger")).toEqual(["db-4 is catching up in ledger"]);
+});
+
 test("a node that disappeared without a goodbye is one problem, with what it means for its group", () => {
   const [first, second] = members(trio, ["aggregator-3"]);
   const { state, problems } = assess([

@@ -191,9 +191,10 @@ function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[]): string {
   const ownWritable = own.filter(({ canCommit }) => canCommit).length;
   const healthy = ownWritable === own.length ? "" : `${ownWritable} of `;
   const { spaces, namesSpaces } = snapshot;
-  const stopped = groups.flatMap(({ name, canCommit }) =>
-    canCommit ? [] : (spaceOfMachine(name) ?? []),
-  );
+  const stopped = [
+    ...groups.flatMap(({ name, canCommit }) => (canCommit ? [] : (spaceOfMachine(name) ?? []))),
+    ...snapshot.missingSpaces,
+  ];
   const inMemory = spaces
     .filter(({ dataNodes }) => dataNodes.length > 0 && dataNodes.every(({ durable }) => !durable))
     .map(({ name }) => name);

@@ -1,5 +1,6 @@
 import type { GroupMembership } from "@mosaik/groups/internal";
 import { invariant } from "@mosaik/primitives/internal";
+import { spaceOfMachine } from "@mosaik/store/internal";
 import type { ObservedNode } from "./observed-node.ts";
 import { perSecond } from "./rates.ts";
 
@@ -41,6 +42,20 @@ export function hasMargin({
 /** True if a member says that its disk hangs. It is connected, but confirms no write. */
 export function hasHungDisk({ state, alarms }: GroupMembership): boolean {
   return state === "running" && alarms.some(({ kind }) => kind === "hung-disk");
+}
+
+/** True for the group of a space on disk, whose members the planner chooses. */
+export function isPlaced({ name, best }: Pick<ObservedGroup, "name" | "best">): boolean {
+  return best.durable && spaceOfMachine(name) !== undefined;
+}
+
+/**
+ * True if a space has all its voters without a data node, as it does while a planned copy arrives there or leaves. The
+ * planner itself reports a copy that makes no progress.
+ */
+export function doesWithout(group: ObservedGroup, peer: string): boolean {
+  const votes = Object.values(group.best.members).some((one) => one.voting && one.peer === peer);
+  return isPlaced(group) && group.best.online && group.missing.length === 0 && !votes;
 }
 
 /** A group, as the reports of its members describe it. `Peer` is the type of the reporters' ids. */
@@ -98,7 +113,10 @@ export function groupsOf<Peer extends string>(
 export function bestReport<Peer extends string>(
   reports: ReadonlyMap<Peer, GroupMembership>,
 ): ObservedGroup<Peer>["best"] {
-  const [best] = [...reports].sort(([, a], [, b]) => rank(b) - rank(a) || b.term - a.term);
+  // A member that was removed has a shorter log than those that stayed, and an outdated list of members.
+  const [best] = [...reports].sort(
+    ([, a], [, b]) => rank(b) - rank(a) || b.term - a.term || b.lastIndex - a.lastIndex,
+  );
   invariant(best !== undefined, "a group has at least one report");
   const [peer, report] = best;
   return { ...report, peer };

@@ -4,7 +4,8 @@ import type { EventFact } from "@mosaik/transport/internal";
 import { type Disappearances, findGone } from "./disappeared.ts";
 import { groupsOf, type ObservedGroup } from "./groups.ts";
 import type { ObservedNode } from "./observed-node.ts";
-import { type ObservedSpace, spacesOf, spacesOffered } from "./spaces.ts";
+import { type ObservedPlacement, placementOf } from "./placement.ts";
+import { missingSpacesOf, type ObservedSpace, spacesOf, spacesOffered } from "./spaces.ts";
 import { type ObservedStream, streamsOf } from "./streams.ts";
 import { nameFrom } from "./tags.ts";
 
@@ -43,6 +44,9 @@ export interface NetworkSnapshot extends Disappearances {
   readonly groups: readonly ObservedGroup[];
   readonly streams: readonly ObservedStream[];
   readonly spaces: readonly ObservedSpace[];
+  readonly placement: ObservedPlacement;
+  /** The spaces that were founded on disk, and of which no running data node has data. */
+  readonly missingSpaces: readonly string[];
   /** False in a network that has only the default space, whose users must never meet the word. */
   readonly namesSpaces: boolean;
   /** Peers that offer to produce a stream, by its id. */
@@ -65,7 +69,10 @@ export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSna
   const counted = nodes.filter((node) => !isTool(node.tags));
   const groups = groupsOf(counted);
   const spaces = spacesOf(counted);
+  const placement = placementOf(counted);
+  const missingSpaces = missingSpacesOf(counted, placement);
   const mentioned = [
+    ...missingSpaces,
     ...spaces.map(({ name }) => name),
     ...gone.flatMap(spacesOffered),
     ...counted.flatMap(({ dataClient }) => dataClient?.spaces ?? []).map(({ space }) => space),
@@ -84,6 +91,8 @@ export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSna
     groups,
     streams: streamsOf(counted),
     spaces,
+    placement,
+    missingSpaces,
     namesSpaces: mentioned.some((space) => space !== defaultSpace),
     producers,
     gone,

@@ -303,14 +303,17 @@ export class RunningDataNode implements DataNode {
 
   /** Passes orders to the group of a space, if this data node leads it. */
   #lead({ group }: RunningSpace, orders: readonly Order[]): void {
-    const { role, members, settings } = group.status.value;
+    const { role, term, members, settings } = group.status.value;
     if (role !== "leader" || settings === undefined || !this.#init.storage.durable) return;
     const placed: { admit?: string; dismiss?: string } = {};
     for (const order of orders) {
       if (order.kind === "admit" || order.kind === "dismiss") placed[order.kind] = order.peer;
       else if (order.kind === "hand-over") {
         const successor = members.find(({ peer, voting }) => voting && peer === order.peer);
-        if (successor !== undefined) group.transferLeadership(successor.id);
+        if (successor === undefined) continue;
+        // The health checks must not take the next term for a sign of an unstable group.
+        this.#init.context.diagnostics.emit("data.hand-over", { group: group.id, term });
+        group.transferLeadership(successor.id);
       } else if (order.kind === "resize") {
         // A group that allows a single voter would never give a vote to the second of two.
         const minVoters =
@@ -346,6 +349,7 @@ export class RunningDataNode implements DataNode {
           : typeof founders === "string"
             ? 1
             : founders.length,
+      ...(typeof founders === "number" && { countsFounders: true }),
       ...(replicas !== undefined && { replicas }),
       ...(failureDomain !== undefined && { failureDomain }),
       health: isSick ? "sick" : isStrained ? "strained" : "ok",

@@ -59,7 +59,7 @@ export class Reporter implements Disposable {
 
   report(): DataNodeReport {
     const { group, machine, load } = this.#node;
-    const { problem, isDurable, origin, epoch, version, now, missingSpaces } = this.#node.status();
+    const { problem, isDurable, origin, epoch, version, now } = this.#node.status();
     const { lastMoves } = machine.head.pastMoves;
     const { role, members } = group.status.value;
     const isVoter = members.some(({ id, voting }) => id === group.me && voting);
@@ -74,7 +74,6 @@ export class Reporter implements Disposable {
       role: role === "leader" ? "leader" : isVoter ? "voter" : "spare",
       ...(problem !== undefined && { problem: problem.slice(0, reportLimits.textLength) }),
       ...(lastMoves.length > 0 && { lastMoves: [...lastMoves] }),
-      ...(missingSpaces.length > 0 && { missingSpaces }),
       durable: isDurable,
       origin,
       epoch,

@@ -33,8 +33,6 @@ const dataNode = v.object({
   group: text,
   /** For each other space, the id of the last move that has taken something there or from there. */
   lastMoves: v.optional(v.array(v.object({ space: spaceName, id: count }))),
-  /** The other spaces that exist, and have no data node in the catalog. */
-  missingSpaces: v.optional(names),
   role: v.picklist(["leader", "voter", "spare"]),
   /** Why it cannot serve requests at the moment. */
   problem: v.optional(text),

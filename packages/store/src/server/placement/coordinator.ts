@@ -307,7 +307,10 @@ export class Coordinator implements Disposable {
 
 /** The error of an action that another data node may accept. A `RangeError` would tell its sender that it was refused. */
 export function notThePlanner(): MosaikError {
-  return new MosaikError("UNAVAILABLE", "this data node does not lead the default space; try again");
+  return new MosaikError(
+    "UNAVAILABLE",
+    "this data node does not lead the default space; try again",
+  );
 }
 
 /** The refusal to found a space again. */

@@ -11,12 +11,16 @@ import { type FoundProblem, found } from "../problem.ts";
  */
 const startMs = 5_000;
 
+/** How long the reports of two data nodes may disagree, in milliseconds. `mosaik status` waits longer than that. */
+const disagreeMs = 1_000;
+
 /**
  * Finds problems with the shared data, in each space by itself. A lost quorum and a split brain are
  * not among them, because they are reported as problems of the group of the space.
  */
 export function dataProblems(snapshot: NetworkSnapshot): FoundProblem[] {
   return [
+    ...snapshot.missingSpaces.map((space) => missing(snapshot, space)),
     ...withoutDataNode(snapshot),
     ...lost(snapshot),
     ...snapshot.spaces.flatMap((space) => [
@@ -71,15 +75,34 @@ function clientsIn(
   return [...clients];
 }
 
+/** A space is missing even if no client waits for it, and even if its data nodes left gracefully or long ago. */
+function missing(snapshot: NetworkSnapshot, space: string): FoundProblem {
+  const gone = snapshot.gone.filter((node) => spacesOffered(node).includes(space));
+  const holders = gone.length > 0 ? namesOf(snapshot, gone) : "the data nodes that held it";
+  const retire =
+    space === defaultSpace
+      ? ""
+      : `; if it is no longer needed: mosaik data retire ${space} --force`;
+  return found({
+    id: `no data node ${space}`,
+    severity: "error",
+    subject: dataOf(space),
+    title: snapshot.namesSpaces
+      ? `The space ${space} has no data node`
+      : "No running data node has the shared data",
+    evidence: `it exists, but no data node that answers has a copy of it${gone.length > 0 ? `; ${holders} disappeared` : ""}`,
+    remedy: `start ${holders} again; if all their disks are lost: mosaik data refound ${space}, and restore a backup${retire}`,
+    causedBy: gone.map(({ peer }) => peer),
+    graceMs: disagreeMs,
+  });
+}
+
 function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
   const served = snapshot.spaces.map(({ name }) => name);
   return clientsIn(snapshot, "waiting").flatMap(([space, waiting]) => {
-    if (served.includes(space)) return [];
+    if (served.includes(space) || snapshot.missingSpaces.includes(space)) return [];
     const gone = snapshot.gone.filter((node) => spacesOffered(node).includes(space));
     const isNamed = snapshot.namesSpaces;
-    const start = isNamed
-      ? `run \`mosaik node --dir FOLDER --space ${space}\`, or correct \`space\` in the application`
-      : 'run `mosaik node --dir`, or pass `dir` or `data: "memory"` to createNode in one process';
     const others = served.length > 0 ? `; data nodes serve only ${listOf(served)}` : "";
     return found({
       id: `no data node ${space}`,
@@ -89,11 +112,22 @@ function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
       evidence:
         `${namesOf(snapshot, waiting)} cannot use ${isNamed ? "its " : ""}collections, queues, locks or schedules` +
         (gone.length > 0 ? `; ${namesOf(snapshot, gone)} disappeared` : others),
-      remedy: gone.length > 0 ? `start ${namesOf(snapshot, gone)} again` : start,
+      remedy:
+        gone.length > 0 ? `start ${namesOf(snapshot, gone)} again` : howToStart(snapshot, space),
       causedBy: gone.map(({ peer }) => peer),
       graceMs: startMs,
     });
   });
+}
+
+function howToStart({ namesSpaces, placement }: NetworkSnapshot, space: string): string {
+  if (!namesSpaces)
+    return 'run `mosaik node --dir`, or pass `dir` or `data: "memory"` to createNode in one process';
+  if (placement.records.some(({ name, state }) => name === space && state === "retired"))
+    return `it was retired: correct \`space\` in the application, or run \`mosaik data refound ${space}\``;
+  if (placement.machines.some(({ spaces }) => spaces.includes(space)))
+    return "data nodes list it but have not started it, and `mosaik data status` says why";
+  return `run \`mosaik node --dir FOLDER --space ${space}\`, or correct \`space\` in the application`;
 }
 
 function mixed(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): FoundProblem[] {

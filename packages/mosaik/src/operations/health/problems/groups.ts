@@ -1,5 +1,5 @@
 import { defaultSpace, spaceOfMachine } from "@mosaik/store/internal";
-import type { ObservedGroup } from "../../snapshot/groups.ts";
+import { doesWithout, type ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
 import { countOf, formatCatchUp, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found } from "../problem.ts";
@@ -40,7 +40,7 @@ export function groupProblems(snapshot: NetworkSnapshot): FoundProblem[] {
     ...halted(snapshot),
     ...alarms(snapshot),
     ...alike(
-      stopped.filter(({ voters }) => voters === 0),
+      stopped.filter((group) => group.voters === 0 && !awaitsMissingSpace(snapshot, group)),
       membersOf,
     ).map((same) => notStarted(snapshot, same)),
     ...alike(lost, ({ missing }) => missing).map((same) => withoutQuorum(snapshot, same)),
@@ -51,6 +51,12 @@ export function groupProblems(snapshot: NetworkSnapshot): FoundProblem[] {
     ).map((same) => unstable(snapshot, same)),
     ...groups.flatMap((group) => heldBack(snapshot, group)),
   ];
+}
+
+/** A space that is missing has a problem of its own, and the advice to found it would be wrong. */
+function awaitsMissingSpace({ missingSpaces }: NetworkSnapshot, group: ObservedGroup): boolean {
+  const isMissing = missingSpaces.some((space) => space === spaceOfMachine(group.name));
+  return isMissing && group.best.hasLostData !== true;
 }
 
 type Groups = readonly [ObservedGroup, ...ObservedGroup[]];
@@ -251,6 +257,7 @@ function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[]
   return Object.values(group.best.members).flatMap(({ peer, lag = 0, bonded }) => {
     const catchUp = group.reports.get(peer)?.catchUp;
     if (!bonded || (lag <= lagMax && catchUp === undefined)) return [];
+    if (doesWithout(group, peer)) return [];
     return [
       found({
         ...about("lag", group, "warning"),
@@ -269,7 +276,7 @@ function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[]
 function notStarted(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
   const [first] = groups;
   const { reason = "fewer nodes are present than `founders` requires", hasLostData } = first.best;
-  const startOthers = groups.some(isKeyspace)
+  const startOthers = groups.some(({ name }) => spaceOfMachine(name) === defaultSpace)
     ? "start the other data nodes; a single data node needs `founders: 1` (or --founders 1)"
     : "start the others";
   return found({
@@ -332,8 +339,13 @@ function changesOf(
   { at, events }: NetworkSnapshot,
   { id }: ObservedGroup,
 ): { readonly count: number; readonly since: number } {
-  const changes = events.filter(({ name: event, at: changedAt, facts: { group } }) => {
-    return event === "group.leader-changed" && group === id && changedAt > at - minuteMs;
+  const its = events.filter(({ facts: { group } }) => group === id);
+  const planned = its
+    .filter(({ name }) => name === "data.hand-over")
+    .map(({ facts: { term } }) => Number(term) + 1);
+  const changes = its.filter(({ name, at: changedAt, facts: { term } }) => {
+    const isRecent = name === "group.leader-changed" && changedAt > at - minuteMs;
+    return isRecent && !planned.includes(Number(term));
   });
   const terms = new Set(changes.map(({ facts: { term } }) => term));
   return { count: terms.size, since: Math.min(at, ...changes.map((event) => event.at)) };

@@ -1,8 +1,10 @@
 import { givenName } from "@mosaik/primitives/internal";
 import { driftMs, noticeMs } from "../../config.ts";
 import type { DisappearedNode } from "../../snapshot/disappeared.ts";
+import { isPlaced } from "../../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { clockAheadMs, type ObservedNode } from "../../snapshot/observed-node.ts";
+import { spacesOffered } from "../../snapshot/spaces.ts";
 import { countOf, durationOf, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found } from "../problem.ts";
 
@@ -204,15 +206,18 @@ function absentVoter(snapshot: NetworkSnapshot, peer: string): FoundProblem {
   const isReplaced = its.some(({ members }) =>
     members.some((one) => one.peer === peer && one.isReplaced),
   );
+  const remedy = isReplaced
+    ? "wait until its replacement has caught up and takes over its vote"
+    : "start it again, or check its connection to the leader";
   return found({
     id: `node ${peer}`,
     severity: "warning",
     subject: { kind: "node", id: peer },
     title: `${snapshot.nameOf(peer)} is missing from ${listOf(its.map(({ name }) => name))}`,
     evidence: margins.join("; "),
-    remedy: isReplaced
-      ? "wait until its replacement has caught up and takes over its vote"
-      : "start it again, or check its connection to the leader",
+    remedy: its.some(isPlaced)
+      ? `${remedy}; if it is gone for good, this replaces it at once: mosaik data drain ${peer.slice(0, 8)}`
+      : remedy,
     causedBy: [peer],
     graceMs: reconnectMs,
   });
@@ -227,8 +232,10 @@ function dark({ nodes, groups, nameOf }: NetworkSnapshot, known: Peers): FoundPr
     const { failure = "no answer" } = first;
     const isRefused = kind === "refused";
     // Without the report of a member, the margin of its group is a guess. That must not wait for longer than a command runs.
-    const isMember = groups.some(({ members }) =>
-      members.some(({ peer }) => failed.some((node) => node.peer === peer)),
+    const isMember = failed.some(
+      (node) =>
+        spacesOffered(node).length > 0 ||
+        groups.some(({ members }) => members.some(({ peer }) => peer === node.peer)),
     );
     const silentMs = isMember ? 0 : noticeMs;
     return [

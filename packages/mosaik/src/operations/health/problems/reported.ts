@@ -1,5 +1,6 @@
 // The problems that nodes report about themselves in `node.status`. A name that this file does not know is shown too.
-import { parseGroupName } from "@mosaik/store/internal";
+import { defaultSpace, parseGroupName, spaceOfMachine } from "@mosaik/store/internal";
+import { doesWithout } from "../../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { clockAheadMs, type ObservedNode } from "../../snapshot/observed-node.ts";
 import { listOf } from "../format.ts";
@@ -35,7 +36,7 @@ export function withReportedProblems(
   checked: readonly FoundProblem[],
 ): FoundProblem[] {
   PLANTED: if (globalThis.plantedBug === "problem-stays-on-its-node") return [...checked];
-  const reports = snapshot.nodes.flatMap(reportsOf);
+  const reports = snapshot.nodes.flatMap(reportsOf).filter((one) => !isExpected(snapshot, one));
   // A reader that has just started need not wait to see whether a problem lasts if a node knows that it has.
   const hasLasted = (problem: FoundProblem): boolean =>
     reports.some(
@@ -58,9 +59,19 @@ function reportsOf(node: ObservedNode): Report[] {
   return problems.map((problem) => ({ ...problem, peer, since: problem.since - aheadMs }));
 }
 
+/** A replica is offline while it arrives and after its removal, and for as long as its space is missing. */
+function isExpected({ groups, missingSpaces }: NetworkSnapshot, report: Report): boolean {
+  const { group: id } = report.facts;
+  const group = groups.find((one) => one.id === id);
+  if (report.name !== "group.offline" || group === undefined) return false;
+  const isMissing = missingSpaces.some((space) => space === spaceOfMachine(group.name));
+  return isMissing || doesWithout(group, report.peer);
+}
+
 function explains({ id, causedBy }: FoundProblem, report: Report): boolean {
   const { name, facts } = report;
-  const { peer = "", group } = facts;
+  const { peer = "", group, space } = facts;
+  if (name === "data.placement") return id === `no data node ${space}`;
   if (name === "group.offline" && id === `lag ${group} ${report.peer}`) return true;
   if (name === "peer.unreachable") return id === `dials ${peer}` || causedBy.includes(peer);
   return explanations.get(name)?.some((start) => `${id} `.startsWith(`${start} `)) ?? false;
@@ -90,7 +101,7 @@ function describe(
   { nameOf }: NetworkSnapshot,
   { name, peer, facts }: Report,
 ): Pick<FoundProblem, "severity" | "title" | "remedy"> {
-  const { table, queue = "", view, stream, group, log, schedule } = facts;
+  const { table, queue = "", view, stream, group, log, schedule, space } = facts;
   const remedy = "read the log of the node that reports it";
   const error = (title: string) => ({ severity: "error", title, remedy }) as const;
   const warning = (title: string) => ({ severity: "warning", title, remedy }) as const;
@@ -114,6 +125,14 @@ function describe(
       return warning(`The schedule ${schedule} keeps failing`);
     case "schedule.stalled":
       return warning(`The schedule ${schedule} waits for a run that does not end`);
+    case "data.placement": {
+      const what = space === defaultSpace ? "The key space" : `The space ${space}`;
+      if (space === undefined) return warning(`${nameOf(peer)} reports ${name}`);
+      return {
+        ...warning(`${what} is not on the data nodes that it needs`),
+        remedy: "`mosaik doctor` says what is in the way, and what to do",
+      };
+    }
     case "view.stopped":
       return error(`The view ${view} has stopped`);
     case "recorder.stalled":

@@ -76,6 +76,8 @@ export const nodeReportSchema = v.object({
   quotaBytes: count,
   /** The number of its option `founders`. */
   founders: count,
+  /** True if that option is a number, so that any data nodes may found the default space. */
+  countsFounders: v.optional(v.boolean()),
   /** Its option `replicas`. */
   replicas: v.optional(count),
   failureDomain: v.optional(text),

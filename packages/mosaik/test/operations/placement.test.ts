@@ -1,0 +1,76 @@
+/** @module-tag slow */
+
+import { expect, onTestFinished, test } from "vitest";
+import { z } from "zod";
+import { defineMap } from "../../src/index.ts";
+import { watchNetwork } from "../../src/operations/index.ts";
+import { createTestCluster, type TestCluster, type TestNode } from "../../src/testing.ts";
+
+async function startCluster(options?: Parameters<typeof createTestCluster>[0]) {
+  const cluster = await createTestCluster(options);
+  onTestFinished(() => cluster.close());
+  return cluster;
+}
+
+/** Watches the network from a node of its own. */
+async function observe(cluster: TestCluster) {
+  const observer = await cluster.addNode();
+  const watch = watchNetwork(observer, { clock: observer.data.client.context.clock });
+  onTestFinished(() => watch.close());
+  // The watch would take skipped time for silence, and a stream of timers leaves none to skip.
+  void (async () => {
+    for (;;) await observer.sleep(100);
+  })().catch(() => {});
+  await cluster.advanceUntil(watch.settle());
+  return watch;
+}
+
+const drain = (cluster: TestCluster, node: TestNode) =>
+  cluster.advanceUntil(node.dataNode?.leave() ?? Promise.reject());
+
+test("growing, and draining one leader after another, raises no alarm", async () => {
+  const space = ["default", "events"];
+  const cluster = await startCluster({ space, latencyMs: [1, 5] });
+  const watch = await observe(cluster);
+  for (let added = 0; added < 5; added++) await cluster.addNode({ space });
+  await cluster.advance(20_000);
+  for (let drained = 0; drained < 5; drained++) await drain(cluster, await cluster.leader());
+  await cluster.advance(15_000);
+  expect(watch.assess()).toMatchObject({ state: "healthy", problems: [], past: [] });
+});
+
+test("a data node that holds nothing can be stopped, even beside a holder that is down", async () => {
+  const cluster = await startCluster();
+  const [down, holder] = cluster.dataNodes as [TestNode, TestNode];
+  const empty = await cluster.addNode({ space: "default" });
+  const watch = await observe(cluster);
+  cluster.crash(down);
+  const whyNotStop = ({ peer }: TestNode) => cluster.advanceUntil(watch.whyNotStop(peer));
+  expect(await whyNotStop(empty)).toBeUndefined();
+  expect(await whyNotStop(holder)).toContain("needs 2 of its 3 voters");
+  cluster.crash(empty);
+  await cluster.advance(30_000);
+  expect(await whyNotStop(empty)).toBeUndefined();
+});
+
+test.each(["default", "events"])(
+  "the space %s is an error without its holders, although they left gracefully and no client waits",
+  async (space) => {
+    const cluster = await startCluster({ space: ["default", "events"] });
+    const client = await cluster.addNode();
+    await (await client.open(defineMap("a", { schema: z.string(), space }))).set("a", "1");
+    await cluster.advanceUntil(client.close());
+    const holders = [...cluster.dataNodes];
+    await cluster.addNode({ space: ["default", "events"] });
+    await cluster.advance(2_000);
+    await cluster.advanceUntil(Promise.all(holders.map((node) => node.close())));
+    const { state, problems } = (await observe(cluster)).assess();
+    expect(state).toBe("failing");
+    expect(problems).toContainEqual(
+      expect.objectContaining({
+        title: `The space ${space} has no data node`,
+        remedy: expect.stringContaining(`mosaik data refound ${space}`),
+      }),
+    );
+  },
+);
