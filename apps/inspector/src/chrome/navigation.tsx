@@ -1,5 +1,5 @@
 import { useEffect, useRef } from "preact/hooks";
-import { dataNodesIn } from "../model/data.ts";
+import { hasDataNodes } from "../model/data.ts";
 import { formatCountOf } from "../parts/format.ts";
 import { Link } from "../parts/peer.tsx";
 import { useRead } from "../parts/use-read.ts";
@@ -14,7 +14,7 @@ const seen = new Set<string>();
 
 /** The links to the screens of the features that are in use, and to the current screen. */
 export function Navigation({ current }: { readonly current: string }) {
-  const isOn = dataNodesIn(view.value.snapshot).length > 0;
+  const isOn = hasDataNodes(view.value.snapshot);
   const stored = useRead("data.features", {}, { everyMs: 5_000, isOn }).value ?? {};
   for (const { id, isInUse } of screens) {
     if (!seen.has(id) && (isInUse?.(view.value, stored) ?? true)) seen.add(id);

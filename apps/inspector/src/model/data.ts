@@ -1,7 +1,14 @@
 import type { CatchUpProgress } from "@mosaik/groups";
 import { GroupsSection } from "@mosaik/groups/internal";
 import { type DataNodeReport, defaultSpace } from "@mosaik/store/internal";
-import { dataNodesOf, spacesOffered } from "mosaik/internal";
+import {
+  dataNodesOf,
+  type HeldReplica,
+  missingSpacesOf,
+  type ObservedPlacement,
+  placementOf,
+  spacesOffered,
+} from "mosaik/internal";
 import { observedNodesOf } from "./reports.ts";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 import type { View } from "./view.ts";
@@ -11,28 +18,50 @@ export interface DataNode extends DataNodeReport {
   readonly peer: string;
   /** Its progress while it is catching up with the other data nodes. */
   readonly catchUp?: CatchUpProgress | undefined;
+  readonly transit?: HeldReplica["transit"];
+}
+
+/** Which data node holds what, including those that hold nothing. */
+export function placementIn(snapshot: Snapshot): ObservedPlacement {
+  return placementOf(observedNodesOf(snapshot));
 }
 
 /** The data nodes among the inspected nodes. The leader comes first, or else the most up-to-date data node. */
-export function dataNodesIn(snapshot: Snapshot): readonly DataNode[] {
+function dataNodesIn(snapshot: Snapshot): readonly DataNode[] {
   return dataNodesOf(observedNodesOf(snapshot)).map((report) => {
     const groups = sectionOf(snapshot.peers.get(report.peer), GroupsSection);
     return { ...report, catchUp: groups?.[report.group]?.catchUp };
   });
 }
 
-/** A space with its data nodes. It is lost if all of them have disappeared. */
+/** True if a data node can be inspected, even if it holds nothing. */
+export function hasDataNodes(snapshot: Snapshot): boolean {
+  return observedNodesOf(snapshot).some(({ dataNode }) => dataNode !== undefined);
+}
+
+/** A space with its data nodes. It is lost if none of them is running. */
 export interface Space {
   readonly name: string;
   readonly dataNodes: readonly DataNode[];
   readonly isLost: boolean;
 }
 
-/** The spaces of the running data nodes and of those that have disappeared, the default space first. */
+/** The spaces of the running data nodes and those that are lost, the default space first. */
 export function spacesIn({ snapshot, health }: View): Space[] {
-  const served = Map.groupBy(dataNodesIn(snapshot), ({ space }) => space);
+  const placement = placementIn(snapshot);
+  const dataNodes = dataNodesIn(snapshot).map((report) => {
+    const { holds } = placement.machines.find(({ peer }) => peer === report.peer) ?? {};
+    const replica = holds?.find(({ space }) => space === report.space);
+    return { ...report, transit: replica?.isSick ? undefined : replica?.transit };
+  });
+  const served = Map.groupBy(dataNodes, ({ space }) => space);
   const running = new Set([...served.keys(), ...observedNodesOf(snapshot).flatMap(spacesOffered)]);
-  const lost = health.missing.flatMap(spacesOffered);
+  const isRetired = (space: string): boolean =>
+    placement.records.some(({ name, state }) => name === space && state === "retired");
+  const lost = [
+    ...missingSpacesOf(observedNodesOf(snapshot), placement),
+    ...health.missing.flatMap(spacesOffered).filter((space) => !isRetired(space)),
+  ];
   const order = (name: string): string => (name === defaultSpace ? "" : name);
   return [...new Set([...running, ...lost])]
     .sort((a, b) => (order(a) < order(b) ? -1 : 1))

@@ -197,6 +197,7 @@ const sentences: ReadonlyMap<string, Sentence> = new Map(
       const gap = ms === undefined ? "" : ` after ${(ms / 1_000).toFixed(1)} s without a leader`;
       return `leads ${fact("group")} (term ${event.facts["term"]})${gap}`;
     },
+    "data.hand-over": (_, fact) => `hands over the leadership of ${fact("group")}, as planned`,
     "group.role-changed": ({ event: { facts } }, fact) =>
       `became ${facts["role"] === "observer" ? "an" : "a"} ${fact("role")} in ${fact("group")}`,
     "dial.failed": ({ event, subject, reporters, reports }) =>

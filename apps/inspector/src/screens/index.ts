@@ -1,6 +1,6 @@
 import { spaceOfMachine } from "@mosaik/store/internal";
 import type { ComponentType } from "preact";
-import { dataNodesIn } from "../model/data.ts";
+import { hasDataNodes } from "../model/data.ts";
 import type { View } from "../model/view.ts";
 import type { OutputOf } from "../shell/server.ts";
 import { Events } from "./events.tsx";
@@ -132,7 +132,7 @@ const storageScreen: Screen = {
   title: "Storage",
   key: "d",
   icon: "M2.5 4c0-1.2 2.5-2 5.5-2s5.5.8 5.5 2-2.5 2-5.5 2-5.5-.8-5.5-2zM2.5 4v8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2V4M2.5 8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2",
-  isInUse: ({ snapshot }) => dataNodesIn(snapshot).length > 0,
+  isInUse: ({ snapshot }) => hasDataNodes(snapshot),
   component: lazy(async () => (await import("./data/storage.tsx")).Storage),
 };
 

@@ -2,7 +2,7 @@ import { DisappearedSection, DismissAction } from "@mosaik/discovery/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
 import { earliestStart, formatMargin, formatSpan, hasMargin } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
-import { dataNodesIn } from "../model/data.ts";
+import { hasDataNodes } from "../model/data.ts";
 import { groupEvents, hidesOwnEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
 import { nameIn } from "../model/identity.ts";
 import { sectionOf } from "../model/snapshot.ts";
@@ -35,7 +35,7 @@ export function Overview() {
   const alarm = problems.find(({ severity }) => severity !== "notice");
   const worst = reach === "connected" ? (alarm?.severity ?? "well") : "unknown";
   const since = earliestStart(problems);
-  const hasData = dataNodesIn(snapshot).length > 0;
+  const hasData = hasDataNodes(snapshot);
   const listing = useRead("queues.list", { minutes: chosenPeriod().minutes }, { isOn: hasData });
   const { queues = [], consumerGroups = [] } = listing.value ?? {};
   return (

@@ -91,6 +91,19 @@ it("a move is shown while it is under way", async () => {
   await page.getByTestId("move").waitFor({ state: "detached" });
 });
 
+it("the storage screen shows what each data node holds, also if it is empty or drained", async () => {
+  await tell("add a space");
+  await tell("add an empty data node");
+  const page = await open("?s=storage");
+  const machines = page.getByRole("region", { name: "What each data node holds" });
+  await machines.getByRole("row", { name: /^db-1 default \(leader\)/ }).waitFor();
+  await machines.getByRole("row", { name: /^events-4 nothing .* ok$/ }).waitFor();
+  await tell("drain one");
+  await machines.getByRole("row", { name: /^events-1 nothing .* drained$/ }).waitFor();
+  await machines.getByRole("row", { name: /^events-4 events/ }).waitFor();
+  expect(await flawsOf(page, "spaces-machines")).toEqual([]);
+});
+
 it("a space without a majority is named, and the other stays usable", async () => {
   await tell("add a space");
   await tell("stop two");

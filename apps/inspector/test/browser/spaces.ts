@@ -47,7 +47,7 @@ const commands: Record<string, () => Promise<unknown>> = {
     const space = "events";
     for (const name of ["events-1", "events-2", "events-3"])
       events.push(await start(name, { dir: `spaces-${name}`, founders: 3, space }));
-    await Promise.all(events.map(({ dataNode }) => dataNode?.group.when.settled()));
+    await Promise.all(events.map(({ dataNode }) => dataNode?.when.ready()));
     await (await web.open(defineQueue("reports", { schema, space }))).add(1);
     await (await web.open(defineMap("visits", { schema, space }))).set("home", 7);
     await (await web.open(defineEventLog("clicks", { schema, space }))).append(1);
@@ -72,7 +72,11 @@ const commands: Record<string, () => Promise<unknown>> = {
     job.resolve();
     await moving;
   },
-  "stop two": () => Promise.all(events.slice(1).map((node) => node.close())),
+  async "add an empty data node"() {
+    await start("events-4", { dir: "spaces-events-4", founders: 3, space: "events" });
+  },
+  "drain one": async () => events[0]?.dataNode?.leave(),
+  "stop two": () => Promise.all(events.slice(1, 3).map((node) => node.close())),
 };
 
 process.stdout.write(`${seeds[0]}\n`);

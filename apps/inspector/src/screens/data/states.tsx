@@ -1,4 +1,4 @@
-import { dataNodesIn } from "../../model/data.ts";
+import { hasDataNodes } from "../../model/data.ts";
 import { Link } from "../../parts/peer.tsx";
 import { Empty, Skeleton } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
@@ -8,8 +8,8 @@ import { view } from "../../shell/app.ts";
 /** Shows that stored data is loading, or why it could not be read. */
 export function DataStatus({ of: { value, error } }: { readonly of: Polled<unknown> }) {
   if (error === undefined) return value === undefined ? <Skeleton /> : null;
-  const hasDataNodes = dataNodesIn(view.value.snapshot).length > 0;
-  if (value === undefined && error.code === "UNAVAILABLE" && !hasDataNodes) return <NoDataNodes />;
+  if (value === undefined && error.code === "UNAVAILABLE" && !hasDataNodes(view.value.snapshot))
+    return <NoDataNodes />;
   return (
     <p class="notice error">
       This could not be read: <SafeText text={error.message.replace(/[^.?]$/, "$&.")} max={400} />{" "}

@@ -1,4 +1,4 @@
-import { type DataNode, type Space, spacesIn } from "../../model/data.ts";
+import { type DataNode, hasDataNodes, type Space, spacesIn } from "../../model/data.ts";
 import { sanitize } from "../../model/sanitize.ts";
 import { CatchUpBar } from "../../parts/catch-up.tsx";
 import { type Column, countColumn, DataTable, textColumn } from "../../parts/data-table.tsx";
@@ -10,6 +10,7 @@ import { useRead } from "../../parts/use-read.ts";
 import { view } from "../../shell/app.ts";
 import type { OutputOf } from "../../shell/server.ts";
 import { nameColumn } from "./columns.tsx";
+import { Machines, Obstacles } from "./machines.tsx";
 import { Moves, withSpace } from "./spaces.tsx";
 import { DataStatus, NoDataNodes } from "./states.tsx";
 
@@ -17,7 +18,7 @@ import { DataStatus, NoDataNodes } from "./states.tsx";
 export function Storage() {
   const spaces = spacesIn(view.value);
   const [first] = spaces;
-  if (first === undefined || spaces.every(({ dataNodes }) => dataNodes.length === 0)) {
+  if (!hasDataNodes(view.value.snapshot)) {
     return (
       <ScreenFrame title="Storage">
         <NoDataNodes />
@@ -25,10 +26,12 @@ export function Storage() {
     );
   }
   const isServed = spaces.some(({ dataNodes: [best] }) => best && best.problem === undefined);
-  if (spaces.length === 1) {
+  if (first !== undefined && spaces.length === 1) {
     return (
       <ScreenFrame title="Storage" tools={<GroupLink of={first} />}>
+        <Obstacles />
         <DataNodes of={first} caption="Data nodes" />
+        <Machines />
         {isServed && <Largest />}
       </ScreenFrame>
     );
@@ -36,6 +39,8 @@ export function Storage() {
   return (
     <ScreenFrame title="Storage">
       <Moves />
+      <Obstacles />
+      <Machines />
       {spaces.map((space) => (
         <section key={space.name} class="stack" aria-labelledby={`space-${space.name}`}>
           <header class="space-title">
@@ -96,9 +101,10 @@ const dataNodeColumns: readonly Column<DataNode>[] = [
     name: "state",
     title: "State",
     by: ({ problem = "" }) => problem,
-    cell: ({ problem, catchUp }) => {
-      if (problem === undefined) return "ready";
-      return catchUp ? <CatchUpBar progress={catchUp} /> : <strong class="bad">not ready</strong>;
+    cell: ({ problem, catchUp, transit }) => {
+      if (problem === undefined) return transit ?? "ready";
+      if (catchUp) return <CatchUpBar progress={catchUp} />;
+      return transit ?? <strong class="bad">not ready</strong>;
     },
   },
   textColumn("storage", "Storage", ({ durable }) => (durable ? "disk" : "memory only")),
