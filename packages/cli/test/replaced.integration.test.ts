@@ -22,6 +22,7 @@ test("a data node that was replaced under its name, with an empty folder, is lis
       seeds,
       dir,
       founders: 3,
+      tuning: { data: { replaceAfterMs: 5_000 } },
       tags: [`name=${name}`],
     });
     nodes.push(node);

@@ -39,6 +39,7 @@ test("optionsFromEnv() reads exactly the variables with which `mosaik node` conf
 test.each([
   ["MOSAIK_QUOTA", "quotaBytes", ["64", "3k", "500M", "20G", "20Gi", "3Ki", "20g", "1.5G", "-1"]],
   ["MOSAIK_FOUNDERS", "founders", ["3", "a,b", "a, b", "a", "0", "1.5", "a,,b"]],
+  ["MOSAIK_REPLICAS", "replicas", ["3", "5", "0", "1.5", "three"]],
   ["MOSAIK_MDNS", "mdns", ["true", "1", "false", "0", "off", "5354", "yes"]],
   ["MOSAIK_SEED", "seeds", ["a:1", "a:1,b:2", "a:1, b:2,", ",", ""]],
 ] as const)("both read the same values from %s", (variable, name, texts) => {

@@ -409,7 +409,7 @@ test("nor does a backup leave out a space whose data nodes were stopped", async 
   await vi.waitUntil(() => !client.data.client.spaces().includes("events"), patience);
   await vi.waitFor(async () => {
     const { err } = await mosaik("data backup stopped.backup");
-    expect(err).toContain("the space 'events' does not answer: its data nodes have stopped");
+    expect(err).toContain("the space 'events' does not answer: none of its data nodes answers");
   }, patience);
   await json("data backup stopped.backup --space default,jobs");
 });

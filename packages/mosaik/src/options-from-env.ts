@@ -29,6 +29,7 @@ const variableNames = [
   "READ_KEY_ENV",
   "READ_KEY_FILE",
   "RELAY",
+  "REPLICAS",
   "SECRET",
   "SECRET_ENV",
   "SECRET_FILE",
@@ -48,7 +49,7 @@ const variableNames = [
  * | `MOSAIK_NETWORK` | `network`; an invite also becomes a seed |
  * | `MOSAIK_SEED`, `MOSAIK_LISTEN`, `MOSAIK_ANNOUNCE`, `MOSAIK_TAG`, `MOSAIK_ORIGIN` | `seeds`, `listen`, `announce`, `tags`, `origins` |
  * | `MOSAIK_SECRET`, `MOSAIK_SECRET_FILE`, `MOSAIK_SECRET_ENV` | `secret`, given directly, as a file, or as the name of another variable |
- * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_SPACE`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `space`, `founders`, `quotaBytes` (such as `20G`) |
+ * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_SPACE`, `MOSAIK_REPLICAS`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `space`, `replicas`, `founders`, `quotaBytes` (such as `20G`) |
  * | `MOSAIK_KEY_FILE`, `MOSAIK_TICKET_FILE`, `MOSAIK_ADMIT`, `MOSAIK_AUTHORITY` | `secretKey`, `tickets`, `admit` (the issuer of tickets for joining), `authorities` |
  * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
  * | `MOSAIK_MDNS`, `MOSAIK_RELAY` | `mdns`, `relay` |
@@ -94,6 +95,7 @@ export function optionsFromEnv(
       dir,
       data,
       space: read.list("SPACE", (space) => checkServedSpaces({ space })),
+      replicas: read.parsed("REPLICAS", "a number such as 3", parseCount),
       founders: read.parsed(
         "FOUNDERS",
         "a number, or tags with commas between them",
@@ -258,8 +260,12 @@ function joinRuleOf(issuer: string): TicketRule | undefined {
   };
 }
 
+function parseCount(text: string): number | undefined {
+  return /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined;
+}
+
 function parseFounders(text: string): number | string[] | undefined {
-  if (/^[-+\d.]+$/.test(text)) return /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined;
+  if (/^[-+\d.]+$/.test(text)) return parseCount(text);
   const tags = text.split(",").map((tag) => tag.trim());
   return tags.includes("") ? undefined : tags;
 }

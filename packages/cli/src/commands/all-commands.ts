@@ -80,17 +80,22 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
       .option(
         "--space <names>",
-        "the key space that this data node serves, or several with commas between them (default: default)",
+        "the key spaces that this data node may hold, with commas between them; give all machines the same list (default: default)",
         parseSpaces,
       )
       .option(
+        "--replicas <number>",
+        "how many data nodes hold each of those spaces, from 1 to 7 (default: 3, and 5 for the default space once there are five data nodes)",
+        parseCount,
+      )
+      .option(
         "--founders <number or tags>",
-        "how many data nodes bootstrap the cluster, or their tags, such as 3 or db-1,db-2,db-3 (default: 3, or 1 if there is no secret and no seed)",
+        "how many data nodes bootstrap the default space, or their tags, such as 3 or db-1,db-2,db-3; use tags with more than five data nodes (default: 3, or 1 if there is no secret and no seed)",
         parseFounders,
       )
       .option(
         "--quota <size>",
-        "limit on the size of the shared data, such as 20G; the smallest quota of all data nodes applies (default: 8G or a quarter of the disk; in memory, a quarter of the heap)",
+        "how much data this data node can hold, such as 20G; its spaces share that, and the smallest share among the voters of a space is its quota (default: 8G or a quarter of the disk; in memory, a quarter of the heap)",
         parseSize,
       )
       .option("--relay", "also act as a relay for nodes that cannot accept connections")
@@ -418,6 +423,11 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<node>", "name of the data node, or at least eight digits of its id")
         .addHelpText("after", examples("mosaik data can-stop db-1 --timeout 5m"))
         .action(run(async () => (await import("./data/can-stop.ts")).canStop)),
+      command("drain", acting, "move all data off a data node, and wait until it is empty")
+        .argument("<node>", "name of the data node, or the start of its id")
+        .addOption(new CommandLineOption("--undo", "let the data node hold data again"))
+        .addHelpText("after", examples("mosaik data drain db-4", "mosaik data drain db-4 --undo"))
+        .action(run(async () => (await import("./data/drain.ts")).drain)),
       command("locks", listing, "list the locks and elections with their holders and waiters")
         .addOption(spacesOption())
         .action(run(async () => (await import("./data/coordination.ts")).printLocks)),
@@ -514,6 +524,17 @@ export function createCommands(environment: Environment): AnyCommand[] {
           new CommandLineOption("--space <name>", "the key space to recover, if several need it"),
         )
         .action(run(async () => (await import("./data/restore.ts")).recover)),
+      command("refound", acting, "start a key space again without data, after all copies were lost")
+        .argument("<space>", "name of the lost or retired key space, such as default")
+        .addHelpText("after", examples("mosaik data refound default"))
+        .action(run(async () => (await import("./data/refound.ts")).refound)),
+      command("retire", acting, "end a key space that is no longer needed")
+        .argument("<space>", "name of the key space")
+        .addOption(
+          new CommandLineOption("--force", "retire it even if it has data, or does not answer"),
+        )
+        .addHelpText("after", examples("mosaik data retire events"))
+        .action(run(async () => (await import("./data/retire.ts")).retire)),
     ]),
 
     area("collections", "inspect and edit the shared collections", [

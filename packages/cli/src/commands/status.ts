@@ -1,4 +1,4 @@
-import type { NetworkHealth } from "mosaik/operations";
+import type { NetworkHealth, NodeReport } from "mosaik/operations";
 import { serveVerdict, watchNetwork } from "mosaik/operations";
 import { type InspectFlags, timeoutDefaultMs } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -20,10 +20,11 @@ export async function assessOnce(
   environment: Environment,
   options: InspectFlags,
   { node, signal }: NodeSession<CliNode>,
-): Promise<NetworkHealth> {
+): Promise<NetworkHealth & { readonly reports: readonly NodeReport[] }> {
   const key = await readKeyOf(environment, options);
   using watch = watchNetwork(node, { key, everyMs: rateOverMs });
-  return await watch.settle({ timeoutMs: options.timeout ?? timeoutDefaultMs, signal });
+  const health = await watch.settle({ timeoutMs: options.timeout ?? timeoutDefaultMs, signal });
+  return { ...health, reports: watch.reports };
 }
 
 /** Serves the verdict as metrics until interrupted. */

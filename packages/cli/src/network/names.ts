@@ -50,19 +50,19 @@ export async function findPeer(
   session: NodeSession<CliNode>,
   text: string,
 ): Promise<PeerId> {
-  const present = matches([...session.node.discovery.catalog.value.peers.keys()], text);
-  const gone = present.length > 0 ? [] : await readDisappeared(environment, options, session);
-  const lost = matches(
-    gone.map(({ peer }) => peer),
-    text,
-  ).slice(-1); // of several runs under one name, the last
-  const found = present.length > 0 ? present : lost;
-  const [first, second] = found;
-  if (first === undefined) {
-    const message = `no peer has the name or id prefix '${text}'`;
-    throw new CliError("NOT_FOUND", message, { hint: "mosaik peers ls" });
-  }
-  if (second === undefined) return first;
+  const present = choosePeer([...session.node.discovery.catalog.value.peers.keys()], text);
+  if (present !== undefined) return present;
+  const gone = (await readDisappeared(environment, options, session)).map(({ peer }) => peer);
+  const lost = matches(gone, text).at(-1); // of several runs under one name, the last
+  if (lost !== undefined) return lost;
+  const message = `no peer has the name or id prefix '${text}'`;
+  throw new CliError("NOT_FOUND", message, { hint: "mosaik peers ls" });
+}
+
+/** The peer that has a name, id or id prefix, if any has. @throws `USAGE` if several have it. */
+export function choosePeer(peers: readonly PeerId[], text: string): PeerId | undefined {
+  const found = matches(peers, text);
+  if (found.length < 2) return found[0];
   const listed = found.map((peer) => `${peerLabel(peer)} (${peer})`).join(", ");
   const message = `${found.length} peers match '${text}': ${listed}`;
   throw new CliError("USAGE", message, { hint: "use more digits of the id" });

@@ -1,12 +1,17 @@
 import { createReadStream, existsSync, readFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { snapshotFromFiles } from "@mosaik/groups/node";
+import { fileStorage, snapshotFromFiles } from "@mosaik/groups/node";
 import { networkId, type PeerId } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
 import { openIdentity } from "@mosaik/primitives/storage/node";
 import { ed25519 } from "@mosaik/primitives/system";
-import { defaultSpace, keyspaceGroupKey } from "@mosaik/store/internal";
+import {
+  defaultSpace,
+  existingSpaces,
+  keyspaceGroupKey,
+  readNodeFile,
+} from "@mosaik/store/internal";
 import { keyspaceMachine, readBackedUpSpace } from "@mosaik/store/internal/machine";
 import { sqliteEngine } from "@mosaik/store/node";
 import type { InspectFlags } from "../../config/options.ts";
@@ -50,7 +55,7 @@ export async function backUp(
     return saveFolder(environment, options, resolve(environment.cwd, options.fromDir), file);
   await withNode(environment, options, async (session) => {
     const [all, groups] = await Promise.all([
-      readSpaces(environment, options, session).then(withStopped),
+      readSpaces(environment, options, session),
       readGroupViews(environment, options, session),
     ]);
     const sources = chooseSpaces(all, options).map((space) => sourceOf(space, all, groups));
@@ -85,16 +90,6 @@ export async function backUp(
   });
 }
 
-/** Adds the spaces whose data nodes were all stopped. Only the other data nodes remember those. */
-function withStopped(spaces: readonly InspectedSpace[]): InspectedSpace[] {
-  const missing = spaces
-    .flatMap(({ dataNodes }) => dataNodes)
-    .flatMap(({ missingSpaces = [] }) => missingSpaces)
-    .filter((space) => !spaces.some(({ name }) => name === space));
-  const problem = "its data nodes have stopped";
-  return [...spaces, ...Array.from(new Set(missing), (name) => ({ name, dataNodes: [], problem }))];
-}
-
 function sourceOf(
   space: InspectedSpace,
   all: readonly InspectedSpace[],
@@ -102,7 +97,9 @@ function sourceOf(
 ): Source {
   const { name, dataNodes } = space;
   const [report] = dataNodes;
-  const others = all.filter((other) => other !== space).map((other) => other.name);
+  const others = all
+    .filter((other) => other !== space && other.dataNodes.length > 0)
+    .map((other) => other.name);
   const hint =
     others.length === 0
       ? "mosaik data status"
@@ -113,9 +110,9 @@ function sourceOf(
     });
   const group = findGroup(groups, report.group);
   const instances = instancesOf(group);
-  const whose = others.length === 0 ? "" : ` of the space '${name}'`;
+  const whose = all.length === 1 ? "" : ` of the space '${name}'`;
   if (instances.length === 0) {
-    const message = `the data nodes${whose} have not bootstrapped yet, so there is nothing to back up`;
+    const message = `nothing was saved, because the data nodes${whose} that answer have no data: ${space.problem}`;
     throw new CliError("NO_QUORUM", message, { hint });
   }
   // Each instance has a leader, and even one whose data node is refused could be taken for the source.
@@ -189,9 +186,9 @@ async function saveFolder(
   const identity = await openIdentity(folder);
   try {
     const { peer } = ed25519.identity(identity.secretKey);
-    const held = spacesIn(folder);
+    const { held, elsewhere } = await spacesIn(folder);
     const spaces = chooseSpaces(held, options, folder).map(({ name }) => name);
-    const isNamed = held.some(({ name }) => name !== defaultSpace);
+    const isNamed = elsewhere.length > 0 || held.some(({ name }) => name !== defaultSpace);
     const snapshots = spaces.map((space) =>
       snapshotFromFiles(join(folder, "groups"), {
         key: keyspaceGroupKey(networkId(network), true),
@@ -207,6 +204,12 @@ async function saveFolder(
       const why = haltReason ?? "other data nodes may have later writes";
       notice(environment, options, `${what} ends with entry ${head.position}; ${why}`);
     }
+    if (elsewhere.length > 0)
+      notice(
+        environment,
+        options,
+        `other data nodes hold ${quoted(elsewhere)}, which this backup lacks`,
+      );
     const text = `${file}: ${formatBytes(size)}, from ${folder}${isNamed ? `, with only ${quoted(spaces)} of the spaces` : ""}`;
     const facts = {
       file,
@@ -220,14 +223,20 @@ async function saveFolder(
   }
 }
 
-/** The spaces whose files a data node has in its folder. */
-function spacesIn(folder: string): { readonly name: string }[] {
-  const record = join(folder, "data.json");
-  const held: readonly { space: string; group: string }[] = existsSync(record)
-    ? JSON.parse(readFileSync(record, "utf8")).held
-    : [];
-  const present = held.filter(({ group }) => existsSync(join(folder, "groups", group)));
-  return present.length === 0
-    ? [{ name: defaultSpace }]
-    : present.map(({ space }) => ({ name: space }));
+/** The spaces whose data a data node has in its folder, and the others that it knows of. @throws `NOT_FOUND` */
+async function spacesIn(folder: string) {
+  const groups = join(folder, "groups");
+  const file = await readNodeFile(fileStorage(groups));
+  // Whoever finds that file damaged is told to remove it.
+  if (file.records.length === 0) return { held: [{ name: defaultSpace }], elsewhere: [] };
+  const held = file.held
+    .filter(({ group, isBlank }) => !isBlank && existsSync(join(groups, group)))
+    .map(({ space }) => ({ name: space }));
+  if (held.length === 0) {
+    throw new CliError("NOT_FOUND", `the data node of ${folder} holds no copy of any space`, {
+      hint: "use the folder of another data node",
+    });
+  }
+  const isElsewhere = (space: string): boolean => !held.some(({ name }) => name === space);
+  return { held, elsewhere: existingSpaces(file.records).filter(isElsewhere) };
 }

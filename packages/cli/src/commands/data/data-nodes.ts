@@ -1,7 +1,20 @@
 import type { PeerId } from "@mosaik/primitives";
 import type { Keyspace } from "@mosaik/store";
-import { type DataNodeReport, DataNodeSection, dataNodeOffer } from "@mosaik/store/internal";
-import { dataAccessOf, dataNodesOf, spacesOffered } from "mosaik/internal";
+import {
+  type DataNodeReport,
+  DataNodeSection,
+  defaultSpace,
+  existingSpaces,
+  PlacementSection,
+  placementOffer,
+} from "@mosaik/store/internal";
+import {
+  dataAccessOf,
+  dataNodesOf,
+  type ObservedPlacement,
+  placementOf,
+  spacesOffered,
+} from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -12,7 +25,7 @@ import { type Column, notice } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 
 /** For how long, and at what interval, a command asks again whether the data nodes have elected a leader. */
-const electionWait = { forMs: 2_500, everyMs: 250 };
+export const electionWait = { forMs: 2_500, everyMs: 250 };
 
 /** The report of a data node, with its peer id. */
 export type InspectedDataNode = DataNodeReport & { readonly peer: PeerId };
@@ -31,38 +44,62 @@ export interface SpacesFlag {
   readonly space?: string | readonly string[] | undefined;
 }
 
+/** What the data nodes that answer say about themselves. */
+export interface DataNodeAnswers {
+  /** A report for each space that each of them holds. */
+  readonly reports: readonly InspectedDataNode[];
+  readonly placement: ObservedPlacement<PeerId>;
+  /** The data nodes in the catalog that have not answered. */
+  readonly silent: readonly PeerId[];
+}
+
 /**
- * Describes all spaces, the default space first. A space whose data nodes have all disappeared is among them for as
- * long as the network remembers those nodes.
+ * Describes all spaces, the default space first. A space without a running data node is among them until it is retired.
  *
- * @throws `UNAVAILABLE` if the network has no data node, or the error of the first data node if none can be inspected.
+ * @param answers - the result of {@link readDataNodes}, if the caller needs that too.
+ * @throws as {@link readDataNodes} does.
  */
 export async function readSpaces(
   environment: Environment,
   options: InspectFlags,
   session: NodeSession<ClientNode>,
+  answers: Promise<DataNodeAnswers> = readDataNodes(environment, options, session),
 ): Promise<InspectedSpace[]> {
   // A data node may leave the catalog at any moment. Its space is then in this list, or among those that are read next.
   const served = session.node.data.client.spaces();
-  const [reports, disappeared] = await Promise.all([
-    readDataNodes(environment, options, session),
+  const [{ reports, placement }, disappeared] = await Promise.all([
+    answers,
     readDisappeared(environment, options, session),
   ]);
-  const lost = disappeared.filter(({ dismissed }) => !dismissed).flatMap(spacesOffered);
-  return [...new Set([...served, ...lost.sort()])].map((name) => {
-    const dataNodes = reports.filter(({ space }) => space === name);
-    const [best] = dataNodes;
-    return { name, dataNodes, problem: best ? best.problem : "none of its data nodes answers" };
-  });
+  const { records } = placement;
+  // Without the default space, nobody records the spaces of other data nodes.
+  const unrecorded = [
+    ...served,
+    ...disappeared.filter(({ dismissed }) => !dismissed).flatMap(spacesOffered),
+  ].filter((space) => !records.some(({ name, state }) => name === space && state === "retired"));
+  const order = (name: string): string => (name === defaultSpace ? "" : name);
+  const names = [...new Set([...existingSpaces(records), ...unrecorded])];
+  return names
+    .sort((a, b) => (order(a) < order(b) ? -1 : 1))
+    .map((name) => {
+      const dataNodes = reports.filter(({ space }) => space === name);
+      const [best] = dataNodes;
+      return { name, dataNodes, problem: best ? best.problem : "none of its data nodes answers" };
+    });
 }
 
-async function readDataNodes(
+/**
+ * Asks all data nodes, including those that hold nothing.
+ *
+ * @throws `UNAVAILABLE` if the network has no data node, or the error of the first data node if none can be inspected.
+ */
+export async function readDataNodes(
   environment: Environment,
   options: InspectFlags,
   session: NodeSession<ClientNode>,
-): Promise<InspectedDataNode[]> {
+): Promise<DataNodeAnswers> {
   const { node } = session;
-  const offering = node.discovery.catalog.value.offering(dataNodeOffer.kind, dataNodeOffer.id);
+  const offering = node.discovery.catalog.value.offering(placementOffer.kind, placementOffer.id);
   if (offering.length === 0) {
     throw new CliError("UNAVAILABLE", "the network has no running data node", {
       hint: "start one with mosaik node --dir FOLDER, or pass `dir` to createNode",
@@ -74,7 +111,11 @@ async function readDataNodes(
     offering.map(async ({ peer }) => {
       const signal = session.deadline;
       await using inspection = await node.diagnostics.inspect(peer, { key, signal });
-      return { peer, dataNode: await inspection.read(DataNodeSection, { signal }) };
+      const [dataNode, placement] = await Promise.all([
+        inspection.read(DataNodeSection, { signal }),
+        inspection.read(PlacementSection, { signal }),
+      ]);
+      return { peer, dataNode, placement };
     }),
   );
   session.signal.throwIfAborted();
@@ -82,7 +123,10 @@ async function readDataNodes(
     result.status === "fulfilled" ? [result.value] : [],
   );
   if (answers.length === 0) throw results.find((result) => result.status === "rejected")?.reason;
-  return dataNodesOf(answers);
+  const silent = offering
+    .filter((_, at) => results[at]?.status === "rejected")
+    .map(({ peer }) => peer);
+  return { reports: dataNodesOf(answers), placement: placementOf(answers), silent };
 }
 
 /** The spaces that `--space` names, or all without it. @throws `NOT_FOUND`. */

@@ -41,8 +41,15 @@ export async function restore(
         const serving = live
           .filter(({ dataNodes }) => dataNodes.length > 0)
           .map(({ name }) => name);
-        const message = `${path} has the space '${name}', but only data nodes of ${quoted(serving)} answer, so nothing was restored`;
-        const hint = `start data nodes with --space ${name}${chosen.length > 1 ? ", or choose the other spaces with --space" : ""}`;
+        const which =
+          serving.length > 0
+            ? `only data nodes of ${quoted(serving)} answer`
+            : "no data node holds it";
+        const message = `${path} has the space '${name}', but ${which}, so nothing was restored`;
+        const remedy = live.some((space) => space.name === name)
+          ? `start its data nodes, or if their disks are lost, first run mosaik data refound ${name}`
+          : `start data nodes with --space ${name}`;
+        const hint = `${remedy}${chosen.length > 1 ? ", or choose the other spaces with --space" : ""}`;
         throw new CliError("UNAVAILABLE", message, { hint });
       }
       const group = findGroup(groups, report.group);
@@ -120,6 +127,12 @@ export async function recover(
 ): Promise<void> {
   await withNode(environment, options, async (session) => {
     const spaces = chooseSpaces(await readSpaces(environment, options, session), options);
+    const [only] = spaces;
+    if (spaces.length === 1 && only?.dataNodes.length === 0) {
+      const message = `no data node that answers has a copy of the space '${only.name}', so there is nothing to recover from`;
+      const hint = `start its data nodes; if all their disks are lost, run mosaik data refound ${only.name}, and restore a backup`;
+      throw new CliError("UNAVAILABLE", message, { hint });
+    }
     const stuck = spaces.filter(({ dataNodes, problem }) => dataNodes.length > 0 && problem);
     const candidates = (spaces.length === 1 ? spaces : stuck).map(({ name }) => name);
     if (candidates.length !== 1) {

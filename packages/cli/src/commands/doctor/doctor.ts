@@ -10,7 +10,7 @@ import { type Column, Printer } from "../../output/printer.ts";
 import { assessOnce } from "../status.ts";
 import { type Finding, failed, passed, warning } from "./finding.ts";
 import { copiesCheck, filesCheck, folderCheck, listenCheck, webrtcCheck } from "./local-checks.ts";
-import { spaceChecks } from "./space-checks.ts";
+import { foundersCheck, spaceChecks } from "./space-checks.ts";
 
 /** Options of `doctor`. */
 export type DoctorOptions = InspectFlags & { readonly dir?: string | undefined };
@@ -55,7 +55,11 @@ async function checkNetwork(environment: Environment, options: DoctorOptions): P
   const findings: Finding[] = [];
   try {
     await withNode(environment, options, async (session) => {
-      const { summary, problems, groups } = await assessOnce(environment, options, session);
+      const { summary, problems, groups, reports } = await assessOnce(
+        environment,
+        options,
+        session,
+      );
       findings.push(passed("seed", "connected to the network"));
       if (problems.length === 0) findings.push(passed("network", summary));
       for (const problem of problems) {
@@ -74,6 +78,7 @@ async function checkNetwork(environment: Environment, options: DoctorOptions): P
           ),
         );
       }
+      findings.push(...foundersCheck(reports));
       findings.push(...(await spaceChecks(session.node, session.deadline)));
     });
   } catch (error) {

@@ -1,12 +1,32 @@
 import { isMosaikError } from "@mosaik/primitives";
 import type { KeyspaceServices } from "@mosaik/store";
-import { type DuplicateName, findDuplicates } from "@mosaik/store/internal";
+import { type DuplicateName, defaultSpace, findDuplicates } from "@mosaik/store/internal";
+import type { NodeReport } from "mosaik/operations";
 import { hintFor } from "../../error-pages.ts";
 import { messageOf } from "../../errors.ts";
 import { type Finding, failed, passed, warning } from "./finding.ts";
 
 /** The most duplicates that get a finding of their own. */
 const shownMax = 20;
+
+/** Up to this many data nodes cannot form two groups of the usual three founders. */
+const countedFoundersMax = 5;
+
+/** Warns if so many data nodes count their founders that two parts of them could each found the default space. */
+export function foundersCheck(reports: readonly NodeReport[]): Finding[] {
+  const counts = reports
+    .flatMap(({ placement }) => placement?.node ?? [])
+    .filter((node) => node.isDurable && node.countsFounders && node.spaces.includes(defaultSpace))
+    .map(({ founders }) => founders);
+  if (counts.length <= countedFoundersMax || counts.length < 2 * Math.min(...counts)) return [];
+  return [
+    warning(
+      "founders",
+      `${counts.length} data nodes have a number as \`founders\`, so new ones that cannot reach the others could start a second key space (split brain)`,
+      "name three data nodes by their tags, as in --founders db-1,db-2,db-3",
+    ),
+  ];
+}
 
 /** Checks that no name is in two spaces. A network with one space gets no finding. */
 export async function spaceChecks(

@@ -12,6 +12,7 @@ import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
 import { DataNodeSection, spaceOfMachine } from "@mosaik/store/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
+import { isPlaced } from "mosaik/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, messageOf } from "../../errors.ts";
@@ -77,9 +78,12 @@ export async function recoverIn(
   });
   await awaitService(session, client, group, instance);
   const facts = { group: group.id, peer, instance, position, lost: lost.map((one) => one.peer) };
+  const next = isPlaced(group)
+    ? "other data nodes now get a copy, one at a time; start new ones if too few are left"
+    : "start new members, so that the group can survive another failure";
   printer.one(facts, () => [
     [{ text: `${peerLabel(peer)} continues ${group.name} from position ${position}` }],
-    [{ text: "start new members, so that the group can survive another failure" }],
+    [{ text: next }],
   ]);
 }
 
@@ -411,7 +415,8 @@ function freeName(name: string): string {
 
 /**
  * Waits until the nodes of a group are online in its new instance, and names those that are not. It
- * never fails, because the state has been replaced already.
+ * never fails, because the state has been replaced already. The planner gives a space back its replicas
+ * one at a time, and may choose other data nodes, so there only their number counts.
  */
 async function awaitFollowers(
   environment: Environment,
@@ -421,23 +426,30 @@ async function awaitFollowers(
   { peer, instance }: Pick<Restored, "peer" | "instance">,
 ): Promise<PeerId[]> {
   let behind = [...group.reports.keys()].filter((other) => other !== peer);
+  const replicas = Math.min(group.reports.size, group.best.settings?.votersMax ?? 1);
   const limited = { ...session, deadline: session.deadline }; // one deadline for all attempts
   try {
     while (behind.length > 0) {
       await pause(followEveryMs, limited.deadline);
       limited.deadline.throwIfAborted();
       const { reports } = findGroup(await readGroupViews(environment, options, limited), group.id);
-      behind = behind.filter((other) => {
-        const view = reports.get(other);
-        return view?.instance !== instance || !view.online;
-      });
+      const following = [...reports]
+        .filter(([, view]) => view.instance === instance && view.online)
+        .map(([other]) => other);
+      if (isPlaced(group) && following.length >= replicas) return [];
+      behind = behind.filter((other) => !following.includes(other));
     }
   } catch {
     // The time is over, or the nodes cannot be asked.
   }
-  for (const other of behind) {
-    const text = `${peerLabel(other)} does not have the restored state yet, and will get it once it reaches ${peerLabel(peer)}`;
-    notice(environment, options, text);
-  }
+  const outlook = isPlaced(group)
+    ? "; data nodes get it one at a time, which mosaik data status shows"
+    : `, and will get it once it reaches ${peerLabel(peer)}`;
+  for (const other of behind)
+    notice(
+      environment,
+      options,
+      `${peerLabel(other)} does not have the restored state yet${outlook}`,
+    );
   return behind;
 }

@@ -22,6 +22,7 @@ type RunFlags = NodeFlags & {
   readonly relay?: Relay | undefined;
   readonly data?: "disk" | "memory" | "none" | undefined;
   readonly space?: readonly string[] | undefined;
+  readonly replicas?: number | undefined;
   readonly founders?: number | readonly string[] | undefined;
   readonly quota?: number | undefined;
 };
@@ -80,15 +81,24 @@ export async function runNode(
 
 /** Where the node keeps the shared data. @throws `USAGE` if the options contradict each other. */
 function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
-  const { dir, data, space, quota } = flags;
+  const { dir, data, space, replicas, quota } = flags;
   const place = data ?? (dir === undefined ? "none" : "disk");
   if (place === "disk" && dir === undefined)
     throw new CliError("USAGE", "--data disk needs a folder", { hint: "add --dir FOLDER" });
-  const given = (["space", "founders", "quota"] as const).find((name) => flags[name] !== undefined);
+  const given = (["space", "replicas", "founders", "quota"] as const).find(
+    (name) => flags[name] !== undefined,
+  );
   if (place === "none" && given !== undefined) {
     const flag = `--${given}`;
     throw new CliError("USAGE", `${flag} has no effect on a node that keeps no shared data`, {
       hint: `add --dir FOLDER or --data memory, or leave ${flag} out`,
+    });
+  }
+  if (place === "memory" && replicas !== undefined) {
+    const message =
+      "--replicas has no effect in memory, where every data node holds all its spaces";
+    throw new CliError("USAGE", message, {
+      hint: "keep the data on disk, or leave --replicas out",
     });
   }
   if (quota !== undefined && quota < quotaBytesMin) {
@@ -101,7 +111,7 @@ function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
     );
   }
   try {
-    checkServedSpaces({ space, quotaBytes: quota });
+    checkServedSpaces({ space, replicas, quotaBytes: quota });
   } catch (error) {
     throw new CliError("USAGE", (error as RangeError).message); // the options have the right types
   }
@@ -127,6 +137,7 @@ async function startNode(
     ...(data !== "disk" && { data: data === "memory" ? data : false }),
     ...(founders !== undefined && { founders }),
     space: options.space,
+    replicas: options.replicas,
     quotaBytes: options.quota,
     diagnostics: {
       loopback: options.behindProxy === undefined,
