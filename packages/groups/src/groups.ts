@@ -49,6 +49,8 @@ export interface Groups extends Service {
   readonly settled: boolean;
   /** The ids of the groups that are not {@link GroupStatus.ready | ready}. `/readyz` waits for them. */
   readonly unready: readonly GroupId[];
+  /** @internal The id that `join` gives the group of a key and the signature of a machine. */
+  idOf(key: GroupKey, signature: string): GroupId;
 }
 
 /**

@@ -15,7 +15,7 @@ import { missingGrant, type ServiceContext, type ServiceFactory } from "@mosaik/
 import { withFacts } from "@mosaik/transport/internal";
 import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
-import { type GroupIdentity, groupIdentity } from "./group-key.ts";
+import { type GroupIdentity, type GroupKey, groupIdentity } from "./group-key.ts";
 import type { Group, Groups, JoinOptions, MemberWiring, Preference } from "./groups.ts";
 import type { MachineDefinition } from "./machine-definition.ts";
 import type { JoinedGroup } from "./member/joined-group.ts";
@@ -118,6 +118,10 @@ class GroupsService implements Groups {
     return [...this.#memberships]
       .filter(([, { answersProbes, present }]) => !answersProbes && !present?.status.value.ready)
       .map(([id]) => id);
+  }
+
+  idOf(key: GroupKey, signature: string): GroupId {
+    return groupIdentity({ key, signature }).id;
   }
 
   join<Command, Result, Query, Answer, Input = Command>(

@@ -457,6 +457,8 @@ export const placement = {
   idleRoundMs: 1_000,
   /** How long a round waits for a data node. */
   answerMs: 3_000,
+  /** How long a data node is given no copy after it has failed to start or remove a replica. */
+  failedMs: 30_000,
   /** How long a copy may stand still before that is an obstacle. Its source may first have to write a snapshot. */
   copyStallMs: 120_000,
   /** How long an obstacle must last to become a problem. Data nodes that start together need some seconds. */

@@ -420,6 +420,9 @@ export class KeyspaceMachine
     head.instance = instance;
     head.origin ||= instance;
     head.reservations = noReservations;
+    // A backup may come from another network, and must not end a space of this one. The data nodes remember what is retired.
+    const spaces = head.records.spaces.filter(({ state }) => state !== "retired");
+    head.records = { ...head.records, spaces };
     this.store.log.reset(head.version);
     // The leases in this state can no longer be renewed, and the leader ends them like any that run out.
     for (const lock of predecessor.longLocks)

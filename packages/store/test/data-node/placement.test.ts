@@ -1,3 +1,4 @@
+import { memoryStorage } from "@mosaik/groups";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
@@ -38,6 +39,13 @@ describe("`replicas`", () => {
       expect(space.map((name) => holdersOf(nodes, name))).toEqual([[1], [1]]);
       await first.close();
       expect(await events.get("a")).toBe("kept");
+    }));
+
+  test("is not lowered by one machine", () =>
+    inCluster(async (cluster) => {
+      const nodes = [...(await start(cluster, 3)), ...(await start(cluster, 1, { replicas: 1 }))];
+      await cluster.sleep(30_000);
+      expect(space.map((name) => holdersOf(nodes, name).length)).toEqual([3, 3]);
     }));
 
   test("keeps the default space from growing, and is raised by one restart", () =>
@@ -113,4 +121,36 @@ test("new machines found no second default space while one machine without a cop
     );
     expect(instances).toEqual([undefined, "", "", ""]);
     await expect(nodes[1]?.data.list()).rejects.toThrow("mosaik data refound default");
+  }));
+
+test("a data node finds its spaces without its file", () =>
+  inCluster(async (cluster) => {
+    const storage = memoryStorage();
+    const [first] = (await start(cluster, 1, { founders: 1, storage })) as [Server];
+    await (await first.data.open(Events)).set("a", "kept");
+    await first.close();
+    const folder = await storage.openFolder?.("data-node");
+    await folder?.remove("spaces.json");
+    await folder?.close();
+    const second = await cluster.restart(first);
+    expect([...second.dataNode.spaces.keys()]).toEqual(space);
+    expect(await (await second.data.open(Events)).get("a")).toBe("kept");
+  }));
+
+test("files that could not be deleted are deleted later", () =>
+  inCluster(async (cluster) => {
+    const disk = memoryStorage();
+    let failures = 0;
+    const destroy: typeof disk.destroy = (group) =>
+      failures++ === 0 ? Promise.reject(new Error("the disk is busy")) : disk.destroy(group);
+    const options = { space: "default" };
+    const [leaver] = (await start(cluster, 1, { ...options, storage: { ...disk, destroy } })) as [
+      Server,
+    ];
+    const nodes = [leaver, ...(await start(cluster, 2, options))];
+    await settle(cluster, nodes);
+    const { id } = leaver.dataNode.group;
+    await start(cluster, 1, options);
+    await cluster.within(30_000, leaver.dataNode.leave());
+    expect([failures, await disk.has?.(id)]).toEqual([2, false]);
   }));

@@ -10,7 +10,7 @@ import { Coordinator, notThePlanner, stillHasData } from "../placement/coordinat
 import { blankFile, checkHeldSpaces, type NodeFile, readNodeFile } from "../placement/node-file.ts";
 import type { NodeReport, Order } from "../placement/planner/reports.ts";
 import { Readiness } from "../placement/readiness.ts";
-import { isBlank, Replicas } from "../placement/replicas.ts";
+import { isEmpty, Replicas } from "../placement/replicas.ts";
 import {
   DrainAction,
   PlacementSection,
@@ -40,7 +40,7 @@ export async function startDataNode(
   await checkHeldSpaces(storage, file, spaces);
   const node = new RunningDataNode(init, spaces, file);
   try {
-    await node.open(file);
+    await node.open();
   } catch (error) {
     await node.close();
     throw error;
@@ -94,9 +94,9 @@ export class RunningDataNode implements DataNode {
       this.#resources.push(new StandIn(context, discovery, () => replicas.metOtherSpace()));
   }
 
-  async open(file: NodeFile): Promise<void> {
+  async open(): Promise<void> {
     const { context, discovery } = this.#init;
-    await this.#replicas.open(file);
+    await this.#replicas.open();
     const { diagnostics } = context;
     this.#resources.push(
       context.serve(placementProtocol, (link) => this.#serve(link)),
@@ -257,7 +257,7 @@ export class RunningDataNode implements DataNode {
   async #refoundDefault(): Promise<void> {
     const replicas = this.#replicas;
     const replica = replicas.held.get(defaultSpace);
-    if (replica !== undefined && !isBlank(replica.running)) throw stillHasData(defaultSpace);
+    if (replica !== undefined && !isEmpty(replica.running)) throw stillHasData(defaultSpace);
     const before = replicas.records.find(({ name }) => name === defaultSpace);
     if (before?.state === "wanted") return;
     const generation = (before?.generation ?? 0) + 1;

@@ -4,7 +4,12 @@ import { withFacts } from "@mosaik/transport/internal";
 import { placement, quotaBytesDefault } from "../../config.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { mergeRecords, recordIn, type SpaceRecord } from "../../engine/spaces/records.ts";
-import { type DataNodeInit, type RunningSpace, startSpace } from "../data-node/data-node.ts";
+import {
+  type DataNodeInit,
+  keyspaceMachine,
+  type RunningSpace,
+  startSpace,
+} from "../data-node/data-node.ts";
 import type { Founding } from "../data-node/data-node-api.ts";
 import type { Reporter } from "../diagnostics/reporter.ts";
 import { type NodeFile, writeNodeFile } from "./node-file.ts";
@@ -48,6 +53,7 @@ export class Replicas {
   #saved: string;
   #change: Promise<void> | undefined;
   #failure: { readonly text: string; readonly problem: Disposable } | undefined;
+  #failedAtMs = Number.NEGATIVE_INFINITY;
   readonly #outgrown: Disposable[] = [];
   /** False until the replicas of the last run have started, because the file would be saved without them. */
   #isOpen = false;
@@ -73,7 +79,7 @@ export class Replicas {
     return this.#records;
   }
 
-  /** True if the last change has failed, as on a full disk. */
+  /** True if a change has failed lately, as on a full disk. */
   get hasFailed(): boolean {
     return this.#failure !== undefined;
   }
@@ -83,11 +89,14 @@ export class Replicas {
   }
 
   /** Starts the replicas of the last run, and those that this data node may found. */
-  async open({ held }: NodeFile): Promise<void> {
-    const isDue = (space: string): boolean =>
-      held.some((one) => one.space === space) || this.#mayFound(space);
+  async open(): Promise<void> {
+    const { groups, key, storage } = this.#init;
     const outcomes = await Promise.allSettled(
-      this.#spaces.filter(isDue).map((one) => this.#start(one)),
+      this.#spaces.map(async (space) => {
+        // The folders decide. The file may be behind them, or an operator may have removed it.
+        const hasFolder = await storage.has?.(groups.idOf(key, keyspaceMachine(space).signature));
+        if (hasFolder || this.#mayFound(space)) await this.#start(space);
+      }),
     );
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
     this.#isOpen = true;
@@ -146,7 +155,7 @@ export class Replicas {
       return {
         space,
         instance,
-        isBlank: isBlank(running),
+        isBlank: isEmpty(running),
         isOnline: online,
         isSick: state !== "running" || alarms.some(({ kind }) => kind === "hung-disk"),
         ...claimOf(replica),
@@ -199,10 +208,8 @@ export class Replicas {
     const record = this.#recordOf(space);
     const replica = this.#held.get(space);
     if (replica !== undefined && record?.state === "retired") {
-      await this.#stop(space);
-      const archive = await this.#init.storage.archive?.(replica.running.group.id, "retired");
-      const message = `the space "${space}" was retired, so its files were moved aside`;
-      this.#init.context.log.info(message, { space, archive });
+      if (isEmpty(replica.running)) await this.#release({ kind: "release", space });
+      else await this.#archive(record, replica.running);
     } else if (replica && record && record.generation > replica.generation && isUnfounded(record)) {
       // A blank log may still be bound to the founders or the instance of the former generation.
       await this.#release({ kind: "release", space });
@@ -224,9 +231,31 @@ export class Replicas {
     await this.#stop(space);
     // The order may be old, and the leader may have taken this member back while it was closing.
     if (!isCovered(running, order)) return void (await this.#start(space));
-    await this.#init.storage.destroy(running.group.id);
+    await this.#orRestart(space, this.#init.storage.destroy(running.group.id));
     if (!isBlank(running))
       this.#init.context.log.info(`the space "${space}" has moved away, so its files were deleted`);
+  }
+
+  async #archive({ name, generation }: SpaceRecord, { group }: RunningSpace): Promise<void> {
+    const { storage, context } = this.#init;
+    await this.#stop(name);
+    const label = generation === 0 ? "retired" : `retired-${generation + 1}`;
+    const archive = await this.#orRestart(name, storage.archive?.(group.id, label));
+    const message = `the space "${name}" was retired, so its files were moved aside`;
+    context.log.info(message, { space: name, archive });
+  }
+
+  /** A folder that could not be removed must be held again, or nobody would try once more. */
+  async #orRestart<Value>(
+    space: string,
+    removal: Promise<Value> | undefined,
+  ): Promise<Value | undefined> {
+    try {
+      return await removal;
+    } catch (error) {
+      await this.#start(space);
+      throw error;
+    }
   }
 
   /** No planner keeps a data node in memory from joining a space that is too large for it. */
@@ -309,7 +338,7 @@ export class Replicas {
       .map(([space, { running }]) => ({
         space,
         group: running.group.id,
-        isBlank: isBlank(running),
+        isBlank: isEmpty(running),
       }))
       .sort((a, b) => (a.space < b.space ? -1 : 1));
     const file = { held, records: this.#records, hasMetOtherSpace: this.#hasMetOtherSpace };
@@ -320,6 +349,10 @@ export class Replicas {
   }
 
   #showFailure(error: unknown): void {
+    const nowMs = this.#init.context.clock.monotonic();
+    if (error !== undefined) this.#failedAtMs = nowMs;
+    // The planner gives a failed data node no orders, so its next change succeeds without proving anything.
+    else if (this.#isOpen && nowMs - this.#failedAtMs < placement.failedMs) return;
     const text = error === undefined ? undefined : String(error);
     if (text === this.#failure?.text) return;
     this.#failure?.problem[Symbol.dispose]();
@@ -333,8 +366,13 @@ export class Replicas {
 }
 
 /** True if a member has stored no entry and no snapshot. */
-export function isBlank({ group }: Pick<RunningSpace, "group">): boolean {
+function isBlank({ group }: RunningSpace): boolean {
   return group.status.value.lastIndex === 0;
+}
+
+/** True if the folder of a member surely has no data. One that has halted at its start may never have read its log. */
+export function isEmpty(running: RunningSpace): boolean {
+  return isBlank(running) && running.group.status.value.state !== "halted";
 }
 
 /**
@@ -342,9 +380,8 @@ export function isBlank({ group }: Pick<RunningSpace, "group">): boolean {
  * a later term or a later entry.
  */
 function isCovered(running: RunningSpace, { completeAt }: Release): boolean {
-  const { state, instance, term, lastIndex } = running.group.status.value;
-  // A member that has halted at its start may never have read its log.
-  if (lastIndex === 0) return state !== "halted";
+  if (isBlank(running)) return isEmpty(running);
+  const { instance, term, lastIndex } = running.group.status.value;
   if (completeAt?.instance !== instance) return false;
   return term < completeAt.term || (term === completeAt.term && lastIndex <= completeAt.position);
 }

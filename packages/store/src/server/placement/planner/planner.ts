@@ -57,8 +57,8 @@ export class Planner {
   #absentSinceMs = new Map<string, number>();
   /** The copies that were ordered and have not begun, by space. */
   readonly #planned = new Map<string, { readonly peer: string; readonly sinceMs: number }>();
-  /** For each space, the last target whose copy never began. */
-  readonly #passedOver = new Map<string, string>();
+  /** The copies that never began, as `SPACE PEER`. */
+  readonly #passedOver = new Set<string>();
   /** How far the copy of each space has got, and since when. */
   readonly #progress = new Map<string, { readonly step: string; readonly sinceMs: number }>();
   /** The data nodes with their health, and since when that has been so. */
@@ -127,7 +127,7 @@ export class Planner {
     for (const [name, { peer, sinceMs }] of this.#planned) {
       const space = layout.spaces.get(name);
       const isOverdue = nowMs - sinceMs >= this.#replaceAfterMs;
-      if (isOverdue) this.#passedOver.set(name, peer);
+      if (isOverdue) this.#passedOver.add(`${name} ${peer}`);
       const isOpen = space === undefined || layout.candidates(space).includes(peer);
       if (isOverdue || !isOpen) this.#planned.delete(name);
     }
@@ -192,7 +192,7 @@ export class Planner {
       return;
     }
     const target = lowest(candidates, (peer) => [
-      Number(this.#passedOver.get(space.name) === peer),
+      Number(this.#passedOver.has(`${space.name} ${peer}`)),
       layout.crowding(peer, staying),
       Number(!layout.isRoomy(peer, space)),
       Number(this.#isReceiving(peer, layout)),
@@ -207,7 +207,12 @@ export class Planner {
   /** The leader is told only after the target has reserved the room. */
   #copy(space: LedSpace, peer: string, layout: Layout, plan: Plan, nowMs: number): void {
     const { name, neededBytes } = space;
-    if (!this.#planned.has(name)) this.#planned.set(name, { peer, sinceMs: nowMs });
+    const { sinceMs = nowMs } = this.#planned.get(name) ?? {};
+    this.#planned.set(name, { peer, sinceMs });
+    if (nowMs - sinceMs >= placement.calmMs || this.#passedOver.has(`${name} ${peer}`)) {
+      const message = `the copy of the space "${name}" to ${peer} does not begin: check that ${space.leader} can connect to that data node, or drain it`;
+      plan.obstacles.push({ space: name, message });
+    }
     order(plan, peer, { kind: "hold", space: name, neededBytes });
     if (layout.replicaOf(peer, name) !== undefined)
       order(plan, space.leader, { kind: "admit", space: name, peer });
@@ -251,7 +256,11 @@ export class Planner {
         holders.length === replicas &&
         holders.every((peer) => layout.nodes.has(peer)),
     );
-    const copy = bestCopy(layout, whole, ({ name }, peer) => this.#passedOver.get(name) !== peer);
+    const copy = bestCopy(
+      layout,
+      whole,
+      ({ name }, peer) => !this.#passedOver.has(`${name} ${peer}`),
+    );
     const handOver = copy === undefined ? bestHandOver(layout, whole) : undefined;
     if (nowMs - this.#calm.sinceMs < placement.calmMs)
       plan.isWaiting ||= copy !== undefined || handOver !== undefined;
@@ -319,11 +328,18 @@ function replicasOf(space: LedSpace, layout: Layout): number {
   const listing = [...layout.nodes].filter(
     ([peer, { spaces }]) => spaces.includes(name) && !layout.isDrained(peer),
   );
-  const stated = Math.max(0, ...listing.map(([, node]) => node.replicas ?? 0));
   const haveAllAnswered = staying.every((peer) => layout.nodes.has(peer));
-  if (stated > 0) return stated > current || haveAllAnswered ? stated : current;
-  if (name !== defaultSpace) return current;
+  // A data node without the option has a say too, or one new machine could leave a space with a single copy.
+  const usual = usualReplicas(space, staying, layout);
+  const wanted = Math.max(0, ...listing.map(([, node]) => node.replicas ?? usual));
+  return wanted > current || (wanted > 0 && haveAllAnswered) ? wanted : current;
+}
+
+/** The number of voters that a data node without the option `replicas` asks for. */
+function usualReplicas(space: LedSpace, staying: readonly string[], layout: Layout): number {
+  const { name, holders, replicas: current } = space;
   const { replicas: few, defaultSpaceReplicas: many } = placement;
+  if (name !== defaultSpace) return Math.max(current, few);
   const candidates = layout.candidates(space);
   const atMost = staying.length + candidates.length;
   if (staying.length < holders.length && current > few && atMost < current)
@@ -331,7 +347,8 @@ function replicasOf(space: LedSpace, layout: Layout): number {
   const ready =
     staying.filter((peer) => isPresent(peer, space, layout)).length +
     candidates.filter((peer) => layout.isRoomy(peer, space)).length;
-  return haveAllAnswered && ready >= many ? Math.max(current, many) : current;
+  const haveAllAnswered = staying.every((peer) => layout.nodes.has(peer));
+  return Math.max(current, haveAllAnswered && ready >= many ? many : few);
 }
 
 function whyNoTarget(space: LedSpace, layout: Layout): string {

@@ -18,6 +18,25 @@ function holder(differs: Partial<ReplicaReport>): NodeReport {
   };
 }
 
+test("a copy that does not begin is an obstacle, and every other target is tried", () => {
+  const planner = new Planner(placement.replaceAfterMs);
+  const members = [{ peer: "a", voting: true, bonded: true }];
+  const log = { term: 1, position: 9, isComplete: false, isEmpty: false };
+  const a = holder({ leads: { ...log, members, replicas: 3, quotaBytes: 1_000 } });
+  const spare = { ...holder({}), holds: [] };
+  const reports = new Map(Object.entries({ a, b: spare, c: spare, d: spare }));
+  const planAt = (nowMs: number) =>
+    planner.plan({ reports, silent: [], records: { spaces: [], drained: [] }, nowMs });
+  expect(planAt(0).obstacles).toEqual([]);
+  expect(planAt(placement.calmMs).obstacles).toMatchObject([
+    { message: expect.stringContaining("to b does not begin") },
+  ]);
+  const targets = [1, 2].flatMap((wait) => [
+    ...planAt(wait * placement.replaceAfterMs).orders.keys(),
+  ]);
+  expect(targets).toEqual(["c", "d"]);
+});
+
 test("a copy is an obstacle only while it stands still", () => {
   const planner = new Planner(placement.replaceAfterMs);
   const members = ["a", "b"].map((peer) => ({ peer, voting: peer === "a", bonded: true }));
