@@ -81,7 +81,7 @@ export class Plant extends SimulatedNetwork {
     ];
     for (const name of names) await this.boot(name);
     const reader = await this.start(services(), { tags: [toolTag] });
-    const watch = watchNetwork(reader, { clock: reader.clock });
+    const watch = watchNetwork(reader);
     const look = (): void => {
       if (reader.closing.aborted) return;
       this.looks.push({ atMs: this.world.elapsedMs, health: watch.assess() });

@@ -60,8 +60,8 @@ class VerdictRun implements WorkloadRun {
 
   async act(): Promise<void> {
     const sim = this.#sim;
-    const { node, clock } = processOf(this.#operator);
-    using watch = watchNetwork(node, { clock, everyMs: lookEveryMs });
+    const { node } = processOf(this.#operator);
+    using watch = watchNetwork(node, { everyMs: lookEveryMs });
     await watch.settle();
     await Promise.all(Object.entries(stories).map(([name, story]) => this.#play(name, story)));
     void this.#failOver();

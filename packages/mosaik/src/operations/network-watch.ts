@@ -4,13 +4,11 @@ import {
   checkInteger,
   checkOptions,
   Deadline,
-  hideOptions,
   type OptionNames,
   onAbort,
   sleep,
   waitAtMost,
 } from "@mosaik/primitives/internal";
-import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 import { type DiagnosticsClient, type DiagnosticsService, NodeSection } from "@mosaik/transport";
 import { networkWatchLimits } from "./config.ts";
@@ -26,7 +24,7 @@ import { isInspectable } from "./snapshot/tags.ts";
 /** What {@link watchNetwork} needs of a node. Every node from `createNode` has it. */
 export interface WatchingNode extends Pick<NodeHandle, "peer" | "connections" | "closing"> {
   readonly discovery: Pick<Discovery, "catalog">;
-  readonly diagnostics: Pick<DiagnosticsService, "inspect">;
+  readonly diagnostics: DiagnosticsService;
 }
 
 /** Options of {@link watchNetwork}. */
@@ -35,11 +33,9 @@ export interface WatchNetworkOptions {
   readonly key?: string | undefined;
   /** The time between two reports of a node, in milliseconds. Default: 1,000. */
   readonly everyMs?: number | undefined;
-  /** @internal The clock of the node, for tests in virtual time. Default: the system clock. */
-  readonly clock?: Clock | undefined;
 }
 
-const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true, clock: true };
+const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true };
 
 /**
  * Keeps reading the diagnostics of this node and of the other nodes in its catalog, and reports
@@ -63,8 +59,7 @@ const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true
  */
 export function watchNetwork(node: WatchingNode, options?: WatchNetworkOptions): NetworkWatch {
   checkNode("watchNetwork()", node, ["discovery", "diagnostics"]);
-  const known = hideOptions(optionNames, ["clock"]);
-  checkOptions("watchNetwork()", options, known);
+  checkOptions("watchNetwork()", options, optionNames);
   if (options?.everyMs !== undefined) checkInteger("everyMs", options.everyMs, 1);
   return new NetworkWatch(node, options ?? {});
 }
@@ -113,7 +108,7 @@ export class NetworkWatch implements Disposable {
     this.#node = node;
     this.#key = options.key;
     this.#everyMs = options.everyMs ?? networkWatchLimits.everyMs;
-    this.#clock = options.clock ?? systemClock;
+    this.#clock = node.diagnostics.clock;
     this.#following.push(
       node.discovery.catalog.subscribe(() => this.#follow()),
       node.connections.subscribe(() => this.#follow()),
@@ -313,7 +308,7 @@ export class NetworkWatch implements Disposable {
         }
         const open = client;
         const report = await this.#inTime(signal, (limit) =>
-          readBriefReport(open, limit, this.#clock),
+          readBriefReport(open, limit),
         );
         const { readAt = 0 } = watched.report;
         const hasRate =

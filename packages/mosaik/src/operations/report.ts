@@ -1,8 +1,7 @@
 import { CatalogSection, DisappearedSection } from "@mosaik/discovery/internal";
 import { GroupsSection } from "@mosaik/groups/internal";
-import type { Clock, Infer } from "@mosaik/primitives";
-import { checkOptions, hideOptions, type OptionNames } from "@mosaik/primitives/internal";
-import { systemClock } from "@mosaik/primitives/system";
+import type { Infer } from "@mosaik/primitives";
+import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import { ClientSection, DataNodeSection } from "@mosaik/store/internal";
 import { StreamsSection } from "@mosaik/streams/internal";
 import {
@@ -94,11 +93,9 @@ export const reportSections: readonly (SectionRequest & { readonly field: Report
 export interface ReadReportOptions {
   /** Cancels the reading. */
   readonly signal?: AbortSignal | undefined;
-  /** @internal The reader's clock, for tests in virtual time. Default: the system clock. */
-  readonly clock?: Clock | undefined;
 }
 
-const optionNames: OptionNames<ReadReportOptions> = { signal: true, clock: true };
+const optionNames: OptionNames<ReadReportOptions> = { signal: true };
 
 /**
  * Reads the report of a node, including its whole catalog. See `explainDisconnect` for an example.
@@ -110,10 +107,9 @@ export async function readReport(
   client: DiagnosticsClient,
   options?: ReadReportOptions,
 ): Promise<NodeReport> {
-  const known = hideOptions(optionNames, ["clock"]);
-  checkOptions("readReport()", options, known);
-  const { signal = new AbortController().signal, clock = systemClock } = options ?? {};
-  const report = await readBriefReport(client, signal, clock);
+  checkOptions("readReport()", options, optionNames);
+  const { signal = new AbortController().signal } = options ?? {};
+  const report = await readBriefReport(client, signal);
   if (report.catalog === undefined) return report;
   const { next, ...catalog } = report.catalog;
   const peers = { ...catalog.peers };
@@ -129,8 +125,8 @@ export async function readReport(
 export async function readBriefReport(
   client: DiagnosticsClient,
   signal: AbortSignal,
-  clock: Clock,
 ): Promise<NodeReport> {
+  const { clock } = client;
   const askedAt = clock.now();
   const node = await client.read(NodeSection, { signal });
   const readAt = (askedAt + clock.now()) / 2;

@@ -53,7 +53,7 @@ async function scrapeStory(): Promise<Record<string, number>[]> {
       telemetry: openTelemetry({ meterProvider }),
       tuning: { system: { clock, random: network.world.random("node") } },
     });
-    const watch = watchNetwork(node, { clock, everyMs: 5_000 });
+    const watch = watchNetwork(node, { everyMs: 5_000 });
     const mails = await node.open(
       defineQueue("mails", { schema: z.boolean(), retry: { attempts: 1 } }),
     );

@@ -13,7 +13,7 @@ test("all nodes of a large network count, also those whose diagnostics are not r
     for (let count = 0; count < 70; count++) await network.start(services(), { tags: ["sensor"] });
     const { catalog } = reader.discovery;
     await network.until(() => catalog.value.peers.size === 70, 60_000);
-    using watch = watchNetwork(reader, { clock: reader.clock });
+    using watch = watchNetwork(reader);
     const { summary, roles } = await watch.settle();
     expect(summary).toBe("70 nodes, no problems");
     expect(roles).toEqual([{ role: "sensor", now: 70, usual: 70 }]);

@@ -1,7 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { defineStream, streams } from "@mosaik/streams";
 import { diagnostics } from "@mosaik/transport";
-import { watchNetwork } from "mosaik/operations";
+import { readReport, watchNetwork } from "mosaik/operations";
 import { createTestCluster } from "mosaik/testing";
 import { expect, test } from "vitest";
 import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
@@ -14,7 +14,7 @@ test("a watch knows when a problem began, even if its owner did not ask at that 
       diagnostics: diagnostics(),
       streams: streams(),
     });
-    using watch = watchNetwork(node, { clock: node.clock });
+    using watch = watchNetwork(node);
     await watch.settle();
     await network.sleep(10_000);
     const startedAt = node.clock.now();
@@ -30,7 +30,7 @@ test("a watch ends with its node, and does not call the network healthy afterwar
   const network = new SimulatedNetwork();
   await network.run(async () => {
     const node = await network.start({ discovery: discovery(), diagnostics: diagnostics() });
-    const watch = watchNetwork(node, { clock: node.clock });
+    const watch = watchNetwork(node);
     const settling = expect(watch.settle()).rejects.toThrow("the watch or its node was closed");
     await node.close();
     await settling;
@@ -43,7 +43,7 @@ test("unknown options are refused", async () => {
   await network.run(async () => {
     const node = await network.start({ discovery: discovery(), diagnostics: diagnostics() });
     expect(() => watchNetwork(node, { every: 5 } as never)).toThrow('did you mean "everyMs"?');
-    using watch = watchNetwork(node, { clock: node.clock });
+    using watch = watchNetwork(node);
     await expect(watch.settle({ abort: 1 } as never)).rejects.toThrow('did you mean "signal"?');
   });
 });
@@ -54,8 +54,19 @@ test("a watch that runs out of time returns what it knows, and names the silent 
   const frozen = await cluster.addNode({ name: "frozen" });
   await cluster.advanceUntil(() => node.discovery.catalog.value.peers.has(frozen.peer));
   cluster.pause(frozen);
-  using watch = watchNetwork(node, { clock: node.data.client.context.clock });
+  using watch = watchNetwork(node);
   const { groups, problems } = await cluster.advanceUntil(watch.settle({ timeoutMs: 1_000 }));
   expect(groups).toMatchObject([{ canCommit: true }]);
   expect(problems).toMatchObject([{ causedBy: [frozen.peer] }]);
+});
+
+test("a watch and a report use the clock of a test node, also after time was skipped", async () => {
+  await using cluster = await createTestCluster();
+  const node = await cluster.addNode();
+  await cluster.advance(3_600_000);
+  await using client = await node.diagnostics.inspect(node.peer);
+  const report = await readReport(client);
+  expect(report.readAt).toBeCloseTo(report.node?.now ?? 0, -2);
+  using watch = watchNetwork(node);
+  expect((await cluster.advanceUntil(watch.settle())).problems).toEqual([]);
 });

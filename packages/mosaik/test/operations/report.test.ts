@@ -29,8 +29,8 @@ test("a catalog that does not fit into one answer is read page by page", async (
     }
     await using inspection = await node.diagnostics.inspect(node.peer);
     const { signal } = new AbortController();
-    expect((await readBriefReport(inspection, signal, node.clock)).catalog?.size).toBe(300);
-    const { catalog } = await readReport(inspection, { clock: node.clock });
+    expect((await readBriefReport(inspection, signal)).catalog?.size).toBe(300);
+    const { catalog } = await readReport(inspection);
     expect(Object.keys(catalog?.peers ?? {})).toHaveLength(300);
   });
 });

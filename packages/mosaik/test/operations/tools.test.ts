@@ -18,7 +18,7 @@ async function visit(tag: string, end: "leave" | "crash") {
   await network.run(async () => {
     const node = await network.start(services());
     node.streams.produce(Readings);
-    using watch = watchNetwork(node, { clock: node.clock });
+    using watch = watchNetwork(node);
     await watch.settle();
     const own = await node.diagnostics.inspect(node.peer);
     const visitor = await network.start(services(), { tags: [tag] });

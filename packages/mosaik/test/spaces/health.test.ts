@@ -14,7 +14,7 @@ const schema = z.string();
 /** Watches the network from a node of its own, and returns a function that gives the verdict after some time. */
 async function observe(cluster: TestCluster) {
   const observer = await cluster.addNode();
-  const watch = watchNetwork(observer, { clock: observer.data.client.context.clock });
+  const watch = watchNetwork(observer);
   onTestFinished(() => watch.close());
   // The watch would take skipped time for silence, and a stream of timers leaves none to skip.
   void (async () => {

@@ -1,4 +1,4 @@
-import {
+import { type Clock,
   type ErrorCode,
   type ErrorDetail,
   MosaikError,
@@ -47,7 +47,7 @@ type PendingRequests = Map<number, PendingRequest>;
  */
 export function connectClient(
   link: DiagnosticsLink,
-  { network, peer, random }: ServiceContext,
+  { network, peer, random, clock }: ServiceContext,
   key: Uint8Array | undefined,
   to?: PeerId,
 ): Promise<DiagnosticsClient> {
@@ -70,7 +70,7 @@ export function connectClient(
           link.send({ kind: "enter", ...proof });
         } else if (!isOpen && message.kind === "welcome") {
           isOpen = true;
-          resolve(new DiagnosticsClient(link, message, pending, to));
+          resolve(new DiagnosticsClient(link, message, pending, clock, to));
         } else link.close("protocol-violation");
       },
       closed(reason) {
@@ -99,6 +99,8 @@ export class DiagnosticsClient implements AsyncDisposable {
   readonly sections: ReadonlyMap<string, number>;
   /** The versions of the node's actions, by name. */
   readonly actions: ReadonlyMap<string, number>;
+  /** @internal The clock of the inspecting node. */
+  readonly clock: Clock;
   readonly #link: DiagnosticsLink;
   readonly #pending: PendingRequests;
   #nextId = 1;
@@ -108,8 +110,10 @@ export class DiagnosticsClient implements AsyncDisposable {
     link: DiagnosticsLink,
     welcome: Extract<DiagnosticsMessage, { kind: "welcome" }>,
     pending: PendingRequests,
+    clock: Clock,
     peer: PeerId = link.peer,
   ) {
+    this.clock = clock;
     this.peer = peer;
     this.#link = link;
     this.#pending = pending;

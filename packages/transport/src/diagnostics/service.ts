@@ -1,4 +1,4 @@
-import { MosaikError, type PeerId } from "@mosaik/primitives";
+import { type Clock, MosaikError, type PeerId } from "@mosaik/primitives";
 import {
   abortable,
   checkOptions,
@@ -103,6 +103,8 @@ export function diagnostics(options: DiagnosticsOptions = {}): ServiceFactory<Di
 
 /** The diagnostics of a running node: see {@link diagnostics}. */
 export class DiagnosticsService implements Service {
+  /** @internal The clock of this node, which is virtual in a test. */
+  readonly clock: Clock;
   readonly #resources: ServerResources;
   readonly #ownKey: string | undefined;
   readonly #serving: Disposable;
@@ -135,6 +137,7 @@ export class DiagnosticsService implements Service {
       },
       ...access,
     };
+    this.clock = clock;
     this.#ownKey = ownKey;
     this.#serving = context.serve(DiagnosticsProtocol, (link) => this.#accept(link));
   }

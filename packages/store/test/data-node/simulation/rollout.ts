@@ -64,8 +64,8 @@ class RolloutRun implements WorkloadRun {
     const sim = this.#sim;
     const { harm, isIdle, hitsLeader } = this.#plan;
     invariant(this.#operator.process !== undefined, "the operator runs");
-    const { node, clock } = this.#operator.process;
-    using watch = watchNetwork(node, { clock });
+    const { node } = this.#operator.process;
+    using watch = watchNetwork(node);
     const counts = await node.open(Counts);
     await watch.settle();
     await sim.sleep(this.#dice.between(1_000, 6_000));
