@@ -32,11 +32,10 @@ export const networkWatchLimits = {
   stopMs: 10_000,
   /** How often `settle` looks while it waits, in milliseconds. */
   pollMs: 200,
-  /**
-   * The maximum number of nodes whose diagnostics are read, since each needs a connection. For any
-   * further nodes, the verdict uses only their catalog entries.
-   */
-  nodesMax: 64,
+  /** The maximum number of nodes that are read at the same time, which bounds the load. More nodes take turns. */
+  nodesAtOnce: 64,
+  /** How often a node is read in one turn. A rate needs two reports. */
+  readsPerTurn: 2,
 } as const;
 
 /** How often a draining HTTP server closes the connections whose last request has ended, in milliseconds. */

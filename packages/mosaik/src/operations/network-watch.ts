@@ -41,9 +41,10 @@ const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true
  * Keeps reading the diagnostics of this node and of the other nodes in its catalog, and reports
  * what is wrong in the network. This is the verdict that `mosaik status` and `mosaik top` show.
  *
- * The watch connects to at most 64 nodes, and a node that does not answer does not delay the
- * others. Nodes on other machines answer only if `key` is their read key. The watch ends when it or
- * its node is closed.
+ * The watch reads 64 nodes at a time, and a node that does not answer does not delay the others
+ * among them. The nodes of a larger network take turns, each of which lasts about `everyMs`. Nodes
+ * on other machines answer only if `key` is their read key. The watch ends when it or its node is
+ * closed.
  *
  * @throws `TypeError` for an unknown option, and `RangeError` if `everyMs` is not a positive
  * integer.
@@ -65,9 +66,9 @@ export function watchNetwork(node: WatchingNode, options?: WatchNetworkOptions):
 }
 
 interface WatchedNode {
+  readonly peer: PeerId;
+  /** Aborts when the node is gone or the watch ends. */
   readonly stop: AbortController;
-  /** False if the node is not read because the limit on nodes has been reached. */
-  isRead: boolean;
   /** True while it is read through another node. This node's catalog may drop it meanwhile, as unreachable. */
   isForwarded: boolean;
   access: ObservedNode["access"];
@@ -97,6 +98,10 @@ export class NetworkWatch implements Disposable {
   readonly #everyMs: number;
   readonly #clock: Clock;
   readonly #watched = new Map<PeerId, WatchedNode>();
+  /** The nodes that wait for their turn to be read, the next one first. */
+  readonly #waiting = new Set<WatchedNode>();
+  /** The number of nodes whose turn it is. */
+  #turns = 0;
   readonly #following: Disposable[] = [];
   readonly #closed = new AbortController();
   #events: ObservedEvent[] = [];
@@ -156,7 +161,7 @@ export class NetworkWatch implements Disposable {
   /**
    * Waits until the verdict is reliable, and returns it. By then, each node has answered twice or
    * has failed to answer, and anything that looked like a problem has either lasted or ended. This
-   * takes about a second in a healthy network, and several seconds if nodes do not answer.
+   * takes about a second for every 64 healthy nodes, and several seconds if nodes do not answer.
    *
    * After `timeoutMs` (default: no limit), it returns what is known, and nodes that have not answered count as silent.
    *
@@ -173,13 +178,16 @@ export class NetworkWatch implements Disposable {
     const signal = options?.signal ? AbortSignal.any([options.signal, closed]) : closed;
     const isComplete = (): boolean =>
       [...this.#watched.values()].every(
-        ({ isRead, access, before }) =>
-          !isRead || (access !== "opening" && (access !== "open" || before)),
+        ({ stop, access, before }) =>
+          stop.signal.aborted || (access !== "opening" && (access !== "open" || before)),
       );
     while (!isComplete() && this.#clock.monotonic() < endMs)
       await sleep(this.#clock, networkWatchLimits.pollMs, signal);
-    for (const watched of this.#watched.values())
-      if (watched.isRead && watched.access === "opening") watched.access = "silent";
+    for (const watched of this.#watched.values()) {
+      if (watched.stop.signal.aborted || watched.access !== "opening") continue;
+      watched.access = "silent";
+      if (this.#waiting.has(watched)) watched.failure = "the time limit left no time to ask";
+    }
     const until = Math.min(endMs, this.#clock.monotonic() + networkWatchLimits.doubtMs);
     let health = this.assess();
     while (health.inDoubt && this.#clock.monotonic() < until) {
@@ -237,6 +245,7 @@ export class NetworkWatch implements Disposable {
     for (const following of this.#following) following[Symbol.dispose]();
     for (const { stop } of this.#watched.values()) stop.abort();
     this.#watched.clear();
+    this.#waiting.clear();
   }
 
   [Symbol.dispose](): void {
@@ -269,16 +278,15 @@ export class NetworkWatch implements Disposable {
         this.#watched.delete(peer); // it is back
       else if (watched.goneAt === Number.POSITIVE_INFINITY) {
         watched.stop.abort();
-        Object.assign(watched, { goneAt: this.#clock.now(), isRead: false });
+        watched.goneAt = this.#clock.now();
+        this.#waiting.delete(watched);
       }
     }
-    let room =
-      networkWatchLimits.nodesMax -
-      [...this.#watched.values()].filter(({ isRead }) => isRead).length;
     for (const peer of present) {
-      const watched: WatchedNode = this.#watched.get(peer) ?? {
+      if (this.#watched.has(peer)) continue;
+      const watched: WatchedNode = {
+        peer,
         stop: new AbortController(),
-        isRead: false,
         isForwarded: false,
         access: "opening",
         failure: undefined,
@@ -290,26 +298,37 @@ export class NetworkWatch implements Disposable {
         goneAt: Number.POSITIVE_INFINITY,
       };
       this.#watched.set(peer, watched);
-      if (watched.isRead || room <= 0) continue;
-      room--;
-      watched.isRead = true;
-      void this.#watch(peer, watched);
+      this.#waiting.add(watched);
+    }
+    this.#beginTurns();
+  }
+
+  #beginTurns(): void {
+    for (const watched of this.#waiting) {
+      if (this.#turns >= networkWatchLimits.nodesAtOnce) return;
+      this.#waiting.delete(watched);
+      this.#turns++;
+      void this.#watch(watched).then(() => {
+        this.#turns--;
+        if (!watched.stop.signal.aborted) this.#waiting.add(watched);
+        this.#beginTurns();
+      });
     }
   }
 
-  async #watch(peer: PeerId, watched: WatchedNode): Promise<void> {
+  /** Reads a node until it is gone, or its turn is over and another node waits. This node's own turn never ends. */
+  async #watch(watched: WatchedNode): Promise<void> {
+    const { peer } = watched;
     const { signal } = watched.stop;
     let client: DiagnosticsClient | undefined;
-    while (!signal.aborted) {
+    for (let reads = 1; !signal.aborted; reads++) {
       try {
         if (client === undefined || client.closed) {
           client = await this.#inTime(signal, (limit) => this.#open(peer, watched, limit));
           this.#followEvents(client, watched).catch(() => {}); // the next report fails too
         }
         const open = client;
-        const report = await this.#inTime(signal, (limit) =>
-          readBriefReport(open, limit),
-        );
+        const report = await this.#inTime(signal, (limit) => readBriefReport(open, limit));
         const { readAt = 0 } = watched.report;
         const hasRate =
           watched.before && readAt - (watched.before.readAt ?? 0) < networkWatchLimits.rateMs;
@@ -327,7 +346,9 @@ export class NetworkWatch implements Disposable {
           this.#follow();
         }
       }
-      if (peer === this.#node.peer && !signal.aborted) this.#keepUp();
+      if (signal.aborted) break;
+      if (peer === this.#node.peer) this.#keepUp();
+      else if (reads >= networkWatchLimits.readsPerTurn && this.#waiting.size > 0) break;
       await sleep(this.#clock, this.#everyMs, signal).catch(() => {});
     }
     client?.close();
