@@ -193,6 +193,13 @@ export const diagnosticsLimits = {
   clientsMax: 64,
   clientsPerPeerMax: 8,
   /**
+   * The maximum number of links that this node forwards: in total, for one peer, and for one peer to one node. A watch
+   * needs 64 at a time, and the node at the far end counts them all against this node's `clientsPerPeerMax`.
+   */
+  forwardedMax: 320,
+  forwardedPerPeerMax: 80,
+  forwardedPerRouteMax: 2,
+  /**
    * The sustained rate and the burst of one client's requests. Further requests are refused as
    * `busy`.
    */

@@ -563,7 +563,15 @@ describe("a forwarded connection", () => {
     await appoint(nodes, two.tally, 600_000);
     const inspect = (key?: string, peer = three.peer) =>
       one.diagnostics.inspect(peer, { key, via: two.peer });
-    return { world: nodes.world, two, inspect };
+    /** Another client of the node in the middle. */
+    const inspectFromAnother = async () => {
+      const other = await nodes.node("other", { readKey });
+      await nodes.world.settle(other.tally.context.connect(two.addresses[0] ?? ""));
+      return nodes.world.settle(
+        other.diagnostics.inspect(three.peer, { key: readKey, via: two.peer }),
+      );
+    };
+    return { world: nodes.world, nodes, one, two, three, inspect, inspectFromAnother };
   }
 
   it("shows the state of a node, but lends no right of the node in the middle", async () => {
@@ -578,13 +586,33 @@ describe("a forwarded connection", () => {
   });
 
   it("does not count against the limit of its client, and frees both links when it closes", async () => {
-    const { world, two, inspect } = await chain();
+    const { world, nodes, two, three, inspect } = await chain();
+    const peers = [two.peer, three.peer];
+    while (peers.length < 6) {
+      const far = await nodes.node(`far ${peers.length}`, { readKey });
+      peers.push(await world.settle(two.tally.context.connect(far.addresses[0] ?? "")));
+    }
     for (let round = 0; round < 6; round++) {
-      const opening = Array.from({ length: 12 }, (_, at) =>
-        inspect(readKey, at < 6 ? two.peer : undefined),
-      );
+      const opening = [...peers, ...peers].map((peer) => inspect(readKey, peer));
       for (const client of await world.settle(Promise.all(opening))) client.close();
       await world.run(100);
     }
+  });
+
+  it("is still possible while another client asks for all links to the same node", async () => {
+    const { world, inspect, inspectFromAnother } = await chain();
+    for (let count = 0; count < diagnosticsLimits.clientsPerPeerMax; count++)
+      await world.settle(Promise.allSettled([inspect(readKey)]));
+    expect((await inspectFromAnother()).closed).toBe(false);
+  });
+
+  it("is still possible while another client asks for all links that are forwarded", async () => {
+    const { world, one, two, inspectFromAnother } = await chain();
+    for (let count = 0; count < diagnosticsLimits.forwardedMax; count++) {
+      const link = await world.settle(one.tally.context.open(DiagnosticsProtocol, two.peer));
+      link.listen({ message: () => {}, closed: () => {} });
+      link.send({ kind: "hello", nonce: new Uint8Array(32), to: String(count).padStart(64, "0") });
+    }
+    expect((await inspectFromAnother()).closed).toBe(false);
   });
 });

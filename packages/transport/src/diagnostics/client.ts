@@ -1,4 +1,5 @@
-import { type Clock,
+import {
+  type Clock,
   type ErrorCode,
   type ErrorDetail,
   MosaikError,

@@ -43,8 +43,8 @@ export interface ServerResources {
   /** Finds the key that the programs of a user share on this machine. */
   readonly localKey: () => Promise<Uint8Array | undefined>;
   readonly queue: RequestQueue;
-  /** Counts a link as forwarded from now on. Returns false if there are too many. */
-  readonly countForwarded: (link: DiagnosticsLink) => boolean;
+  /** Counts a link as forwarded to a node from now on. Returns false if there are too many. */
+  readonly countForwarded: (link: DiagnosticsLink, to: string) => boolean;
 }
 
 /**
@@ -135,7 +135,7 @@ export class DiagnosticsServer {
   #authorize(message: DiagnosticsMessage): void {
     if (message.kind === "hello" && this.#hello === undefined) {
       this.#hello = message;
-      if (message.to !== undefined && !this.#countForwarded(this.#link))
+      if (message.to !== undefined && !this.#countForwarded(this.#link, message.to))
         return this.#link.close("overloaded");
       this.#link.send({ kind: "challenge", nonce: this.#nonce });
       return;

@@ -110,7 +110,8 @@ export class DiagnosticsService implements Service {
   readonly #serving: Disposable;
   readonly #serverLinks = new Map<PeerId, Set<DiagnosticsLink>>();
   readonly #clients = new Set<DiagnosticsClient>();
-  readonly #forwarded = new Set<DiagnosticsLink>();
+  /** The links that this node forwards, and the node to which each leads. */
+  readonly #forwarded = new Map<DiagnosticsLink, string>();
   /** Settles when the last forwarded link that this node has asked for is open. */
   #opening: Promise<unknown> = Promise.resolve();
   #serverCount = 0;
@@ -130,11 +131,7 @@ export class DiagnosticsService implements Service {
       context,
       registry: scope.registry,
       queue: new RequestQueue(clock),
-      // One client needs a link for each node of the network, so these links have a limit of their own.
-      countForwarded: (link) => {
-        this.#release(link);
-        return this.#forwarded.add(link).size <= diagnosticsLimits.clientsMax;
-      },
+      countForwarded: (link, to) => this.#countForwarded(link, to),
       ...access,
     };
     this.clock = clock;
@@ -184,7 +181,7 @@ export class DiagnosticsService implements Service {
     this.#closed = true;
     this.#serving[Symbol.dispose]();
     for (const client of this.#clients) client.close();
-    for (const links of [...this.#serverLinks.values(), this.#forwarded]) {
+    for (const links of [...this.#serverLinks.values(), this.#forwarded.keys()]) {
       for (const link of links) link.close("going-away");
     }
   }
@@ -201,6 +198,19 @@ export class DiagnosticsService implements Service {
     new DiagnosticsServer(link, this.#resources, () => {
       if (!this.#forwarded.delete(link)) this.#release(link);
     });
+  }
+
+  /** One client needs a link for each node that it reads, so forwarded links have limits of their own. */
+  #countForwarded(link: DiagnosticsLink, to: string): boolean {
+    const { forwardedMax, forwardedPerPeerMax, forwardedPerRouteMax } = diagnosticsLimits;
+    this.#release(link);
+    this.#forwarded.set(link, to);
+    const ofPeer = [...this.#forwarded].filter(([{ peer }]) => peer === link.peer);
+    return (
+      this.#forwarded.size <= forwardedMax &&
+      ofPeer.length <= forwardedPerPeerMax &&
+      ofPeer.filter(([, other]) => other === to).length <= forwardedPerRouteMax
+    );
   }
 
   #release(link: DiagnosticsLink): void {
