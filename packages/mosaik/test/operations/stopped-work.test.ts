@@ -100,14 +100,26 @@ test("attempts that each take ten minutes to time out are reported", async () =>
   ]);
 });
 
-test("a queue whose idle worker gets no jobs is reported", async () => {
-  await using node = await createTestNode({ quotaBytes: 200_000, log: silentLogger });
+test("a queue whose idle worker gets no jobs is reported, and once in that worker's log", async () => {
+  const logged: unknown[] = [];
+  const log = createLogger((level, _name, message, facts) => {
+    if (level === "warn" && message.includes("has started nothing")) logged.push(facts);
+  });
+  await using node = await createTestNode({ quotaBytes: 200_000, log });
+  // These workers are idle on purpose.
+  const [paused, delayed] = [await openQueue(node, "paused"), await openQueue(node, "delayed")];
+  await paused.pause();
+  await paused.add(0);
+  await delayed.add(0, { delayMs: 60 * minute });
+  for (const waiting of [paused, delayed, await openQueue(node, "empty")]) waiting.work(() => {});
   const queue = await node.open(defineQueue("scans", { schema: z.number(), result: z.string() }));
   await queue.addMany(Array.from({ length: 40 }, (_, value) => ({ value })));
   queue.work(() => "x".repeat(100_000));
   await node.advance(6 * minute);
   const titles = (await healthOf(node)).problems.map(({ title }) => title);
   expect(titles).toContain("The queue scans starts nothing");
+  for (let check = 0; check < 20; check++) await untilChecked(node);
+  expect(logged).toEqual([{ queue: "scans" }]);
 });
 
 test("dead letters leave a network healthy, and do not crowd out a queue that has stopped", async () => {

@@ -71,6 +71,8 @@ export const workerEventsMax = 1_000;
 export const stallMs = 300_000;
 /** How often a worker looks for handlers that make no progress, in milliseconds. */
 export const stallCheckMs = 5_000;
+/** How often a worker that has had no job for `stallMs` asks whether its queue has a backlog, in milliseconds. */
+export const idleCheckMs = 30_000;
 /** The pause before a worker repeats a request that has failed. */
 export const workerBackoff = { firstMs: 100, longestMs: 2_000 } as const;
 /** How long a closing worker waits for its handlers, in milliseconds. Kubernetes kills a process after 30 seconds. */

@@ -2,7 +2,7 @@ import { every } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
-import { stallCheckMs, stallMs } from "../config.ts";
+import { idleCheckMs, stallCheckMs, stallMs } from "../config.ts";
 import { decodeJobId } from "../queue/job-format.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { BlockingRead } from "../queue/operations/stalls.ts";
@@ -13,7 +13,10 @@ type HeldJobs = ReadonlyMap<
   { readonly key: Key; readonly run: { readonly hasTimeLimit: boolean } | undefined }
 >;
 
-/** Reports the problem `worker.stalled` while a backlog waits for a handler that shows no progress and has no time limit. */
+/**
+ * Reports the problem `worker.stalled` while a backlog waits for a handler that shows no progress and has no time limit.
+ * It also logs if the worker gets no jobs although there is a backlog, which the data nodes report to the verdict.
+ */
 export class StallWatch {
   readonly #client: KeyspaceClient;
   readonly #queue: CollectionRef;
@@ -22,6 +25,10 @@ export class StallWatch {
   readonly #stop: () => void;
   /** When a check first saw each run since its last progress. A run that ends between two checks costs nothing. */
   #quietSince = new Map<number, number>();
+  /** From when on a worker that still has no job asks whether there is a backlog. */
+  #idleCheckAt: number;
+  /** How many answers in a row have said that the queue starts nothing. */
+  #idleAnswers = 0;
   #state: "waiting" | "asking" | "closed" = "waiting";
   #problem: Disposable | undefined;
 
@@ -35,6 +42,7 @@ export class StallWatch {
     this.#queue = queue;
     this.#held = held;
     this.#findBlocking = findBlocking;
+    this.#idleCheckAt = client.context.clock.now() + stallMs;
     this.#stop = every(client.context.clock, stallCheckMs, () => this.#check());
   }
 
@@ -59,8 +67,14 @@ export class StallWatch {
       this.#quietSince.set(token, since);
       if (now - since >= stallMs && quiet.length < queueLimits.batchJobs) quiet.push(key);
     }
-    if (quiet.length === 0) return this.#show(undefined);
-    if (this.#state !== "waiting") return;
+    if (this.#held.size > 0) {
+      this.#idleCheckAt = now + stallMs;
+      this.#idleAnswers = 0;
+    }
+    if (quiet.length === 0) this.#show(undefined);
+    const isIdleCheckDue = now >= this.#idleCheckAt;
+    if (this.#state !== "waiting" || (quiet.length === 0 && !isIdleCheckDue)) return;
+    if (isIdleCheckDue) this.#idleCheckAt = now + idleCheckMs;
     this.#state = "asking";
     void this.#client
       .run(call(this.#queue, this.#findBlocking, quiet))
@@ -68,8 +82,20 @@ export class StallWatch {
       .then((blocking) => {
         if (this.#state === "closed") return;
         this.#state = "waiting";
-        this.#show(blocking);
+        this.#show(blocking?.job);
+        if (blocking !== undefined) this.#noteIdle(blocking.isIdle);
       });
+  }
+
+  /** Logs the second answer in a row, because the first may have seen a job that was about to start. */
+  #noteIdle(isIdle: boolean): void {
+    this.#idleAnswers = isIdle ? this.#idleAnswers + 1 : 0;
+    if (this.#idleAnswers !== 2) return;
+    const queue = this.#queue.name;
+    const message =
+      `"${queue}" has a backlog, but has started nothing for ${stallMs / 60_000} minutes although this worker is idle; ` +
+      "check the quotas of the key space and of this node's ticket";
+    this.#client.context.log.warn(message, { queue });
   }
 
   #show(blocking: Key | undefined): void {

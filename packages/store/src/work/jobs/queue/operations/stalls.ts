@@ -16,8 +16,16 @@ import { decodeMode, type QueueHead, readQueueHead } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";
 import { rateLimitedUntil } from "./rate-limit.ts";
 
-/** Returns the first of some running jobs for whose key or slot a backlog is waiting, if there is one. */
-export type BlockingRead = ReadOperation<readonly Key[], Key | undefined>;
+/** What holds up the backlog of a queue. */
+export interface Blocking {
+  /** The first of the given jobs for whose key or slot the backlog is waiting, if there is one. */
+  readonly job: Key | undefined;
+  /** True if there is a backlog, but nothing runs and nothing has started for long. */
+  readonly isIdle: boolean;
+}
+
+/** Finds out whether a backlog waits for one of some running jobs, or for nothing. */
+export type BlockingRead = ReadOperation<readonly Key[], Blocking>;
 
 /** The {@link BlockingRead} of an ordinary queue. */
 export const findBlockingJob: BlockingRead = defineBlockingRead("queue.blocking", () => false);
@@ -32,15 +40,17 @@ export function defineBlockingRead(
     keysOf: () => [],
     needs: "work",
     input: layout.list(keyLayout, queueLimits.batchJobs),
-    output: layout.optional(keyLayout),
+    output: layout.struct({ job: layout.optional(keyLayout), isIdle: layout.flag }),
     run: (table, ids, context) => {
       const head = readQueueHead(table);
-      if (isPaused(table, head, context.now)) return undefined;
+      if (isPaused(table, head, context.now)) return { job: undefined, isIdle: false };
       const isStill = startsNothing(table, head, context.now);
-      if (isStill && (hasReadyJobs(head) || hasSupply(head, context))) return ids[0];
+      if (isStill && (hasReadyJobs(head) || hasSupply(head, context)))
+        return { job: ids[0], isIdle: head.counts.running + head.stuck === 0 };
       // If several jobs may hold a key, its line can move past a job that hangs.
-      if (!isStill && head.rules?.keyConcurrency !== 1) return undefined;
-      return ids.find((id) => isKeyAwaited(table, id));
+      const canBlockKey = isStill || head.rules?.keyConcurrency === 1;
+      const job = canBlockKey ? ids.find((id) => isKeyAwaited(table, id)) : undefined;
+      return { job, isIdle: false };
     },
   });
 }
