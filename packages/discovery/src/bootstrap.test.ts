@@ -89,3 +89,35 @@ it.each([
   );
   expect(await world.settle(outcome, { withinMs: 7_000 })).toBe(expected);
 });
+
+it("dials a load balancer again on request, although it has led the node to itself", async () => {
+  const world = new World({ seed: 1 });
+  const clock = world.clock();
+  const memory = createMemoryNetwork({ clock, random: world.random("network") });
+  let behindBalancer = "/memory/1";
+  const start = (address: string, seeds: readonly string[]) =>
+    composeNode({
+      network: "shop",
+      seeds,
+      transport: async (context) => {
+        const transport = await memory.transport({ address })(context);
+        const dial = transport.dial.bind(transport);
+        return Object.assign(transport, {
+          dial: (target, options) => dial({ ...target, addresses: [behindBalancer] }, options),
+        } satisfies Partial<Transport>);
+      },
+      services: { discovery: discovery() },
+      tuning: { system: { clock, random: world.random(address), ed25519 } },
+    });
+  const node = await world.settle(start("/memory/1", ["/memory/100"]));
+  const other = await world.settle(start("/memory/2", []));
+  await world.run(120_000); // the node gives up on its seed
+  behindBalancer = "/memory/2";
+  await world.run(60_000);
+  expect(node.connections.value.size).toBe(0);
+
+  node.discovery.redialSeeds();
+  await world.run(1_000);
+  expect([...node.connections.value.keys()]).toEqual([other.peer]);
+  await world.settle(Promise.all([node.close(), other.close()]));
+});
