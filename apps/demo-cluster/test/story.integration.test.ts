@@ -34,6 +34,8 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(demo.stderr()).toContain("pass  writes are paused for only a part of the move");
   expect(demo.stderr()).toContain("pass  the queue keeps working while all 4 aggregators");
   expect(demo.stderr()).toContain("pass  no job was lost or run twice");
+  expect(demo.stderr()).toContain("pass  writes resume while it is frozen");
+  expect(demo.stderr()).toContain("pass  the verdict names the frozen node");
   expect(demo.stderr()).toContain("pass  every process shuts down cleanly");
   expect(code).toBe(0);
   expect(processesOf(demo.network)).toEqual([]);

@@ -3,6 +3,7 @@ import type { Cluster } from "../cluster.ts";
 import type { Act, Stage } from "./act.ts";
 import { type CheckResult, Checks } from "./checks.ts";
 import { killAndRestart, partitionAndHeal, pauseAndResume, seedDies } from "./faults.ts";
+import { leaderFreezes } from "./frozen-leader.ts";
 import { join, newConsumer } from "./joining.ts";
 import { lateReader } from "./late-reader.ts";
 import { compareLedger, leaderDies } from "./leader.ts";
@@ -48,6 +49,7 @@ const acts: readonly Act[] = [
   seedDies,
   pauseAndResume,
   newSpace,
+  leaderFreezes,
 ];
 
 /** Plays the story on a cluster that is starting, and closes the cluster. */
