@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ed25519 } from "@mosaik/primitives/system";
@@ -17,6 +17,7 @@ import {
   silentLogger,
 } from "../src/index.ts";
 import { fileStorage } from "../src/node/index.ts";
+import { healthHandler, watchNetwork } from "../src/operations/index.ts";
 import { issueRevocation } from "../src/tickets.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
@@ -205,6 +206,31 @@ test.each([
     await node.close();
   },
 );
+
+test("a data node whose files are removed is not ready, and the verdict says why", async () => {
+  const path = join(dir, "db");
+  await using node = await createNode({
+    network: "data",
+    listen: ["127.0.0.1:0"],
+    tags: ["name=db"],
+    dir: path,
+    founders: 1,
+    log: silentLogger,
+  });
+  const readiness = async () => {
+    const response = await healthHandler(node).fetch(new Request("http://localhost/readyz"));
+    return `${response.status} ${await response.text()}`.trim();
+  };
+  const patience = { timeout: 60_000 };
+  await expect.poll(readiness, patience).toBe("200 ready");
+  // The folder itself stays, as the mount point of a volume does.
+  for (const name of await readdir(path)) await rm(join(path, name), { recursive: true });
+  await expect.poll(readiness, patience).toBe("503 the files of the data node were removed");
+  using watch = watchNetwork(node);
+  await expect
+    .poll(() => watch.assess().problems.map(({ title }) => title), patience)
+    .toContain("The files of db were removed");
+});
 
 test("a restarted node finds its peers without a seed", async () => {
   await using other = await createNode({ network: "data", listen: ["127.0.0.1:0"] });

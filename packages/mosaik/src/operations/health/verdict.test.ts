@@ -529,6 +529,9 @@ test("a voter whose files were removed does not allow another to be stopped", ()
   const obstacleOf = (name: string) => new StopCheck(name).obstacle(snapshotOf({ at: now, nodes }));
   expect(obstacleOf("aggregator-1")).toBeUndefined();
   expect(obstacleOf("aggregator-2")).toContain("aggregator-1 has lost its files");
+  expect(assess(nodes).problems).toMatchObject([
+    { severity: "error", title: "The files of aggregator-1 were removed" },
+  ]);
 });
 
 test("a client that cannot be dialled is named, and leaves the network healthy", () => {

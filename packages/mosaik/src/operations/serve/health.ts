@@ -10,7 +10,7 @@ import { type HandlerOptions, type HttpHandler, handlerOf } from "./handlers.ts"
 import type { HttpResponse, HttpServer } from "./http.ts";
 
 /** What {@link serveHealth} needs of a node. Every node from `createNode` has it. */
-export interface ProbedNode extends Pick<NodeHandle, "closing"> {
+export interface ProbedNode extends Pick<NodeHandle, "closing" | "status"> {
   readonly discovery: Pick<Discovery, "joined">;
   readonly groups?: Pick<Groups, "unready">;
   readonly dataNode?: Pick<DataNode, "spaces"> | undefined;
@@ -34,8 +34,9 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
  * - `GET /healthz` answers 200 as long as the process is running.
  * - `GET /readyz` answers 200 if the node has joined its network, is not closing, and all its
  *   groups are ready. On a data node, that includes the groups that hold its shared data. A group
- *   is ready if this node has caught up, knows a leader, and has no disk that hangs. The answer is
- *   about this node alone, so a rolling restart also runs `mosaik data can-stop` before each stop.
+ *   is ready if this node has caught up, knows a leader, and has no disk that hangs. A data node
+ *   whose folder was removed is not ready either. The answer is about this node alone, so a rolling
+ *   restart also runs `mosaik data can-stop` before each stop.
  *
  * There is no authentication, and requests from web pages are refused. Closing the node does not
  * close the server, so that probes can see the graceful shutdown.
@@ -83,10 +84,13 @@ function probesOf(node: ProbedNode): Endpoints {
   return { "/healthz": () => textResponse(200, "ok"), "/readyz": () => readiness(node) };
 }
 
-function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpResponse {
+function readiness({ closing, status, discovery, groups, dataNode }: ProbedNode): HttpResponse {
   // Check this first: a closing node has left its groups, so none of them would count as unready.
   if (closing.aborted) return textResponse(503, "the node is closing");
   if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
+  // It goes on writing to the files that it has open, but they end with its process.
+  if (dataNode && status.value.problems.some(({ name }) => name === "data.removed"))
+    return textResponse(503, "the files of the data node were removed");
   const spaces = [...(dataNode?.spaces ?? [])];
   // A rolling restart that adds a space must get past its first node, because the space starts only with the others.
   const unstarted = spaces.flatMap(([, { lacksFounders, group }]) =>

@@ -127,6 +127,11 @@ function describe(
     case "peer.unreachable":
       return { severity: "notice", title: `${nameOf(peer)} reports ${name}`, remedy };
     case "data.removed":
+      return {
+        ...error(`The files of ${nameOf(peer)} were removed`),
+        remedy:
+          "restart it, and stop no other data node until it has caught up; if no other node has its data, make a backup first",
+      };
     case "data.refused":
     case "data.split":
       return error(`${nameOf(peer)} reports ${name}`);
