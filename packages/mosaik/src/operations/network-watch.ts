@@ -179,15 +179,12 @@ export class NetworkWatch implements Disposable {
     const isComplete = (): boolean =>
       [...this.#watched.values()].every(
         ({ stop, access, before }) =>
-          stop.signal.aborted || (access !== "opening" && (access !== "open" || before)),
+          stop.signal.aborted || access === "refused" || access === "silent" || before,
       );
     while (!isComplete() && this.#clock.monotonic() < endMs)
       await sleep(this.#clock, networkWatchLimits.pollMs, signal);
-    for (const watched of this.#watched.values()) {
-      if (watched.stop.signal.aborted || watched.access !== "opening") continue;
-      watched.access = "silent";
-      if (this.#waiting.has(watched)) watched.failure = "the time limit left no time to ask";
-    }
+    for (const watched of this.#watched.values())
+      if (!watched.stop.signal.aborted && watched.access === "opening") watched.access = "silent";
     const until = Math.min(endMs, this.#clock.monotonic() + networkWatchLimits.doubtMs);
     let health = this.assess();
     while (health.inDoubt && this.#clock.monotonic() < until) {
@@ -301,6 +298,9 @@ export class NetworkWatch implements Disposable {
       this.#waiting.add(watched);
     }
     this.#beginTurns();
+    // These must not count as silent if time runs out.
+    for (const watched of this.#waiting)
+      if (watched.access === "opening") watched.access = "queued";
   }
 
   #beginTurns(): void {

@@ -24,10 +24,7 @@ test("a watch reads every node of a large network in turn, and names those for w
     {
       using hasty = watchNetwork(reader);
       expect((await hasty.settle({ timeoutMs: 800 })).problems).toMatchObject([
-        {
-          title: expect.stringMatching(/^7 of \d+ nodes cannot be inspected/),
-          evidence: expect.stringContaining("no time to ask"),
-        },
+        { severity: "warning", title: "7 of 70 nodes have not been read yet" },
       ]);
     }
 

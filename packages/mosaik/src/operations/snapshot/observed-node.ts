@@ -9,9 +9,10 @@ export interface ObservedNode extends Omit<ComparedReport, "catalog"> {
   readonly offers: Readonly<Record<string, readonly string[]>>;
   /**
    * Whether the node can be inspected: `open` if it can, `opening` until it first answers,
-   * `refused` without the right key, and `silent` if it does not answer.
+   * `refused` without the right key, and `silent` if it does not answer. In a large network, a node
+   * that has had to wait for its turn is `queued` instead of `opening`.
    */
-  readonly access: "opening" | "open" | "refused" | "silent";
+  readonly access: "queued" | "opening" | "open" | "refused" | "silent";
   /** The reason why it cannot be inspected. */
   readonly failure?: string | undefined;
   /**

@@ -87,6 +87,7 @@ export function nodesAway(snapshot: NetworkSnapshot, blamed: Peers): FoundProble
     ...unanswering(snapshot, silent),
     ...absent.map((peer) => absentVoter(snapshot, peer)),
     ...dark(snapshot, known),
+    ...unread(snapshot),
     ...unreachable(snapshot, known),
   ];
 }
@@ -246,6 +247,23 @@ function dark({ nodes, groups, nameOf }: NetworkSnapshot, known: Peers): FoundPr
       }),
     ];
   });
+}
+
+/** Finds the nodes of a large network that the reader has not come to. */
+function unread({ nodes }: NetworkSnapshot): FoundProblem[] {
+  const { length } = nodes.filter(({ access }) => access === "queued");
+  if (length === 0) return [];
+  return [
+    found({
+      id: "access queued",
+      severity: "warning",
+      subject: { kind: "node", id: "" },
+      title: `${length} of ${countOf(nodes.length, "node")} ${length === 1 ? "has" : "have"} not been read yet`,
+      evidence: "the nodes of a large network are read in turn, so their problems are unknown",
+      remedy: "allow more time, for example with --timeout",
+      graceMs: noticeMs,
+    }),
+  ];
 }
 
 /** Finds running nodes that other nodes cannot dial. */
