@@ -46,7 +46,8 @@ function ask(
 test("a node is ready once it has joined and its groups are ready", async () => {
   const joined = new WatchSource(false);
   const groups = { unready: ["a" as GroupId] };
-  const node = { closing: new AbortController().signal, discovery: { joined }, groups };
+  const status = new WatchSource({ problems: [] });
+  const node = { closing: new AbortController().signal, status, discovery: { joined }, groups };
   await using probes = await serveHealth(node, { listen });
   expect(await ask(probes, "/healthz")).toEqual([200, "ok\n"]);
   expect(await ask(probes, "/readyz")).toEqual([503, "no seed has been reached\n"]);

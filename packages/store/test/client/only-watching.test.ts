@@ -7,6 +7,8 @@ import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
+/** A follower whose disk hangs still applies writes from memory, until its leader sends it no more. */
+const lastPrice = 600;
 
 function pricesOf(machine: Machine | undefined) {
   invariant(machine?.process !== undefined, "the machine runs");
@@ -59,12 +61,8 @@ function watching(harm: Harm, withinMs: number): Workload<null> {
           const follower = sim.dataNodes.find(({ status }) => status?.role === "follower");
           invariant(follower !== undefined, "there is a follower");
           const heal = harm(sim, follower);
-          // A follower can apply a few more writes from memory.
-          for (let price = 2; price <= 20; price++) {
-            await prices.set("nail", price);
-            await sim.sleep(100);
-          }
-          await sim.expect("every watch has the last write", haveSeen(20), withinMs);
+          for (let price = 2; price <= lastPrice; price++) await prices.set("nail", price);
+          await sim.expect("every watch has the last write", haveSeen(lastPrice), withinMs);
           heal();
           await sim.nemesis.healed();
           await sim.untilSettled();
