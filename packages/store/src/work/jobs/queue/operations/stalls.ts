@@ -17,7 +17,7 @@ import { queueKeys } from "./queue-keys.ts";
 import { rateLimitedUntil } from "./rate-limit.ts";
 
 /** What holds up the backlog of a queue. */
-export interface Blocking {
+interface Blocking {
   /** The first of the given jobs for whose key or slot the backlog is waiting, if there is one. */
   readonly job?: Key | undefined;
   /** True if there is a backlog, but nothing runs and nothing has started for long. */
