@@ -1,4 +1,4 @@
-import { MosaikError, type PeerId } from "@mosaik/primitives";
+import { type Clock, MosaikError, type PeerId } from "@mosaik/primitives";
 import {
   abortable,
   checkOptions,
@@ -103,12 +103,15 @@ export function diagnostics(options: DiagnosticsOptions = {}): ServiceFactory<Di
 
 /** The diagnostics of a running node: see {@link diagnostics}. */
 export class DiagnosticsService implements Service {
+  /** @internal The clock of this node, which is virtual in a test. */
+  readonly clock: Clock;
   readonly #resources: ServerResources;
   readonly #ownKey: string | undefined;
   readonly #serving: Disposable;
   readonly #serverLinks = new Map<PeerId, Set<DiagnosticsLink>>();
   readonly #clients = new Set<DiagnosticsClient>();
-  readonly #forwarded = new Set<DiagnosticsLink>();
+  /** The links that this node forwards, and the node to which each leads. */
+  readonly #forwarded = new Map<DiagnosticsLink, string>();
   /** Settles when the last forwarded link that this node has asked for is open. */
   #opening: Promise<unknown> = Promise.resolve();
   #serverCount = 0;
@@ -128,13 +131,10 @@ export class DiagnosticsService implements Service {
       context,
       registry: scope.registry,
       queue: new RequestQueue(clock),
-      // One client needs a link for each node of the network, so these links have a limit of their own.
-      countForwarded: (link) => {
-        this.#release(link);
-        return this.#forwarded.add(link).size <= diagnosticsLimits.clientsMax;
-      },
+      countForwarded: (link, to) => this.#countForwarded(link, to),
       ...access,
     };
+    this.clock = clock;
     this.#ownKey = ownKey;
     this.#serving = context.serve(DiagnosticsProtocol, (link) => this.#accept(link));
   }
@@ -181,7 +181,7 @@ export class DiagnosticsService implements Service {
     this.#closed = true;
     this.#serving[Symbol.dispose]();
     for (const client of this.#clients) client.close();
-    for (const links of [...this.#serverLinks.values(), this.#forwarded]) {
+    for (const links of [...this.#serverLinks.values(), this.#forwarded.keys()]) {
       for (const link of links) link.close("going-away");
     }
   }
@@ -198,6 +198,19 @@ export class DiagnosticsService implements Service {
     new DiagnosticsServer(link, this.#resources, () => {
       if (!this.#forwarded.delete(link)) this.#release(link);
     });
+  }
+
+  /** One client needs a link for each node that it reads, so forwarded links have limits of their own. */
+  #countForwarded(link: DiagnosticsLink, to: string): boolean {
+    const { forwardedMax, forwardedPerPeerMax, forwardedPerRouteMax } = diagnosticsLimits;
+    this.#release(link);
+    this.#forwarded.set(link, to);
+    const ofPeer = [...this.#forwarded].filter(([{ peer }]) => peer === link.peer);
+    return (
+      this.#forwarded.size <= forwardedMax &&
+      ofPeer.length <= forwardedPerPeerMax &&
+      ofPeer.filter(([, other]) => other === to).length <= forwardedPerRouteMax
+    );
   }
 
   #release(link: DiagnosticsLink): void {
