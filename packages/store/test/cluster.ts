@@ -46,7 +46,7 @@ export class Cluster extends SimulatedNetwork {
       founders: 3,
       engine: modelEngine,
       ...options,
-      storage: options.storage ?? this.#newStorage(),
+      storage: options.storage ?? this.newStorage(),
     };
     const node = await this.start(dataNodeServices(full), {
       seededWith: "all",
@@ -78,7 +78,8 @@ export class Cluster extends SimulatedNetwork {
     return this.dataNode({ ...disk.options, ...changes }, { ...init, secretKey: disk.secretKey });
   }
 
-  #newStorage(): LogStorage {
+  /** A durable storage on a simulated disk of its own. */
+  newStorage(): LogStorage {
     const disk = new MemoryDisk({ random: this.world.random("disks") });
     const storage = memoryStorage({ disk });
     this.#diskOf.set(storage, disk);

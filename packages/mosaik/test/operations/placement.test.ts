@@ -15,7 +15,7 @@ async function startCluster(options?: Parameters<typeof createTestCluster>[0]) {
 /** Watches the network from a node of its own. */
 async function observe(cluster: TestCluster) {
   const observer = await cluster.addNode();
-  const watch = watchNetwork(observer, { clock: observer.data.client.context.clock });
+  const watch = watchNetwork(observer);
   onTestFinished(() => watch.close());
   // The watch would take skipped time for silence, and a stream of timers leaves none to skip.
   void (async () => {

@@ -1,4 +1,3 @@
-import { memoryStorage } from "@mosaik/groups";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
@@ -125,21 +124,21 @@ test("new machines found no second default space while one machine without a cop
 
 test("a data node finds its spaces without its file", () =>
   inCluster(async (cluster) => {
-    const storage = memoryStorage();
+    const storage = cluster.newStorage();
     const [first] = (await start(cluster, 1, { founders: 1, storage })) as [Server];
-    await (await first.data.open(Events)).set("a", "kept");
+    await (await first.open(Events)).set("a", "kept");
     await first.close();
     const folder = await storage.openFolder?.("data-node");
     await folder?.remove("spaces.json");
     await folder?.close();
     const second = await cluster.restart(first);
     expect([...second.dataNode.spaces.keys()]).toEqual(space);
-    expect(await (await second.data.open(Events)).get("a")).toBe("kept");
+    expect(await (await second.open(Events)).get("a")).toBe("kept");
   }));
 
 test("files that could not be deleted are deleted later", () =>
   inCluster(async (cluster) => {
-    const disk = memoryStorage();
+    const disk = cluster.newStorage();
     let failures = 0;
     const destroy: typeof disk.destroy = (group) =>
       failures++ === 0 ? Promise.reject(new Error("the disk is busy")) : disk.destroy(group);

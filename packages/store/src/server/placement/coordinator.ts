@@ -48,6 +48,8 @@ export class Coordinator implements Disposable {
   #last: { readonly round: Round; readonly plan: Plan } | undefined;
   /** Why the data nodes that want to leave cannot. */
   readonly #refusals = new Map<string, Drain>();
+  /** Since when each data node that wants to leave has been unable to. */
+  #blockedSinceMs = new Map<string, number>();
   #timer: Timer | undefined;
   #isRunning = false;
   #isWanted = false;
@@ -211,12 +213,18 @@ export class Coordinator implements Disposable {
 
   /** Returns a data node that wants to leave and can. The others wait, because they may count on each other's room. */
   #admitLeavers(round: Round): string[] {
+    const before = this.#blockedSinceMs;
+    this.#blockedSinceMs = new Map();
     this.#refusals.clear();
     for (const [peer, { wantsToLeave }] of round.reports) {
       if (!wantsToLeave || round.records.drained.includes(peer)) continue;
       const reason = this.#planner.whyNotDrain(peer, round);
       if (reason === undefined) return [peer];
-      this.#refusals.set(peer, { state: "blocked", reason });
+      // A space may be changing its leader, or the successor may have started a moment ago.
+      const sinceMs = before.get(peer) ?? round.nowMs;
+      this.#blockedSinceMs.set(peer, sinceMs);
+      if (round.nowMs - sinceMs >= placement.answerMs)
+        this.#refusals.set(peer, { state: "blocked", reason });
     }
     return [];
   }
