@@ -19,7 +19,6 @@ export {
   pageEntriesMax,
   quotaBytesDefault,
   quotaBytesMin,
-  requestTimeoutMs,
   ttlMsMax,
 } from "./config.ts";
 export type { CollectionLimit } from "./engine/bounds.ts";
