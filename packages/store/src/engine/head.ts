@@ -50,7 +50,7 @@ export interface ReservationState {
 }
 
 /** What a space knows about the owners of names, apart from its entries about single names. See `spaces/owners.ts`. */
-export interface NamesState {
+interface NamesState {
   /** False for the default space. */
   readonly isNamedSpace: boolean;
   /** The version at which a note, a permit or a record last changed, or a name was dropped; 0 if none ever has. */
