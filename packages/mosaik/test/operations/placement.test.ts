@@ -62,9 +62,10 @@ test.each(["default", "events"])(
     await cluster.advanceUntil(client.close());
     const holders = [...cluster.dataNodes];
     await cluster.addNode({ space: ["default", "events"] });
-    await cluster.advance(2_000);
+    const watch = await observe(cluster);
     await cluster.advanceUntil(Promise.all(holders.map((node) => node.close())));
-    const { state, problems } = (await observe(cluster)).assess();
+    await cluster.advance(10_000);
+    const { state, problems } = watch.assess();
     expect(state).toBe("failing");
     expect(problems).toContainEqual(
       expect.objectContaining({
