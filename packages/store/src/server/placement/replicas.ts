@@ -179,8 +179,6 @@ export class Replicas {
   #mayFound(space: string): boolean {
     const record = this.#recordOf(space);
     if (!this.#init.storage.durable) return true;
-    PLANTED: if (globalThis.plantedBug === "forgets-the-default-space" && space === defaultSpace)
-      return true;
     if (space === defaultSpace) return record?.state !== "founded";
     return record?.state === "founding" && record.founders.includes(this.#init.context.peer);
   }

@@ -7,6 +7,8 @@ import { quotas } from "./plan.ts";
 const lookEveryMs = 50;
 /** How old the reports can be from which an order is made, in milliseconds. */
 const reportAgeMs = 3_000;
+/** How often growing and draining can explain that a space is copied to the same machine. */
+const repeatsMax = 4;
 
 /** The Raft configuration of a space, as its latest leader has it. */
 interface View {
@@ -33,6 +35,8 @@ class Space {
   readonly statuses = new Map<Machine, GroupStatus>();
   /** When the space last had all its replicas without a machine, since that machine's removal. */
   readonly completeWithout = new Map<Machine, number>();
+  /** The target of each copy so far. */
+  readonly targets: Machine[] = [];
   usedBytes = 0;
 }
 
@@ -56,6 +60,7 @@ export class PlacementModel {
   readonly #spaces = new Map<string, Space>();
   readonly #followed = new WeakSet<DataGroup>();
   readonly #namesOfGroups = new Map<string, string>();
+  readonly #byPeer = new Map<string, Machine>();
   #copies: Copy[] = [];
   #hasHarmed = false;
 
@@ -144,6 +149,7 @@ export class PlacementModel {
       for (const machine of this.#sim.dataNodes) {
         const { process, dataNode } = machine;
         if (process === undefined || dataNode === undefined) continue;
+        this.#byPeer.set(process.node.peer, machine);
         for (const [name, { group }] of dataNode.spaces) {
           const see = (): void => {
             if (process.isAlive) this.#see(machine, name, group.status.value);
@@ -188,10 +194,12 @@ export class PlacementModel {
     const before = space.view;
     if (role !== "leader" || settings === undefined) return;
     if (before !== undefined && term < before.term) return;
-    const those = (holds: (member: GroupStatus["members"][number]) => boolean): Machine[] =>
-      this.#sim.dataNodes.filter(({ peer }) =>
-        status.members.some((member) => member.peer === peer && holds(member)),
-      );
+    const those = (holds: (member: GroupStatus["members"][number]) => boolean): Machine[] => {
+      const found = status.members
+        .filter(holds)
+        .flatMap(({ peer }) => this.#byPeer.get(peer) ?? []);
+      return [...new Set(found)].sort((a, b) => a.number - b.number);
+    };
     const [members, voters] = [those(() => true), those(({ voting }) => voting)];
     const view = { leader: machine, instance, term, members, voters, target: settings.votersMax };
     space.view = view;
@@ -210,9 +218,9 @@ export class PlacementModel {
     }
   }
 
-  #isRemovalCommitted({ statuses }: Space, voters: readonly Machine[], { peer }: Machine): boolean {
+  #isRemovalCommitted({ statuses }: Space, voters: readonly Machine[], gone: Machine): boolean {
     const knowing = voters.filter((voter) =>
-      statuses.get(voter)?.members.every((member) => member.peer !== peer),
+      statuses.get(voter)?.members.every(({ peer }) => this.#byPeer.get(peer) !== gone),
     );
     return 2 * knowing.length > voters.length;
   }
@@ -244,6 +252,10 @@ export class PlacementModel {
         const running = `${other.space} is being copied to ${other.target.name}`;
         sim.violation(`a copy of ${space} to ${target.name} begins while ${running}`);
       }
+      const { targets } = this.#space(space);
+      targets.push(target);
+      if (!this.hasHadFaults && targets.filter((one) => one === target).length > repeatsMax)
+        sim.violation(`${space} is copied to ${target.name} again and again`);
       this.#copies.push({ space, target });
       sim.count("copies");
       this.onCopy({ space, target });

@@ -4,10 +4,10 @@ import type { Plan } from "./plan.ts";
 /** The bugs that the workload `placement` must find. */
 export const placementBugs: readonly PlantedBug<Plan>[] = [
   {
-    name: "forgets-the-default-space",
-    bug: "Machines without a copy of the default space help to found it again.",
+    name: "newcomers-ask-only-holders",
+    bug: "New machines found the default space again if they reach only machines without a copy of it.",
     needs: ({ trial }) => trial === "outsiders",
-    seed: 3,
+    seed: 21,
   },
   {
     name: "missing-space-is-founded-again",
@@ -35,7 +35,13 @@ export const placementBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "many-copies-to-one-target",
     bug: "Several spaces are copied to one machine at once.",
-    seed: 1,
+    // The only new machine must take all spaces of another.
+    needs: ({ steps }) =>
+      steps.some(
+        (step, at) =>
+          step.kind === "grow" && String(step.machines) === "large" && at + 1 < steps.length,
+      ),
+    seed: 18,
   },
   {
     name: "restarting-holder-is-replaced",
