@@ -17,6 +17,7 @@ import { workflows } from "../../../packages/store/test/jobs/workflow/simulation
 import { placement } from "../../../packages/store/test/placement/simulation/workload.ts";
 import { data } from "../../../packages/store/test/simulation/workload.ts";
 import { isolation } from "../../../packages/store/test/spaces/simulation/isolation.ts";
+import { names } from "../../../packages/store/test/spaces/simulation/names.ts";
 import { movePromises } from "../../../packages/store/test/spaces/simulation/promises.ts";
 import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
@@ -59,6 +60,8 @@ const solitary: readonly Workload[] = [
   // They time their faults and their moves themselves.
   moveRaces,
   movePromises,
+  // It restores the default space itself.
+  names,
   // It harms one data node itself, and the others must stay healthy.
   rollout,
   // Its data nodes share their spaces, and it decides when machines come and go.

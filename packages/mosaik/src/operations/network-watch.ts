@@ -4,13 +4,11 @@ import {
   checkInteger,
   checkOptions,
   Deadline,
-  hideOptions,
   type OptionNames,
   onAbort,
   sleep,
   waitAtMost,
 } from "@mosaik/primitives/internal";
-import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 import { type DiagnosticsClient, type DiagnosticsService, NodeSection } from "@mosaik/transport";
 import { networkWatchLimits } from "./config.ts";
@@ -26,7 +24,7 @@ import { isInspectable } from "./snapshot/tags.ts";
 /** What {@link watchNetwork} needs of a node. Every node from `createNode` has it. */
 export interface WatchingNode extends Pick<NodeHandle, "peer" | "connections" | "closing"> {
   readonly discovery: Pick<Discovery, "catalog">;
-  readonly diagnostics: Pick<DiagnosticsService, "inspect">;
+  readonly diagnostics: DiagnosticsService;
 }
 
 /** Options of {@link watchNetwork}. */
@@ -35,19 +33,18 @@ export interface WatchNetworkOptions {
   readonly key?: string | undefined;
   /** The time between two reports of a node, in milliseconds. Default: 1,000. */
   readonly everyMs?: number | undefined;
-  /** @internal The clock of the node, for tests in virtual time. Default: the system clock. */
-  readonly clock?: Clock | undefined;
 }
 
-const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true, clock: true };
+const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true };
 
 /**
  * Keeps reading the diagnostics of this node and of the other nodes in its catalog, and reports
  * what is wrong in the network. This is the verdict that `mosaik status` and `mosaik top` show.
  *
- * The watch connects to at most 64 nodes, and a node that does not answer does not delay the
- * others. Nodes on other machines answer only if `key` is their read key. The watch ends when it or
- * its node is closed.
+ * The watch reads 64 nodes at a time, and a node that does not answer does not delay the others
+ * among them. The nodes of a larger network take turns, each of which lasts about `everyMs`. Nodes
+ * on other machines answer only if `key` is their read key. The watch ends when it or its node is
+ * closed.
  *
  * @throws `TypeError` for an unknown option, and `RangeError` if `everyMs` is not a positive
  * integer.
@@ -63,16 +60,15 @@ const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true
  */
 export function watchNetwork(node: WatchingNode, options?: WatchNetworkOptions): NetworkWatch {
   checkNode("watchNetwork()", node, ["discovery", "diagnostics"]);
-  const known = hideOptions(optionNames, ["clock"]);
-  checkOptions("watchNetwork()", options, known);
+  checkOptions("watchNetwork()", options, optionNames);
   if (options?.everyMs !== undefined) checkInteger("everyMs", options.everyMs, 1);
   return new NetworkWatch(node, options ?? {});
 }
 
 interface WatchedNode {
+  readonly peer: PeerId;
+  /** Aborts when the node is gone or the watch ends. */
   readonly stop: AbortController;
-  /** False if the node is not read because the limit on nodes has been reached. */
-  isRead: boolean;
   /** True while it is read through another node. This node's catalog may drop it meanwhile, as unreachable. */
   isForwarded: boolean;
   access: ObservedNode["access"];
@@ -102,6 +98,10 @@ export class NetworkWatch implements Disposable {
   readonly #everyMs: number;
   readonly #clock: Clock;
   readonly #watched = new Map<PeerId, WatchedNode>();
+  /** The nodes that wait for their turn to be read, the next one first. */
+  readonly #waiting = new Set<WatchedNode>();
+  /** The number of nodes whose turn it is. */
+  #turns = 0;
   readonly #following: Disposable[] = [];
   readonly #closed = new AbortController();
   #events: ObservedEvent[] = [];
@@ -113,7 +113,7 @@ export class NetworkWatch implements Disposable {
     this.#node = node;
     this.#key = options.key;
     this.#everyMs = options.everyMs ?? networkWatchLimits.everyMs;
-    this.#clock = options.clock ?? systemClock;
+    this.#clock = node.diagnostics.clock;
     this.#following.push(
       node.discovery.catalog.subscribe(() => this.#follow()),
       node.connections.subscribe(() => this.#follow()),
@@ -161,7 +161,7 @@ export class NetworkWatch implements Disposable {
   /**
    * Waits until the verdict is reliable, and returns it. By then, each node has answered twice or
    * has failed to answer, and anything that looked like a problem has either lasted or ended. This
-   * takes about a second in a healthy network, and several seconds if nodes do not answer.
+   * takes about a second for every 64 healthy nodes, and several seconds if nodes do not answer.
    *
    * After `timeoutMs` (default: no limit), it returns what is known, and nodes that have not answered count as silent.
    *
@@ -178,13 +178,13 @@ export class NetworkWatch implements Disposable {
     const signal = options?.signal ? AbortSignal.any([options.signal, closed]) : closed;
     const isComplete = (): boolean =>
       [...this.#watched.values()].every(
-        ({ isRead, access, before }) =>
-          !isRead || (access !== "opening" && (access !== "open" || before)),
+        ({ stop, access, before }) =>
+          stop.signal.aborted || access === "refused" || access === "silent" || before,
       );
     while (!isComplete() && this.#clock.monotonic() < endMs)
       await sleep(this.#clock, networkWatchLimits.pollMs, signal);
     for (const watched of this.#watched.values())
-      if (watched.isRead && watched.access === "opening") watched.access = "silent";
+      if (!watched.stop.signal.aborted && watched.access === "opening") watched.access = "silent";
     const until = Math.min(endMs, this.#clock.monotonic() + networkWatchLimits.doubtMs);
     let health = this.assess();
     while (health.inDoubt && this.#clock.monotonic() < until) {
@@ -197,8 +197,8 @@ export class NetworkWatch implements Disposable {
 
   /**
    * Waits until a data node can be stopped, as `mosaik data can-stop` does. In each of its spaces, the other voters
-   * must be a majority that is ready and finishes a write to its disks during the call. Nothing is reserved, so stop
-   * one node at a time.
+   * must be a majority that is ready and finishes a write to its disks during the call. A data node that holds
+   * nothing can always be stopped. Nothing is reserved, so stop one node at a time.
    *
    * @param name - The name of the data node, or at least eight digits of its peer id.
    * @returns `undefined` as soon as it can be stopped, or else the reason after `timeoutMs` (default: 10,000).
@@ -242,6 +242,7 @@ export class NetworkWatch implements Disposable {
     for (const following of this.#following) following[Symbol.dispose]();
     for (const { stop } of this.#watched.values()) stop.abort();
     this.#watched.clear();
+    this.#waiting.clear();
   }
 
   [Symbol.dispose](): void {
@@ -274,16 +275,15 @@ export class NetworkWatch implements Disposable {
         this.#watched.delete(peer); // it is back
       else if (watched.goneAt === Number.POSITIVE_INFINITY) {
         watched.stop.abort();
-        Object.assign(watched, { goneAt: this.#clock.now(), isRead: false });
+        watched.goneAt = this.#clock.now();
+        this.#waiting.delete(watched);
       }
     }
-    let room =
-      networkWatchLimits.nodesMax -
-      [...this.#watched.values()].filter(({ isRead }) => isRead).length;
     for (const peer of present) {
-      const watched: WatchedNode = this.#watched.get(peer) ?? {
+      if (this.#watched.has(peer)) continue;
+      const watched: WatchedNode = {
+        peer,
         stop: new AbortController(),
-        isRead: false,
         isForwarded: false,
         access: "opening",
         failure: undefined,
@@ -295,26 +295,40 @@ export class NetworkWatch implements Disposable {
         goneAt: Number.POSITIVE_INFINITY,
       };
       this.#watched.set(peer, watched);
-      if (watched.isRead || room <= 0) continue;
-      room--;
-      watched.isRead = true;
-      void this.#watch(peer, watched);
+      this.#waiting.add(watched);
+    }
+    this.#beginTurns();
+    // These must not count as silent if time runs out.
+    for (const watched of this.#waiting)
+      if (watched.access === "opening") watched.access = "queued";
+  }
+
+  #beginTurns(): void {
+    for (const watched of this.#waiting) {
+      if (this.#turns >= networkWatchLimits.nodesAtOnce) return;
+      this.#waiting.delete(watched);
+      this.#turns++;
+      void this.#watch(watched).then(() => {
+        this.#turns--;
+        if (!watched.stop.signal.aborted) this.#waiting.add(watched);
+        this.#beginTurns();
+      });
     }
   }
 
-  async #watch(peer: PeerId, watched: WatchedNode): Promise<void> {
+  /** Reads a node until it is gone, or its turn is over and another node waits. This node's own turn never ends. */
+  async #watch(watched: WatchedNode): Promise<void> {
+    const { peer } = watched;
     const { signal } = watched.stop;
     let client: DiagnosticsClient | undefined;
-    while (!signal.aborted) {
+    for (let reads = 1; !signal.aborted; reads++) {
       try {
         if (client === undefined || client.closed) {
           client = await this.#inTime(signal, (limit) => this.#open(peer, watched, limit));
           this.#followEvents(client, watched).catch(() => {}); // the next report fails too
         }
         const open = client;
-        const report = await this.#inTime(signal, (limit) =>
-          readBriefReport(open, limit, this.#clock),
-        );
+        const report = await this.#inTime(signal, (limit) => readBriefReport(open, limit));
         const { readAt = 0 } = watched.report;
         const hasRate =
           watched.before && readAt - (watched.before.readAt ?? 0) < networkWatchLimits.rateMs;
@@ -332,7 +346,9 @@ export class NetworkWatch implements Disposable {
           this.#follow();
         }
       }
-      if (peer === this.#node.peer && !signal.aborted) this.#keepUp();
+      if (signal.aborted) break;
+      if (peer === this.#node.peer) this.#keepUp();
+      else if (reads >= networkWatchLimits.readsPerTurn && this.#waiting.size > 0) break;
       await sleep(this.#clock, this.#everyMs, signal).catch(() => {});
     }
     client?.close();

@@ -11,7 +11,7 @@ import { type HandlerOptions, type HttpHandler, handlerOf } from "./handlers.ts"
 import type { HttpResponse, HttpServer } from "./http.ts";
 
 /** What {@link serveHealth} needs of a node. Every node from `createNode` has it. */
-export interface ProbedNode extends Pick<NodeHandle, "closing"> {
+export interface ProbedNode extends Pick<NodeHandle, "closing" | "status"> {
   readonly discovery: Pick<Discovery, "joined">;
   readonly groups?: Pick<Groups, "unready">;
   readonly dataNode?: Pick<DataNode, "unreadySpace"> | undefined;
@@ -34,10 +34,10 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
  *
  * - `GET /healthz` answers 200 as long as the process is running.
  * - `GET /readyz` answers 200 if the node has joined its network, is not closing, and all its
- *   groups are ready. On a data node, that includes the spaces that it holds, and
- *   it must have reached the other spaces that it lists. A group
- *   is ready if this node has caught up, knows a leader, and has no disk that hangs. The answer is
- *   about this node alone, so a rolling restart also runs `mosaik data can-stop` before each stop.
+ *   groups are ready. A group is ready if this node has caught up, knows a leader, and has no disk
+ *   that hangs. A data node must also be ready in the spaces that it holds, have reached the others
+ *   that it lists, and still have its folder. The answer is about this node alone, so a rolling
+ *   restart also runs `mosaik data can-stop` before each stop.
  *
  * There is no authentication, and requests from web pages are refused. Closing the node does not
  * close the server, so that probes can see the graceful shutdown.
@@ -85,10 +85,13 @@ function probesOf(node: ProbedNode): Endpoints {
   return { "/healthz": () => textResponse(200, "ok"), "/readyz": () => readiness(node) };
 }
 
-function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpResponse {
+function readiness({ closing, status, discovery, groups, dataNode }: ProbedNode): HttpResponse {
   // Check this first: a closing node has left its groups, so none of them would count as unready.
   if (closing.aborted) return textResponse(503, "the node is closing");
   if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
+  // It goes on writing to the files that it has open, but they end with its process.
+  if (dataNode && status.value.problems.some(({ name }) => name === "data.removed"))
+    return textResponse(503, "the files of the data node were removed");
   const space = dataNode?.unreadySpace;
   if (space !== undefined) {
     const where = space === defaultSpace ? "" : ` in the space ${space}`;

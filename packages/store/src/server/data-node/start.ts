@@ -6,11 +6,11 @@ import { placement, requestTimeoutMs } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
-import { Coordinator, stillHasData } from "../placement/coordinator.ts";
+import { Coordinator, notThePlanner, stillHasData } from "../placement/coordinator.ts";
 import { blankFile, checkHeldSpaces, type NodeFile, readNodeFile } from "../placement/node-file.ts";
 import type { NodeReport, Order } from "../placement/planner/reports.ts";
 import { Readiness } from "../placement/readiness.ts";
-import { isBlank, Replicas } from "../placement/replicas.ts";
+import { isEmpty, Replicas } from "../placement/replicas.ts";
 import {
   DrainAction,
   PlacementSection,
@@ -40,7 +40,7 @@ export async function startDataNode(
   await checkHeldSpaces(storage, file, spaces);
   const node = new RunningDataNode(init, spaces, file);
   try {
-    await node.open(file);
+    await node.open();
   } catch (error) {
     await node.close();
     throw error;
@@ -94,9 +94,9 @@ export class RunningDataNode implements DataNode {
       this.#resources.push(new StandIn(context, discovery, () => replicas.metOtherSpace()));
   }
 
-  async open(file: NodeFile): Promise<void> {
+  async open(): Promise<void> {
     const { context, discovery } = this.#init;
-    await this.#replicas.open(file);
+    await this.#replicas.open();
     const { diagnostics } = context;
     this.#resources.push(
       context.serve(placementProtocol, (link) => this.#serve(link)),
@@ -215,7 +215,7 @@ export class RunningDataNode implements DataNode {
 
   #planner(): Coordinator {
     if (this.#coordinator !== undefined) return this.#coordinator.running;
-    throw new RangeError("this data node does not lead the default space; try again");
+    throw notThePlanner();
   }
 
   /**
@@ -258,7 +258,7 @@ export class RunningDataNode implements DataNode {
   async #refoundDefault(): Promise<void> {
     const replicas = this.#replicas;
     const replica = replicas.held.get(defaultSpace);
-    if (replica !== undefined && !isBlank(replica.running)) throw stillHasData(defaultSpace);
+    if (replica !== undefined && !isEmpty(replica.running)) throw stillHasData(defaultSpace);
     const before = replicas.records.find(({ name }) => name === defaultSpace);
     if (before?.state === "wanted") return;
     const generation = (before?.generation ?? 0) + 1;
@@ -304,14 +304,17 @@ export class RunningDataNode implements DataNode {
 
   /** Passes orders to the group of a space, if this data node leads it. */
   #lead({ group }: RunningSpace, orders: readonly Order[]): void {
-    const { role, members, settings } = group.status.value;
+    const { role, term, members, settings } = group.status.value;
     if (role !== "leader" || settings === undefined || !this.#init.storage.durable) return;
     const placed: { admit?: string; dismiss?: string } = {};
     for (const order of orders) {
       if (order.kind === "admit" || order.kind === "dismiss") placed[order.kind] = order.peer;
       else if (order.kind === "hand-over") {
         const successor = members.find(({ peer, voting }) => voting && peer === order.peer);
-        if (successor !== undefined) group.transferLeadership(successor.id);
+        if (successor === undefined) continue;
+        // The health checks must not take the next term for a sign of an unstable group.
+        this.#init.context.diagnostics.emit("data.hand-over", { group: group.id, term });
+        group.transferLeadership(successor.id);
       } else if (order.kind === "resize") {
         // A group that allows a single voter would never give a vote to the second of two.
         const minVoters =
@@ -347,6 +350,7 @@ export class RunningDataNode implements DataNode {
           : typeof founders === "string"
             ? 1
             : founders.length,
+      ...(typeof founders === "number" && { countsFounders: true }),
       ...(replicas !== undefined && { replicas }),
       ...(failureDomain !== undefined && { failureDomain }),
       health: isSick ? "sick" : isStrained ? "strained" : "ok",

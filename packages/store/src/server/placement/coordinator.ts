@@ -1,5 +1,5 @@
 import type { Discovery } from "@mosaik/discovery";
-import type { PeerId, Timer } from "@mosaik/primitives";
+import { MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { abortable, Deadline } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
@@ -48,6 +48,8 @@ export class Coordinator implements Disposable {
   #last: { readonly round: Round; readonly plan: Plan } | undefined;
   /** Why the data nodes that want to leave cannot. */
   readonly #refusals = new Map<string, Drain>();
+  /** Since when each data node that wants to leave has been unable to. */
+  #blockedSinceMs = new Map<string, number>();
   #timer: Timer | undefined;
   #isRunning = false;
   #isWanted = false;
@@ -129,9 +131,7 @@ export class Coordinator implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#closing.abort(
-      new RangeError("this data node no longer leads the default space; try again"),
-    );
+    this.#closing.abort(notThePlanner());
     this.#timer?.cancel();
     this.#catalog[Symbol.dispose]();
     for (const { link } of this.#channels.values()) link.close();
@@ -213,12 +213,18 @@ export class Coordinator implements Disposable {
 
   /** Returns a data node that wants to leave and can. The others wait, because they may count on each other's room. */
   #admitLeavers(round: Round): string[] {
+    const before = this.#blockedSinceMs;
+    this.#blockedSinceMs = new Map();
     this.#refusals.clear();
     for (const [peer, { wantsToLeave }] of round.reports) {
       if (!wantsToLeave || round.records.drained.includes(peer)) continue;
       const reason = this.#planner.whyNotDrain(peer, round);
       if (reason === undefined) return [peer];
-      this.#refusals.set(peer, { state: "blocked", reason });
+      // A space may be changing its leader, or the successor may have started a moment ago.
+      const sinceMs = before.get(peer) ?? round.nowMs;
+      this.#blockedSinceMs.set(peer, sinceMs);
+      if (round.nowMs - sinceMs >= placement.answerMs)
+        this.#refusals.set(peer, { state: "blocked", reason });
     }
     return [];
   }
@@ -305,6 +311,14 @@ export class Coordinator implements Disposable {
   #explained(drain: Drain): Drain {
     return drain.reason === undefined ? drain : { ...drain, reason: this.#named(drain.reason) };
   }
+}
+
+/** The error of an action that another data node may accept. A `RangeError` would tell its sender that it was refused. */
+export function notThePlanner(): MosaikError {
+  return new MosaikError(
+    "UNAVAILABLE",
+    "this data node does not lead the default space; try again",
+  );
 }
 
 /** The refusal to found a space again. */
