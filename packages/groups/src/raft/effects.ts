@@ -296,6 +296,7 @@ export interface RaftStatus {
   /** The position of `configuration` in the log. */
   readonly configurationIndex: number;
   readonly lastIndex: number;
+  readonly lastTerm: number;
   readonly commit: number;
   /** The last commit index that a leader sent, even if its entries are missing here. */
   readonly sentCommit: number;

@@ -17,7 +17,6 @@ import type { Effects, Input, RaftInit, RaftStatus } from "./effects.ts";
 import {
   campaign,
   countOwnVote,
-  hasLongestLog,
   onElectionTimeout,
   onLaterTerm,
   onVoteReply,
@@ -48,6 +47,7 @@ import {
   soleReadIndex,
 } from "./leader.ts";
 import type { RaftEntry } from "./log.ts";
+import { hasLongestLog } from "./longest-log.ts";
 import { isSuccessor, type MemberId, type MemberKind, noInstance } from "./membership.ts";
 import type { BootstrapReply, BootstrapRequest, Message } from "./messages.ts";
 import { ObserverRole } from "./observer.ts";
@@ -499,6 +499,7 @@ function statusOf(core: Core): RaftStatus {
     isChanging: membership.voterSets(commit).length > 1,
     configurationIndex: membership.latestIndex,
     lastIndex: log.lastIndex,
+    lastTerm: log.lastTerm,
     commit,
     sentCommit,
     knowsCommits: log.termAt(commit) === term,
