@@ -12,8 +12,7 @@ import { cutBy } from "./partitioned-transport.ts";
 import { Reporter } from "./reporter.ts";
 import type { Work } from "./roles/role.ts";
 import { work } from "./roles/work.ts";
-import { samplesSpace } from "./samples.ts";
-import { dataFounders, inBackground, spaceFounders } from "./shared-data.ts";
+import { dataFounders, dataNodeSpaces, inBackground, spaceFounders } from "./shared-data.ts";
 
 /** The deadline for closing the node, in milliseconds. */
 const leaveTimeoutMs = 4_000;
@@ -70,7 +69,7 @@ async function run(): Promise<void> {
 /** The options that make a node a data node, or a client. */
 function dataOptionsOf(role: Role): Pick<NodeOptions, "founders" | "space" | "data"> {
   if (role === "aggregator") return { founders: dataFounders };
-  if (role === "data-node") return { founders: spaceFounders, space: samplesSpace };
+  if (role === "data-node") return { founders: spaceFounders, space: dataNodeSpaces };
   // Recorders have a folder only for their identity.
   return { data: false };
 }

@@ -3,9 +3,6 @@ import { defineFunction, defineQueue, isMosaikError, type Node, type Queue } fro
 import { z } from "zod";
 import { inBackground, patiently, whenOpen } from "./shared-data.ts";
 
-/** The key space of the data nodes that join during the story. */
-export const samplesSpace = "samples";
-
 /** A sample is due this long after it was added, so that a move always has unfinished jobs to take along. */
 const settlingMs = 250;
 /** Analysing a sample takes this long. */

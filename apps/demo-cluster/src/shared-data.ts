@@ -6,8 +6,14 @@ import { type CollectionDefinition, isMosaikError, type Node } from "mosaik";
  */
 export const dataFounders = ["name=aggregator-1", "name=aggregator-2", "name=aggregator-3"];
 
-/** The number of data nodes that start the second key space. */
+/** The number of data nodes that start the further key spaces, which is also the number of replicas of each. */
 export const spaceFounders = 3;
+
+/** The key space to which the story moves a queue. */
+export const samplesSpace = "samples";
+
+/** The key spaces that the data nodes which join during the story may hold. */
+export const dataNodeSpaces: readonly string[] = [samplesSpace, "north", "south"];
 
 /** Makes a request again until the data nodes carry it out: they start together with all other nodes, and get killed. */
 export async function patiently<Result>(request: () => Promise<Result>): Promise<Result> {

@@ -36,6 +36,8 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(demo.stderr()).toContain("pass  the queue keeps working while all 4 aggregators");
   expect(demo.stderr()).toContain("pass  no job was lost or run twice");
   expect(demo.stderr()).toContain("pass  every process shuts down cleanly");
+  expect(demo.stderr()).toContain("pass  replicas move to it by themselves");
+  expect(demo.stderr()).toContain("pass  every space has all that was written to it");
   expect(code).toBe(0);
   expect(processesOf(demo.network)).toEqual([]);
 }, 600_000);

@@ -1,15 +1,8 @@
 import { DataNodeSection, moveData, planMove } from "@mosaik/store/internal";
 import type { PeerId, PeerResult } from "mosaik";
 import type { Role } from "../contract.ts";
-import {
-  ListAdded,
-  ListRuns,
-  Samples,
-  StartSampling,
-  StopSampling,
-  samplesSpace,
-} from "../samples.ts";
-import { patiently, spaceFounders } from "../shared-data.ts";
+import { ListAdded, ListRuns, Samples, StartSampling, StopSampling } from "../samples.ts";
+import { patiently, samplesSpace, spaceFounders } from "../shared-data.ts";
 import type { RunningMember } from "../supervisor.ts";
 import { type Act, memberOf, type Stage } from "./act.ts";
 import { countJobs, type JobsByProcess, notAdvanced, notRunOnce } from "./job-accounts.ts";

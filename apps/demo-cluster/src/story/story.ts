@@ -6,6 +6,7 @@ import { killAndRestart, partitionAndHeal, pauseAndResume, seedDies } from "./fa
 import { join, newConsumer } from "./joining.ts";
 import { lateReader } from "./late-reader.ts";
 import { compareLedger, leaderDies } from "./leader.ts";
+import { newMachine } from "./new-machine.ts";
 import { newSpace } from "./new-space.ts";
 import { workerDies } from "./reports.ts";
 import { slowReader } from "./slow-reader.ts";
@@ -48,6 +49,7 @@ const acts: readonly Act[] = [
   seedDies,
   pauseAndResume,
   newSpace,
+  newMachine,
 ];
 
 /** Plays the story on a cluster that is starting, and closes the cluster. */
