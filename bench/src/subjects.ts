@@ -135,7 +135,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     packages: [],
   },
   spaces: {
-    summary: "Two key spaces compared with one, and moves compared with backups (Linux only)",
+    summary: "Two key spaces compared with one, moves, and adding machines (Linux only)",
     ...eachOf(spaceCases),
     quick: spaceCases.map(({ name }) => name),
     titles: {
@@ -144,6 +144,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "move-entries": "Moving a map with entries of 100 bytes",
       "move-values": "Moving a map with values of 300 kB",
       "move-jobs": "Moving a queue with a backlog",
+      "grow-and-drain": "Twelve spaces on three machines, then six, then three",
     },
     sides: { oneSpace: "mosaik with one space", backup: "Backup and restore" },
     packages: [],

@@ -13,7 +13,7 @@ const answers: Answers<DataNodeCalls> = {
     return null;
   },
   async role() {
-    const status = node?.dataNode?.group.status.value;
+    const status = node?.dataNode?.spaces.get("default")?.group.status.value;
     if (status?.leader === undefined) return "none";
     if (status.members.filter(({ voting }) => voting).length < 3) return "none";
     return status.role === "leader" ? "leader" : "follower";

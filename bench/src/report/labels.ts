@@ -83,6 +83,17 @@ export const labels: Readonly<Record<string, string>> = {
   estimateMs: "Pause that the plan estimated (ms)",
   sourceWaitMs: "Longest write to another map in the source (ms)",
   targetWaitMs: "Longest write to another map in the target (ms)",
+  failedCalls: "Failed calls",
+  lostLocks: "Lost locks, of 12",
+  longestWriteMs: "Longest write (ms)",
+  growSeconds: "Time from starting three machines until nothing moves (s)",
+  drainSeconds: "Time to drain them (s)",
+  threeMegabytes: "Live data on the busiest of three machines (MB)",
+  sixMegabytes: "Live data on the busiest of six machines (MB)",
+  liveBytesShare: "Live data at six ÷ at three (target: 0.6)",
+  threeCpuMsPerSecond: "CPU time of the busiest of three machines (ms per second)",
+  sixCpuMsPerSecond: "CPU time of the busiest of six machines (ms per second)",
+  cpuShare: "CPU time at six ÷ at three (target: 0.7)",
 
   // greedy
   writeAloneP50us: "Median write alone (µs)",

@@ -18,7 +18,7 @@ const answers: Answers<DataNodeCalls> = {
     });
     // Loading modules blocks the event loop too, but an application does that before it serves anything.
     delays.enable();
-    await node.dataNode?.group.when.online();
+    await node.dataNode?.when.ready();
     return node.invite();
   },
   longestStallMs: async () => delays.max / 1e6,

@@ -1,16 +1,14 @@
 import { randomBytes } from "node:crypto";
-import { mkdir, mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createProcessReaper } from "@mosaik/testing/internal/processes";
-import { bundleProgram } from "../build.ts";
 import { compareSamples } from "../compare-sides.ts";
 import type { Child } from "../processes/child.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
-import { folderMegabytes, processCpuMs, waitUntil, writtenMegabytes } from "../size/measure.ts";
-import { sum } from "../statistics.ts";
+import { folderMegabytes, waitUntil } from "../size/measure.ts";
 import { inTurns } from "../turns.ts";
 import type { Calls, DataSet } from "./calls.ts";
+import { growthCase } from "./growth.ts";
+import { measure, prepare } from "./processes.ts";
 
 /** The rate of each queue in the paced case. Both sides have to sustain it on two cores. */
 const pacedPerSecond = 1_000;
@@ -22,9 +20,9 @@ export const benchCases: readonly BenchCase[] = [
   moveCase("move-entries", { kind: "map", count: 100_000, valueBytes: 100 }),
   moveCase("move-values", { kind: "map", count: 60, valueBytes: 300_000 }),
   moveCase("move-jobs", { kind: "queue", count: 40_000 }),
+  growthCase,
 ];
 
-const diskFolder = join(import.meta.dirname, "../../node_modules/.cache/spaces");
 const twoSpaces = ["default", "other"] as const;
 const dataNodesPerSpace = 3;
 /** A full run has this many times the work of a quick run in each round. */
@@ -33,12 +31,8 @@ const fullFactor = 5;
 type Process = Child<Calls>;
 
 /** Creates a folder that is removed with the stack, and returns it with a function that starts networks in it. */
-async function prepare(seats: Seats, stack: AsyncDisposableStack) {
-  await mkdir(diskFolder, { recursive: true });
-  const folder = await mkdtemp(join(diskFolder, "run-"));
-  stack.adopt(createProcessReaper("bench spaces", folder), (reaper) => reaper.close());
-  stack.defer(() => seats.stop());
-  const program = bundleProgram(join(import.meta.dirname, "process.ts"), join(folder, "bundled"));
+async function prepareNetworks(seats: Seats, stack: AsyncDisposableStack) {
+  const { folder, program } = await prepare(seats, stack, "process.ts");
 
   /** Starts three data nodes for each space, and two clients. */
   const startNetwork = async (side: string, spaces: readonly string[]) => {
@@ -69,14 +63,14 @@ async function prepare(seats: Seats, stack: AsyncDisposableStack) {
 async function leaderOf(members: readonly Process[], instance?: string) {
   for (const endMs = Date.now() + 120_000; Date.now() < endMs; await sleep(25)) {
     const views = await Promise.all(members.map((member) => member.call("membership", null)));
-    const leader = views.find(({ isLeader }) => isLeader);
+    const leader = views.find((view) => view?.isLeader);
     const areReady = views.every(
       (view) =>
-        view.isOnline &&
+        view?.isOnline &&
         view.voters === members.length &&
         view.instance === (instance ?? view.instance),
     );
-    if (leader !== undefined && areReady) return leader;
+    if (leader && areReady) return leader;
   }
   throw new Error("the data nodes of a space have not found each other");
 }
@@ -87,25 +81,6 @@ function whenIdle(dataNodes: readonly Process[]): Promise<void> {
     const { allCpuMs } = await measure(dataNodes, () => sleep(250));
     return allCpuMs <= 10 * dataNodes.length;
   });
-}
-
-/** Measures what some work costs the data nodes. The busiest may be a different data node for each figure. */
-async function measure<Result>(dataNodes: readonly Process[], work: () => Promise<Result>) {
-  const read = (counter: (pid: number) => Promise<number>, since: readonly number[] = []) =>
-    Promise.all(dataNodes.map(async ({ pid }, at) => (await counter(pid)) - (since[at] ?? 0)));
-  const [cpuBefore, writtenBefore] = [await read(processCpuMs), await read(writtenMegabytes)];
-  const startMs = performance.now();
-  const result = await work();
-  const tookMs = performance.now() - startMs;
-  const cpuMs = await read(processCpuMs, cpuBefore);
-  const busiestWrittenMegabytes = Math.max(...(await read(writtenMegabytes, writtenBefore)));
-  return {
-    result,
-    tookMs,
-    busiestCpuMs: Math.max(...cpuMs),
-    busiestWrittenMegabytes,
-    allCpuMs: sum(cpuMs),
-  };
 }
 
 function figuresOf(sides: readonly string[], found: readonly (readonly Figures[])[]): Figures {
@@ -123,7 +98,7 @@ function figuresOf(sides: readonly string[], found: readonly (readonly Figures[]
 function queuesCase(name: string, quickJobs: number, perSecond?: number): BenchCase {
   const run: BenchCase["run"] = async ({ quick }, seats) => {
     await using stack = new AsyncDisposableStack();
-    const { startNetwork } = await prepare(seats, stack);
+    const { startNetwork } = await prepareNetworks(seats, stack);
     const jobs = quick ? quickJobs : quickJobs * fullFactor;
     const startSide = async (side: string, spaces: readonly string[]) => {
       const { dataNodes, clients, dirs } = await startNetwork(side, spaces);
@@ -157,7 +132,7 @@ function queuesCase(name: string, quickJobs: number, perSecond?: number): BenchC
 function moveCase(name: string, quickSet: DataSet): BenchCase {
   const run: BenchCase["run"] = async ({ quick }, seats) => {
     await using stack = new AsyncDisposableStack();
-    const { folder, startNetwork } = await prepare(seats, stack);
+    const { folder, startNetwork } = await prepareNetworks(seats, stack);
     const { dataNodes, clients } = await startNetwork("two", twoSpaces);
     const [operator, bystander] = clients;
     const all = dataNodes.flat();

@@ -24,7 +24,8 @@ interface Call<Ask, Answer> {
 export interface Calls {
   /** Starts a client, or with a folder a data node, and returns its invite. */
   readonly open: Call<Access & { readonly dir?: string; readonly space?: string }, string>;
-  readonly membership: Call<null, Membership>;
+  /** The answer is `null` until the data node has been given its space. */
+  readonly membership: Call<null, Membership | null>;
   /** Adds jobs, at a rate if one is given, and runs them. */
   readonly runJobs: Call<
     { queue: string; space: string; jobs: number; perSecond: number | undefined },
@@ -43,4 +44,27 @@ export interface Calls {
   readonly startWriting: Call<readonly string[], null>;
   /** Ends that, and returns the longest write in each space, in milliseconds. */
   readonly stopWriting: Call<null, number[]>;
+}
+
+/** The replicas on a data node, with the size of their live data. */
+export type Holdings = { space: string; bytes: number; isLeader: boolean }[];
+
+/** The calls of the processes in the case in which the network grows. */
+export interface GrowthCalls {
+  /** Starts a client, or with a folder a data node. */
+  readonly open: Call<
+    Access & { dir?: string; tags?: string[]; founders?: string[]; space?: string[] },
+    { invite: string; peer: string }
+  >;
+  /** Asks the data node with this peer id what it holds. */
+  readonly holdings: Call<string, Holdings>;
+  /** Drains this data node, and closes it. */
+  readonly leave: Call<null, null>;
+  /** Fills a map and takes a lock in each space, and begins to write to each map at a fixed rate. */
+  readonly startLoad: Call<{ spaces: string[]; entries: number; perSecond: number }, null>;
+  /** Ends the load, and checks that every acknowledged write is stored. */
+  readonly stopLoad: Call<
+    null,
+    { writes: number; failedCalls: number; lostLocks: number; longestWriteMs: number }
+  >;
 }

@@ -32,7 +32,9 @@ const answers: Answers<Calls> = {
 
   async membership() {
     if (node.dataNode === undefined) throw new Error("this is not a data node");
-    const { id, status } = node.dataNode.group;
+    const [held] = node.dataNode.spaces.values();
+    if (held === undefined) return null;
+    const { id, status } = held.group;
     const { instance, role, online, members } = status.value;
     const voters = members.filter(({ voting }) => voting).length;
     return {

@@ -40,7 +40,7 @@ if (role === "empty") {
   const { createNode } = await import("mosaik");
   const listen = ["127.0.0.1:0"];
   const node = await createNode({ ...network, data: "memory", founders: 1, listen });
-  await node.dataNode?.group.when.online();
+  await node.dataNode?.when.ready();
   console.log(node.addresses[0]);
 } else {
   const { createNode, defineMap, defineQueue } = await import("mosaik");

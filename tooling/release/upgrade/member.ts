@@ -95,7 +95,7 @@ const ticks = node.streams.produce(Tick);
 const heard = node.streams.consume(Tick, { own: false });
 const view = node.views.fold(Ticks);
 const written = await node.groups.join({ key, founders: 3, timings: lanTimings, machine: Written });
-await node.dataNode?.group.when.online();
+await node.dataNode?.when.ready();
 const [map, set, list, queue, cell] = await Promise.all([
   node.open(Items),
   node.open(Members),

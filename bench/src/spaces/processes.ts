@@ -1,0 +1,41 @@
+import { mkdir, mkdtemp } from "node:fs/promises";
+import { join } from "node:path";
+import { createProcessReaper } from "@mosaik/testing/internal/processes";
+import { bundleProgram } from "../build.ts";
+import type { Seats } from "../run-cases.ts";
+import { processCpuMs, writtenMegabytes } from "../size/measure.ts";
+import { sum } from "../statistics.ts";
+
+const diskFolder = join(import.meta.dirname, "../../node_modules/.cache/spaces");
+
+/** Creates a folder that is removed with the stack, and bundles a program of this benchmark into it. */
+export async function prepare(seats: Seats, stack: AsyncDisposableStack, file: string) {
+  await mkdir(diskFolder, { recursive: true });
+  const folder = await mkdtemp(join(diskFolder, "run-"));
+  stack.adopt(createProcessReaper("bench spaces", folder), (reaper) => reaper.close());
+  stack.defer(() => seats.stop());
+  const program = bundleProgram(join(import.meta.dirname, file), join(folder, "bundled"));
+  return { folder, program };
+}
+
+/** Measures what some work costs the data nodes. The busiest may be a different data node for each figure. */
+export async function measure<Result>(
+  dataNodes: readonly { readonly pid: number }[],
+  work: () => Promise<Result>,
+) {
+  const read = (counter: (pid: number) => Promise<number>, since: readonly number[] = []) =>
+    Promise.all(dataNodes.map(async ({ pid }, at) => (await counter(pid)) - (since[at] ?? 0)));
+  const [cpuBefore, writtenBefore] = [await read(processCpuMs), await read(writtenMegabytes)];
+  const startMs = performance.now();
+  const result = await work();
+  const tookMs = performance.now() - startMs;
+  const cpuMs = await read(processCpuMs, cpuBefore);
+  const busiestWrittenMegabytes = Math.max(...(await read(writtenMegabytes, writtenBefore)));
+  return {
+    result,
+    tookMs,
+    busiestCpuMs: Math.max(...cpuMs),
+    busiestWrittenMegabytes,
+    allCpuMs: sum(cpuMs),
+  };
+}
