@@ -5,6 +5,9 @@ import { parseAllDocuments } from "yaml";
 /** The roles of the processes of the backend template. */
 export type Role = "api" | "worker" | "data";
 
+/** The manifest has no number of data pods. The README starts this many with `kubectl scale`. */
+const dataPods = 3;
+
 /** The fields of a container that the tests read. */
 interface Container {
   readonly command: readonly string[];
@@ -31,7 +34,7 @@ export function readWorkload(project: string, role: Role): Workload {
   const container: Container = pod.containers[0];
   const fixed = container.env.flatMap(({ name, value }) => (value ? [[name, value]] : []));
   return {
-    replicas: spec.replicas,
+    replicas: role === "data" ? dataPods : spec.replicas,
     graceMs: pod.terminationGracePeriodSeconds * 1_000,
     container,
     env: Object.fromEntries(fixed),

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs Kubernetes in a box: `cluster.sh control_plane`, and `cluster.sh machine N` for N from 1 to 3.
+# Runs Kubernetes in a box: `cluster.sh control_plane`, and `cluster.sh machine N` for N from 1 to 6.
 # The control plane is 10.88.0.1, machine N is 10.88.0.1N, its pods are in 10.89.N.0/24, and Services in 10.90.0.0/24.
 set -euo pipefail
 : "${BOX:?run this through pnpm deploy-test}"
@@ -9,7 +9,7 @@ start() { "$@" &>"/var/log/$1.log" & }
 control_plane() {
   cd "$BOX"
   iptables --policy FORWARD ACCEPT # Docker has set it to DROP
-  for n in 1 2 3; do ip route add "10.89.$n.0/24" via "10.88.0.1$n"; done
+  for n in {1..6}; do ip route add "10.89.$n.0/24" via "10.88.0.1$n"; done
   ip route add 10.90.0.0/24 via 10.88.0.11
 
   local token
@@ -25,7 +25,8 @@ END
   start etcd --data-dir=/run/etcd
   start kube-apiserver --etcd-servers=http://127.0.0.1:2379 --advertise-address=10.88.0.1 --cert-dir=. \
     --token-auth-file=tokens.csv --service-cluster-ip-range=10.90.0.0/24 --service-account-issuer=box \
-    --service-account-{key,signing-key}-file=accounts.key --disable-admission-plugins=ServiceAccount
+    --service-account-{key,signing-key}-file=accounts.key --disable-admission-plugins=ServiceAccount \
+    --feature-gates=PodTopologyLabelsAdmission=true # the default from Kubernetes 1.35 on
   until kubectl get --raw /readyz; do sleep 2; done
   for name in kube-controller-manager kube-scheduler; do
     start $name --kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0
@@ -104,7 +105,8 @@ imageGCHighThresholdPercent: 100
 localStorageCapacityIsolation: false
 END
   echo "10.88.0.1$n machine-$n" >>/etc/hosts
-  start kubelet --kubeconfig="$KUBECONFIG" --config=kubelet.yaml --node-ip="10.88.0.1$n"
+  start kubelet --kubeconfig="$KUBECONFIG" --config=kubelet.yaml --node-ip="10.88.0.1$n" \
+    --node-labels="topology.kubernetes.io/zone=zone-$((n % 3))"
   # The size of the conntrack table is global too, and 0 leaves it alone.
   start kube-proxy --kubeconfig="$KUBECONFIG" --cluster-cidr=10.89.0.0/16 --conntrack-max-per-core=0 --oom-score-adj=0
 

@@ -24,9 +24,28 @@ async function ofPods(selector: string, path: string): Promise<string[]> {
 const readiness = (selector: string) =>
   ofPods(selector, 'status.conditions[?(@.type=="Ready")].status');
 
-/** Waits until there are just three data nodes, two APIs, two workers and the verdict, and all are ready. */
-async function untilReady(): Promise<void> {
-  await expect.poll(() => readiness("app"), { interval: 3_000 }).toEqual(Array(8).fill("True"));
+/** Waits until there are just the data nodes, two APIs, two workers and the verdict, and all are ready. */
+async function untilReady(dataNodes = 3): Promise<void> {
+  const allReady = Array(dataNodes + 5).fill("True");
+  await expect.poll(() => readiness("app"), { interval: 3_000 }).toEqual(allReady);
+}
+
+/** Waits until the rows of `mosaik data status` have these states, in any order. */
+async function untilPlaced(states: readonly string[]): Promise<void> {
+  const read = async (): Promise<string[]> => {
+    const status = await shell("kubectl exec deployment/verdict -- mosaik data status --json");
+    return JSON.parse(status)
+      .dataNodes.map(({ state }: { state: string }) => state)
+      .sort();
+  };
+  await expect.poll(read, { interval: 5_000 }).toEqual(states.toSorted());
+}
+
+async function startMachines(numbers: readonly number[]): Promise<void> {
+  for (const n of numbers) startDaemon(`machine-${n}`, `${cluster} machine ${n}`);
+  await shell(
+    `until kubectl wait node/machine-{${numbers}} --for condition=Ready; do sleep 5; done`,
+  );
 }
 
 /** Sets the tag of an image, as a release does. */
@@ -45,8 +64,7 @@ beforeAll(async () => {
     cp -r kubernetes ~`);
   startDaemon("control-plane", `${cluster} control_plane`);
   await shell("until kubectl get storageclass local; do sleep 2; done");
-  for (const n of [1, 2, 3]) startDaemon(`machine-${n}`, `${cluster} machine ${n}`);
-  await shell("until kubectl wait node/machine-{1,2,3} --for condition=Ready; do sleep 5; done");
+  await startMachines([1, 2, 3]);
 });
 
 afterAll(() => shell("kubectl get pods,events --output wide >/var/log/events.log"));
@@ -54,7 +72,8 @@ afterAll(() => shell("kubectl get pods,events --output wide >/var/log/events.log
 test("the pods start", async () => {
   await shell(`
     kubectl create secret generic backend-keys --from-env-file=.env
-    kubectl apply --kustomize ~/kubernetes`);
+    kubectl apply --kustomize ~/kubernetes
+    kubectl scale statefulset/data --replicas 3`);
   await untilReady();
   const address = await shell("kubectl get service api --output 'jsonpath={.spec.clusterIP}'");
   apis.push({ url: `http://${address}` });
@@ -135,4 +154,35 @@ test("no request fails while a lost volume is replaced", (context) =>
   underLoad(context, apis, async () => {
     await shell("kubectl delete pvc data-data-1 --wait=false; kubectl delete pod data-1");
     await untilReady();
+    await untilPlaced(Array(3).fill("ready"));
   }));
+
+test("no request fails while `kubectl scale` grows the data nodes to six", async (context) => {
+  await startMachines([4, 5, 6]);
+  await underLoad(context, apis, async () => {
+    await shell("kubectl scale statefulset/data --replicas 6");
+    await untilReady(6);
+    await untilPlaced([...Array(5).fill("ready"), "holds nothing"]);
+  });
+  expect(await shell("kubectl exec data-5 -- printenv ZONE")).toMatch(/^zone-\d$/);
+  await expectNoAlert();
+});
+
+test("a release keeps six data nodes, and no request fails while they are restarted", (context) =>
+  underLoad(context, apis, async () => {
+    await shell("kubectl apply --kustomize ~/kubernetes");
+    expect(await restartDataNodes("kubernetes")).toHaveLength(6);
+    await untilReady(6);
+  }));
+
+test("no request fails while three data nodes are drained and removed", async (context) => {
+  await underLoad(context, apis, async () => {
+    await shell(`
+      for pod in data-{5,4,3}; do kubectl exec data-0 -- mosaik data drain $pod; done
+      kubectl scale statefulset/data --replicas 3
+      kubectl delete pvc data-data-{3,4,5}`);
+    await untilReady();
+    await untilPlaced(Array(3).fill("ready"));
+  });
+  await expectNoAlert();
+});

@@ -11,7 +11,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: data }
 spec:
-  maxUnavailable: 1
+  maxUnavailable: 1 # however many pods there are, because any two may hold the same space
   selector: { matchLabels: { app: data } }
 ---
 apiVersion: apps/v1
@@ -19,8 +19,9 @@ kind: StatefulSet
 metadata: { name: data }
 spec:
   serviceName: data
-  replicas: 3
-  podManagementPolicy: Parallel # the first pod is ready only when all three are running
+  # Set the number of pods with `kubectl scale`, to three or more. With `replicas` here, every
+  # `kubectl apply` would remove the pods that were added since, without draining them.
+  podManagementPolicy: Parallel # the first pod is ready only when all three founders are running
   # A rolling update would stop a healthy pod while another is sick. Use scripts/restart-data.sh.
   updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: data } }
@@ -36,18 +37,28 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector: { matchLabels: { app: data } }
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: data } }
       containers:
         - name: data
           image: backend-data
           command: [mosaik, node, --dir=/data/node, "--listen=0.0.0.0:4180", --log-format=json]
-          args: [--tag=name=$(POD)]
+          args: [--tag=name=$(POD), --tag=failure-domain=$(ZONE)]
           envFrom: [{ secretRef: { name: backend-keys } }]
           env:
             - { name: MOSAIK_NETWORK, value: backend }
             - { name: MOSAIK_SEED, value: "data-0.data:4180,data-1.data:4180,data-2.data:4180" }
+            # Only these pods may start the key space, so new pods never start a second one.
+            - { name: MOSAIK_FOUNDERS, value: "name=data-0,name=data-1,name=data-2" }
             - { name: MOSAIK_HEALTH, value: "0.0.0.0:8080" }
             - { name: MOSAIK_METRICS, value: "0.0.0.0:9464" }
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            # Kubernetes 1.35 and later copy this label from the machine. Without it, zones are ignored.
+            - name: ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
           # There is no liveness probe, because a restart would not help a data node that is
           # loading or catching up.
           readinessProbe:

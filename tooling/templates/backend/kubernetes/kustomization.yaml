@@ -1,5 +1,6 @@
 # kubectl create secret generic backend-keys --from-env-file=.env
 # kubectl apply --kustomize kubernetes
+# kubectl scale statefulset/data --replicas 3
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [data.yaml, api.yaml, worker.yaml, verdict.yaml]
