@@ -14,8 +14,11 @@ import { events } from "../../../packages/store/test/event-log/simulation/worklo
 import { queue } from "../../../packages/store/test/jobs/queue/simulation/workload.ts";
 import { shop } from "../../../packages/store/test/jobs/workflow/simulation/shop/workload.ts";
 import { workflows } from "../../../packages/store/test/jobs/workflow/simulation/workload.ts";
+import { placement } from "../../../packages/store/test/placement/simulation/workload.ts";
 import { data } from "../../../packages/store/test/simulation/workload.ts";
 import { isolation } from "../../../packages/store/test/spaces/simulation/isolation.ts";
+import { names } from "../../../packages/store/test/spaces/simulation/names.ts";
+import { movePromises } from "../../../packages/store/test/spaces/simulation/promises.ts";
 import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
@@ -54,10 +57,15 @@ const solitary: readonly Workload[] = [
   isolation,
   // It measures how long one fault interrupts the writes.
   liveness,
-  // It times its faults and its moves itself.
+  // They time their faults and their moves themselves.
   moveRaces,
+  movePromises,
+  // It restores the default space itself.
+  names,
   // It harms one data node itself, and the others must stay healthy.
   rollout,
+  // Its data nodes share their spaces, and it decides when machines come and go.
+  placement,
   // It measures what each single fault costs.
   reconnect,
   // Their models judge only the faults that they name.

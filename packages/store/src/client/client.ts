@@ -57,6 +57,8 @@ export interface OrderOptions extends WaitOptions {
   readonly isUnordered?: boolean | undefined;
   /** Set if the request is one step of a call that takes several. A read is then unordered. */
   readonly turn?: Turn | undefined;
+  /** The end of the call's own timeout. A write that a move holds up then fails with `UNAVAILABLE`, and is not applied. */
+  readonly deadline?: AbortSignal | undefined;
 }
 
 /** The place of a call among the writes of its client, which all its requests share. */
@@ -139,6 +141,7 @@ export class KeyspaceClient implements Executor {
       : new SpaceClient(this.context, this.#discovery, space, {
           usage: this.usage,
           flush: () => this.#gatherer.flush(),
+          claim: (subject) => this.claim(subject, space),
           follow: (subject, to) => this.#places.follow(subject, to, space),
           relocate: (subject, to) => this.#places.relocate(subject, space, to),
           submit: (write) => this.#submit(write),
@@ -150,13 +153,21 @@ export class KeyspaceClient implements Executor {
 
   /**
    * Finds the space that has a collection, or in which it will be created. Call it before the first call on a
-   * collection, so that a definition with another `space` does not create a second, empty one.
+   * collection, so that a definition with another `space` does not read an empty one.
    *
    * @throws `UNAVAILABLE` or `NO_QUORUM` if this node finds no data node.
    */
   async locate(collection: Placed, options?: WaitOptions): Promise<string> {
     await this.together([collection], options);
     return this.spaceOf(collection);
+  }
+
+  /**
+   * Gets a space the name of something that it is to create, and returns the owner of the name. That is another space if
+   * the name is taken. Writes do this by themselves.
+   */
+  claim(subject: Subject, space: string): Promise<string> {
+    return this.#places.claim(subject, space);
   }
 
   /**
@@ -410,7 +421,7 @@ export class KeyspaceClient implements Executor {
     options: OrderOptions | undefined,
     isChecking?: () => boolean,
   ): Promise<Written> {
-    const { signal, turn, isUnordered } = options ?? {};
+    const { signal, deadline, turn, isUnordered } = options ?? {};
     this.#gatherer.flush();
     signal?.throwIfAborted();
     const bytes = encodeCheckedWrite(calls);
@@ -418,7 +429,17 @@ export class KeyspaceClient implements Executor {
       const { isSeries = false, position = ++this.#lastPosition } = turn ?? {};
       const isBehind = turn ? turn.isHeld : this.#unfinished.holdOnCalls(calls);
       const isHeld = isChecking ? () => isChecking() || isBehind?.() === true : isBehind;
-      this.#submit({ calls, bytes, signal, isSeries, isHeld, position, answered, failed });
+      this.#submit({
+        calls,
+        bytes,
+        signal,
+        deadline,
+        isSeries,
+        isHeld,
+        position,
+        answered,
+        failed,
+      });
     });
     const writes = isUnordered ? [] : this.#unfinished.begin(calls);
     try {
@@ -493,20 +514,32 @@ export class KeyspaceClient implements Executor {
   /** Resolves when a space has confirmed that it serves a collection. */
   async #confirm(collection: Placed): Promise<void> {
     const subject = subjectOf(collection);
+    let progressAt: number | undefined;
     const ask = () => {
       const client = this.at(collection);
       const asking = client.read(call(inventoryCollection, findWhereabouts, subject));
       const check = ({ output }: Awaited<typeof asking>): void => {
+        if (output.kind === "moving") progressAt = output.progressAt;
         if ("space" in output)
           throw movingError(subject, output.kind === "moved" ? output.space : undefined);
       };
       return [client, asking.then(check)] as const;
     };
-    const [client, asking] = ask();
-    await asking.catch((error: unknown) => this.#retryAfterMove(client, error, undefined, ask));
+    // A write is waiting for this answer, so the question is repeated for as long as the move makes progress.
+    for (;;) {
+      const before = progressAt;
+      const [client, asking] = ask();
+      try {
+        return await asking.catch((error: unknown) =>
+          this.#retryAfterMove(client, error, undefined, ask),
+        );
+      } catch (error) {
+        if (moveNoticeOf(error) === undefined || progressAt === before) throw error;
+      }
+    }
   }
 
-  /** Repeats a request that was refused because of a move, for up to ten seconds. Other errors are thrown. */
+  /** Repeats a request that was refused because of a move or for want of a claim, for up to ten seconds. Other errors are thrown. */
   async #retryAfterMove<Result>(
     refusing: SpaceClient,
     refusal: unknown,
@@ -518,16 +551,21 @@ export class KeyspaceClient implements Executor {
     const startMs = clock.monotonic();
     let [client, error] = [refusing, refusal];
     for (let refusals = 1; ; refusals++) {
-      const { subject, movedTo } = moveNoticeOf(error) ?? {};
+      let { subject, movedTo, isUnclaimed } = moveNoticeOf(error) ?? {};
       // `waitMs` limits only the wait for a move that is under way, so a referral is followed even if it is 0.
-      const limitMs = movedTo === undefined ? Math.min(waitMs, requestTimeoutMs) : requestTimeoutMs;
+      const isHeldUp = movedTo === undefined && !isUnclaimed;
+      const limitMs = isHeldUp ? Math.min(waitMs, requestTimeoutMs) : requestTimeoutMs;
       if (subject === undefined || clock.monotonic() - startMs >= limitMs) throw error;
+      if (isUnclaimed) {
+        const owner = await this.claim(subject, client.space);
+        if (owner !== client.space) movedTo = owner;
+      }
       if (movedTo !== undefined) {
         const from = client;
         const switching = new Promise<void>((done) => from.redirect(subject, movedTo, done));
         await (signal === undefined ? switching : abortable(switching, signal));
       }
-      if (movedTo === undefined || refusals > 1)
+      if (isHeldUp || refusals > 1)
         await sleep(clock, backoffMs(moveBackoff, refusals, random), signal);
       try {
         const [next, result] = attempt();

@@ -129,6 +129,10 @@ type TimedCommand = Stamp &
         /** The capacity of the leader. It is the quota until the other data nodes have stored theirs. */
         readonly capacity: Capacity;
         readonly overheadBytes: number;
+        /** Whether this is a space other than the default space. Default: false. */
+        readonly isNamedSpace?: boolean | undefined;
+        /** The other spaces that exist. Default: none. */
+        readonly spaces?: readonly string[] | undefined;
       }
   );
 
@@ -181,6 +185,8 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
     }),
     capacity,
     overheadBytes: layout.uint(),
+    isNamedSpace: layout.optional(layout.flag),
+    spaces: layout.optional(layout.list(layout.text())),
   },
   capacity: {
     capacity,

@@ -8,7 +8,7 @@ import type { ReadContext } from "../operation.ts";
 import type { Quota } from "../quota.ts";
 import type { Registry } from "../registry.ts";
 import type { Store } from "../store.ts";
-import { textKey } from "../table.ts";
+import { type Key, textKey } from "../table.ts";
 import { isInSet, type Move, matchesLock, type PastMoves } from "./move.ts";
 import { ownerOf, type Subject, subjectOfUnit, unitOf, type Whereabouts } from "./names.ts";
 import { movingError } from "./whereabouts.ts";
@@ -107,6 +107,14 @@ export class Moves {
     return place;
   }
 
+  /** The first units from `start` on that have a {@link PlaceRecord}, as keys. */
+  placedFrom(start: Key, limit: number): Key[] {
+    const keys: Key[] = [];
+    for (const [key] of this.#engine.scan({ start }, enginePrefixes.places))
+      if (keys.push(key) >= limit) break;
+    return keys;
+  }
+
   /**
    * Why this space does not serve a request, if a move is the reason.
    *
@@ -134,7 +142,8 @@ export class Moves {
   whereabouts(subject: Subject, context: Pick<ReadContext, "table">): Whereabouts {
     const { move } = this.#head;
     const isHeldUp = move?.phase === "frozen" || move?.phase === "arriving";
-    if (isHeldUp && isInSet(move.set, subject)) return { kind: "moving", space: move.from };
+    if (isHeldUp && isInSet(move.set, subject))
+      return { kind: "moving", space: move.from, progressAt: move.progressAt };
     const { movedTo } = this.placeOf(subject);
     if (movedTo !== undefined) return { kind: "moved", space: movedTo };
     return { kind: this.has(subject, context) ? "here" : "absent" };
@@ -147,10 +156,16 @@ export class Moves {
   }
 
   /** Begins, advances or ends the current move. */
-  set(move: Move | null, past: Partial<PastMoves> = {}): void {
-    this.#head.move = move;
+  set(move: Omit<Move, "progressAt"> | null, past: Partial<PastMoves> = {}): void {
+    this.#head.move = move && { ...move, progressAt: this.#head.now };
     this.#head.pastMoves = { ...this.past, ...past, changedAt: this.#head.version };
     this.store.rewindTimers();
+  }
+
+  /** Notes that the current move has got further within its phase. */
+  noteProgress(): void {
+    const { move, now } = this.#head;
+    this.#head.move = move && { ...move, progressAt: now };
   }
 
   setPlace(subject: Subject, place: PlaceRecord): void {

@@ -33,10 +33,12 @@ import { Registry } from "../../engine/registry.ts";
 import { keepData } from "../../engine/rights.ts";
 import { keyspaceMachineName } from "../../engine/spaces/machine-names.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
+import { existingSpaces, mergeRecords, type SpaceRecord } from "../../engine/spaces/records.ts";
 import { type DataNodeStatus, keyspaceProtocol } from "../../engine/wire.ts";
 import { ScheduleTimers } from "../../work/jobs/schedule/schedule-timers.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { builtInKinds } from "../kinds.ts";
+import { AbandonedMoves } from "./abandoned-moves.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
 import { ClientRights } from "./client-rights.ts";
@@ -48,6 +50,7 @@ import { LeaseAudits } from "./lease-audits.ts";
 import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
 import { MissingSpaces } from "./missing-spaces.ts";
+import { NameKeeper } from "./name-keeper.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
 import { whyBlank, whyFailed, whyOffline } from "./outages.ts";
 import { PeerLoads } from "./peer-loads.ts";
@@ -95,8 +98,8 @@ interface SpaceInit extends DataNodeInit, Founding {
   readonly quotaBytes: number;
   /** On disk, whether the space is known to exist, so that this data node must not help to found it. */
   readonly exists: Watch<boolean>;
-  /** The names of the spaces that this data node remembers. */
-  readonly knownSpaces: () => readonly string[];
+  /** What this data node remembers of the spaces. */
+  readonly records: () => readonly SpaceRecord[];
   /** Called when the status of the member has changed. */
   readonly changed: () => void;
   /** The reporters of the spaces that are running, which it joins. */
@@ -233,7 +236,9 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
   readonly #discovery: Discovery;
   readonly #others: OtherKeyspaces;
   readonly #missing: MissingSpaces;
+  readonly #names: NameKeeper;
   readonly #duties: LeaderDuties;
+  readonly #moves: AbandonedMoves;
   readonly #crashes: CrashedHolders;
   readonly #quota: QuotaKeeper;
   readonly #links = new Set<ClientLink>();
@@ -274,8 +279,12 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     this.schedules = new ScheduleTimers(context);
     this.#loadTimers();
     this.#duties = new LeaderDuties(context, this);
-    this.#missing = new MissingSpaces(context, discovery, space, init.knownSpaces);
+    this.#moves = new AbandonedMoves(context, discovery, this);
+    this.#missing = new MissingSpaces(context, discovery, space, () =>
+      existingSpaces(mergeRecords(init.records(), this.machine.head.records.spaces)),
+    );
     this.#quota = new QuotaKeeper(context, this);
+    this.#names = new NameKeeper(context, discovery, this);
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
     this.#afterWrites = new OncePerTurn(context.clock, () => this.#followWrites());
     this.clock = new AgreedClock(context, space, () => this.#flush.schedule());
@@ -303,6 +312,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
       { [Symbol.dispose]: () => void readers.delete(space) },
       { [Symbol.dispose]: () => void reporters.delete(reporter) },
       this.#crashes,
+      this.#names,
       new FailoverLog(context, group.overview),
       this.turns,
       this.audits,
@@ -358,6 +368,10 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     const clients = [...this.#links].filter(({ isOfClient }) => isOfClient);
     const watches = clients.reduce((sum, { watchCount }) => sum + watchCount, 0);
     return { clients: clients.length, watches };
+  }
+
+  otherSpaces(): string[] {
+    return [...this.#missing.served, ...this.#missing.list()].sort();
   }
 
   stamp(): Stamp | undefined {
@@ -472,7 +486,9 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     this.watches.flush();
     this.#followReservations();
     this.#duties.review();
+    this.#moves.review();
     this.#quota.warn();
+    this.#names.followWrites();
   }
 
   #followReservations(): void {
@@ -498,6 +514,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     this.#followWrites();
     this.#redialSeeds(leader === undefined);
     this.#quota.review();
+    this.#names.review();
     const problem = this.#problem();
     if (problem === undefined) this.#others.serving();
     this.#crashes.setLeading(role === "leader" && problem === undefined);
@@ -551,6 +568,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
   #stopServing(): void {
     this.#redialSeeds(false);
     this.#duties.close();
+    this.#moves.close();
     this.#quota.close();
     this.clock.close();
     for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();

@@ -14,6 +14,7 @@ import {
   defineRead,
   defineWrite,
   noInput,
+  ownersOf,
   type ReadContext,
   type ReadOperation,
   type Requirement,
@@ -198,7 +199,20 @@ export const beginMove: WriteOperation<
     if (moves.past.changedAt > after) throw new MosaikError("CONFLICT", "another move came first");
     refuseOtherMove(context);
     refuseObstacles(context, route.set, "source");
+    // The target will own every member, even one that does not exist yet, so the source must have them to give.
+    for (const member of membersOf(route.set)) ownersOf(context).checkWrite(member, context);
     moves.set({ ...route, id, startedAt, phase: "finishing-jobs", frozenAt: 0 });
+  },
+});
+
+/** Tells the source that the driver is at work, so that writes go on waiting and its leader leaves the move alone. */
+export const reportProgress: WriteOperation<number, void> = defineWrite({
+  ...step,
+  name: "move.progress",
+  input: layout.uint64,
+  run: (_table, id, context) => {
+    moveIn(context, id, "finishing-jobs", "finishing-locks", "frozen", "moved");
+    movesOf(context).noteProgress();
   },
 });
 

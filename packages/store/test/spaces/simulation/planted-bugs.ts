@@ -31,6 +31,20 @@ export const isolationBugs: readonly PlantedBug[] = [
   },
 ];
 
+/** Bugs that give a name two owners. */
+export const nameBugs: readonly PlantedBug[] = [
+  {
+    name: "note-is-overlooked",
+    bug: "a record counts as unused while its space is still creating the name",
+    seed: 1,
+  },
+  {
+    name: "trusts-restored-records",
+    bug: "a restored default space gives names away before it has read those of the other spaces",
+    seed: 1,
+  },
+];
+
 /** Bugs that only show if a client hears nothing at the right moment of a move. */
 export const raceBugs: readonly PlantedBug[] = [
   {
@@ -46,6 +60,30 @@ export const raceBugs: readonly PlantedBug[] = [
   {
     name: "gap-of-move-hidden",
     bug: "a watch that has missed changes at the source goes on at the target without a resync",
+    seed: 1,
+  },
+];
+
+/** Bugs that make a move cost the application more than it may. */
+export const promiseBugs: readonly PlantedBug[] = [
+  {
+    name: "writes-ignore-progress",
+    bug: "a write gives up after ten seconds, although the copy is getting further",
+    seed: 1,
+  },
+  {
+    name: "abandoned-move-stays",
+    bug: "the leader leaves a move alone whose mover has gone",
+    seed: 1,
+  },
+  {
+    name: "committed-move-stays",
+    bug: "the leader calls an abandoned move off before its commit, but does not finish it afterwards",
+    seed: 1,
+  },
+  {
+    name: "move-interrupts",
+    bug: "a move ends the leases of running jobs and held locks without being forced",
     seed: 1,
   },
 ];

@@ -1,4 +1,4 @@
-import { isMosaikError, type LogFacts } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process, Program, Simulation } from "@mosaik/simulator";
 import type { RegisterInput } from "@mosaik/testing";
@@ -20,6 +20,8 @@ export interface Stage {
   readonly pending: Set<Promise<unknown>>;
   /** The codes of the errors that calls have failed with. */
   readonly errors: string[];
+  /** The jobs and locks that were cut short. */
+  readonly interrupted: string[];
   /** The last number that was written to a register. */
   serial: number;
 }
@@ -48,13 +50,6 @@ export class Application implements Program {
     };
     for (const role of played) void this.#repeat(steps[role]);
     void this.#work();
-  }
-
-  /** A definition with the wrong space may open an empty collection, but never in silence. */
-  logged(message: string, facts: LogFacts | undefined): void {
-    const name = String(facts?.["name"]);
-    if (message.includes("is taken to be new") && this.#tenant.set.collections.includes(name))
-      this.#stage.sim.doubles.push(name);
   }
 
   ended(isCrash: boolean): void {
@@ -181,8 +176,9 @@ export class Application implements Program {
         lock,
       });
     } catch (error) {
-      // A move does not wait for a holder for ever.
+      // A forced move does not wait for a holder for ever.
       if (!isMosaikError(error, "LEASE_LOST")) throw error;
+      this.#stage.interrupted.push(`the lock ${name}`);
     } finally {
       end();
       await lock.release();
@@ -205,6 +201,7 @@ export class Application implements Program {
             this.#tenant.runs.push(run);
             await this.#pause(process.dice.pick([10, 10, 800]));
             run.isAborted = signal.aborted;
+            if (signal.aborted) this.#stage.interrupted.push(`the job ${id}`);
           },
           { concurrency: 4, leaseMs: 1_500 },
         );

@@ -1,6 +1,8 @@
 import { movers, simulate } from "@mosaik/simulator";
 import { expect, inject, test } from "vitest";
 import { isolation } from "./isolation.ts";
+import { names } from "./names.ts";
+import { movePromises } from "./promises.ts";
 import { moves } from "./workload.ts";
 
 // More seeds: pnpm sim moves --seeds 200. Seed 4 has no faults.
@@ -14,6 +16,16 @@ test.each([22, 4, 25, 26, 27, 29].slice(0, inject("casesMax")))(
   },
 );
 
+// More seeds: pnpm sim move-promises --seeds 200.
+test.each([2, 3, 4, 5].slice(0, inject("casesMax")))(
+  "slow, abandoned and blocked moves cost no more than they may in seed %i",
+  async (seed) => {
+    const outcome = await simulate([movePromises], seed);
+    expect(outcome).toMatchObject({ violations: [], errors: [] });
+    expect(outcome.counts["finishedByLeader"]).toBeGreaterThan(0);
+  },
+);
+
 // These seeds have one kind of trouble each.
 test.each([1, 4, 2, 3, 5, 6].slice(0, inject("casesMax")))(
   "a space in trouble does not delay another in seed %i",
@@ -21,5 +33,14 @@ test.each([1, 4, 2, 3, 5, 6].slice(0, inject("casesMax")))(
     const outcome = await simulate([isolation], seed);
     expect(outcome).toMatchObject({ violations: [], errors: [] });
     expect(outcome.counts["healthyCalls"]).toBeGreaterThan(100);
+  },
+);
+
+test.each([1, 2, 3, 4].slice(0, inject("casesMax")))(
+  "a name has one owner in seed %i",
+  async (seed) => {
+    const outcome = await simulate([names], seed);
+    expect(outcome).toMatchObject({ violations: [], errors: [] });
+    expect(outcome.counts["redemptions"]).toBeGreaterThan(10);
   },
 );
