@@ -38,6 +38,8 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(demo.stderr()).toContain("pass  writes resume while it is frozen");
   expect(demo.stderr()).toContain("pass  the verdict names the frozen node");
   expect(demo.stderr()).toContain("pass  every process shuts down cleanly");
+  expect(demo.stderr()).toContain("pass  replicas move to it by themselves");
+  expect(demo.stderr()).toContain("pass  every space has all that was written to it");
   expect(code).toBe(0);
   expect(processesOf(demo.network)).toEqual([]);
 }, 600_000);

@@ -7,6 +7,7 @@ import { leaderFreezes } from "./frozen-leader.ts";
 import { join, newConsumer } from "./joining.ts";
 import { lateReader } from "./late-reader.ts";
 import { compareLedger, leaderDies } from "./leader.ts";
+import { newMachine } from "./new-machine.ts";
 import { newSpace } from "./new-space.ts";
 import { workerDies } from "./reports.ts";
 import { slowReader } from "./slow-reader.ts";
@@ -49,6 +50,7 @@ const acts: readonly Act[] = [
   seedDies,
   pauseAndResume,
   newSpace,
+  newMachine,
   leaderFreezes,
 ];
 
