@@ -111,11 +111,7 @@ function drainStepOf({ machines, planner }: ObservedPlacement, peer: string): Dr
   const drain = planner.drains[peer];
   if (drain === undefined) return blocked("somebody has undone the drain");
   if (drain.reason !== undefined) return blocked(drain.reason);
-  if (drain.state === "done") {
-    const kept = machines.find((one) => one.peer === peer)?.holds.map(({ space }) => space) ?? [];
-    if (kept.length === 0) return { state: "done" };
-    return blocked(`it keeps its files of ${quoted(kept)} until all replicas elsewhere answer`);
-  }
+  if (drain.state === "done") return { state: "done" };
   const replicas = machines.flatMap(({ peer, holds }) => holds.map((one) => ({ ...one, peer })));
   const left = replicas
     .filter(({ leads }) => leads?.members.some((member) => member.peer === peer))

@@ -98,8 +98,8 @@ export interface DataNode extends Service {
     ready(options?: { readonly signal?: AbortSignal | undefined }): Condition;
   };
   /**
-   * Moves all replicas of this data node to others, as `mosaik data drain` does, and resolves when it is a member of no
-   * space. The node goes on as a client. It is given no replica again, even after a restart, until an operator runs
+   * Moves all replicas of this data node to others, as `mosaik data drain` does, and resolves when it has deleted its
+   * own. The node goes on as a client. It is given no replica again, even after a restart, until an operator runs
    * `mosaik data drain --undo`. Aborting `signal` ends only the wait. A data node in memory simply leaves its groups.
    *
    * @throws `REJECTED` if the other data nodes cannot take its replicas. The message says why, and nothing has changed.

@@ -386,5 +386,9 @@ function drainOf(peer: string, round: Round, layout: Layout, { orders }: Plan): 
   const reason = whyNotEmptied(peer, round, layout);
   if (reason !== undefined) return { state: "blocked", reason };
   const isMember = [...layout.spaces.values()].some(({ holders }) => holders.includes(peer));
-  return { state: isMember || orders.has(peer) ? "moving" : "done" };
+  if (isMember || orders.has(peer)) return { state: "moving" };
+  const [kept] = layout.nodes.get(peer)?.holds ?? [];
+  if (kept === undefined) return { state: "done" };
+  const why = `it keeps its files of the space "${kept.space}" until all replicas elsewhere answer`;
+  return { state: "blocked", reason: why };
 }
