@@ -87,7 +87,7 @@ if (isProducer) while ((await node.schedule.list().next()).done);
 await readings.when.subscribed({ atLeast: isProducer ? 2 : 1 });
 for await (const { me, peers } of node.discovery.catalog.changes()) {
   const offers = [me, ...peers.values()].flatMap((entry) => [...entry.offers.values()]);
-  if (offers.reduce((count, ids) => count + ids.size, 0) === 20) break; // two groups and three data offers each, four streams, a function
+  if (offers.reduce((count, ids) => count + ids.size, 0) === 23) break; // two groups and four data offers each, four streams, a function
 }
 process.send?.({ kind: "settled" });
 flushCompileCache(); // the process is killed at the end; later ones load the compiled code
