@@ -100,7 +100,8 @@ function readHoldings(client: Process, machines: readonly Machine[]): Promise<Ho
 async function whenSettled(client: Process, machines: readonly Machine[]): Promise<number> {
   let last = { layout: "", atMs: 0 };
   for (const endMs = performance.now() + waitMsMax; performance.now() < endMs; await sleep(500)) {
-    const holdings = await readHoldings(client, machines);
+    // The client may not have heard of a new machine yet.
+    const holdings = await readHoldings(client, machines).catch(() => []);
     const layout = JSON.stringify(holdings, ["space", "isLeader"]);
     if (layout !== last.layout) last = { layout, atMs: performance.now() };
     const replicas = holdings.flat();
