@@ -1,5 +1,5 @@
 import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
-import { moveData } from "@mosaik/store/internal";
+import { moveData, RetireAction } from "@mosaik/store/internal";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { call } from "../../../store/src/engine/operation.ts";
@@ -168,4 +168,38 @@ test("a restored default space creates nothing until it has read the names of th
   expect(await (await home.open(AtHome)).get("WELCOME")).toBe("used");
   await home.open(defineMap("orders", { schema }));
   expect(await placesIn(home)).toEqual(["coupons in events", "orders in default"]);
+});
+
+describe("when a space is retired", () => {
+  async function threeSpaces() {
+    const cluster = await createTestCluster({ space: ["default", space, "third"] });
+    onTestFinished(() => cluster.close());
+    const node = await cluster.addNode();
+    await (await node.open(AtHome)).set("WELCOME", "used");
+    const move = (to: string) =>
+      cluster.advanceUntil(moveData(node.data.client, { collections: ["coupons"], to }));
+    const retire = async (name: string) => {
+      const planner = await cluster.leader();
+      await using inspection = await planner.diagnostics.inspect(planner.peer);
+      await cluster.advanceUntil(inspection.act(RetireAction, { space: name, force: true }));
+      await cluster.advance(5_000);
+    };
+    const reopen = async () => (await cluster.addNode()).open(AtHome);
+    return { move, retire, reopen };
+  }
+
+  test("a name that had been moved into it is free again", async () => {
+    const { move, retire, reopen } = await threeSpaces();
+    await move(space);
+    await retire(space);
+    expect(await (await reopen()).setIfAbsent("WELCOME", "new")).toBe(true);
+  });
+
+  test("a name that has passed through it is still found", async () => {
+    const { move, retire, reopen } = await threeSpaces();
+    await move(space);
+    await move("third");
+    await retire(space);
+    expect(await (await reopen()).setIfAbsent("WELCOME", "new")).toBe(false);
+  });
 });

@@ -249,8 +249,10 @@ export class Places implements Disposable {
       const isElsewhere = recorded !== undefined && recorded !== claimant;
       const answer = isElsewhere ? (await this.#ask(recorded, subject)).output : output;
       const after = point.version;
-      if (isTaken(answer)) return { owner: spaceIn(answer, recorded ?? defaultSpace), after };
-      if (awaited === undefined) return { owner: undefined, after };
+      const owner = isTaken(answer) ? spaceIn(answer, recorded ?? defaultSpace) : undefined;
+      // A referral back to the default space is of no use while that refuses every claim.
+      if (awaited === undefined || (owner ?? defaultSpace) !== defaultSpace)
+        return { owner, after };
       if (clock.monotonic() >= endMs) throw unknownOwner(subject, awaited);
       await sleep(clock, backoffMs(retryBackoff, rounds, random), signal);
     }
@@ -344,6 +346,6 @@ function spaceIn(answer: Whereabouts, asked: string): string {
 function unknownOwner(subject: Subject, spaces: readonly string[]): MosaikError {
   const message =
     `${describeSubject(subject)} was not found or created, because the default space was restored, and has not yet ` +
-    `read the names in "${spaces.join('", "')}"; check that those data nodes run`;
+    `read the names in "${spaces.join('", "')}"; check that those data nodes run. If they are lost, see \`mosaik data refound\` and \`mosaik data retire\``;
   return new MosaikError("UNAVAILABLE", message, { data: { name: subject.name, spaces } });
 }

@@ -175,6 +175,14 @@ export class Moves {
     this.#engine.set(enginePrefixes.places + textKey(unit), entry);
   }
 
+  /** Forgets where a subject has gone, if it left by the version `after`, and no move of it is under way. */
+  forgetDeparture(subject: Subject, after: number): void {
+    const { departure, thawedAt } = this.placeOf(subject);
+    const isMoving = this.current !== null && isInSet(this.current.set, subject);
+    if (departure !== undefined && departure.movedAt <= after && !isMoving)
+      this.setPlace(subject, { ...unmoved, thawedAt });
+  }
+
   /** Makes sure that neither versions nor the time fall for what arrives from a space with these. */
   catchUpWith({ version, now }: Pick<Head, "version" | "now">): void {
     PLANTED: if (globalThis.plantedBug === "target-keeps-version") return;

@@ -7,12 +7,7 @@ import { nameSweepMs, retryBackoff } from "../../config.ts";
 import { call } from "../../engine/operation.ts";
 import { defaultSpace, namesCollection } from "../../engine/spaces/names.ts";
 import { finishReading } from "../names/operations.ts";
-import {
-  addRecords,
-  deleteRecords,
-  deleteUnusedRecords,
-  rebuildRecords,
-} from "../names/reconcile.ts";
+import { addRecords, deleteUnusedRecords, freeNames, rebuildRecords } from "../names/reconcile.ts";
 import type { KeyspaceMember } from "./member.ts";
 
 /** Something that a leader does to the records, as a client of the spaces. It can be repeated. */
@@ -26,7 +21,7 @@ interface Chore {
 /**
  * Keeps the records of names up to date while this data node leads its space. See `engine/spaces/owners.ts`.
  *
- * - The default space reads the names of every other space once in each epoch, and deletes the records of retired spaces.
+ * - The default space reads the names of every other space once in each epoch, and frees those of retired spaces.
  * - Another space adds the records of what a move or a restore has brought, and deletes those that it no longer needs.
  */
 export class NameKeeper implements Disposable {
@@ -91,11 +86,16 @@ export class NameKeeper implements Disposable {
             : client.inSpace().run(call(namesCollection, finishReading, { space, epoch })),
       });
     }
-    if (names.changedAt > 0) {
-      chores.set("sweep", {
-        cause: `${epoch} ${this.#member.otherSpaces()}`,
-        delayMs: nameSweepMs,
-        run: (client) => deleteRecords(client, (_subject, recorded) => !exists(recorded)),
+    const retired = () =>
+      this.#member.machine.head.records.spaces.filter(({ state }) => state === "retired");
+    const isRetired = (space: string) => retired().some(({ name }) => name === space);
+    if (retired().length > 0) {
+      chores.set("free", {
+        cause: `${epoch} ${JSON.stringify(retired())}`,
+        run: (client) => {
+          const named = this.#member.otherSpaces().filter((space) => !isRetired(space));
+          return freeNames(client, named, isRetired);
+        },
       });
     }
     return chores;

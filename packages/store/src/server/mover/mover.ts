@@ -43,8 +43,10 @@ import {
   forgetSet,
   freezeSet,
   movesCollection,
+  otherMoveError,
   reportProgress,
   stopLeases,
+  wasCalledOff,
 } from "./operations.ts";
 
 /** How far a move has got. */
@@ -139,11 +141,11 @@ export async function endAbandonedMove(
   seen: Move,
   wait: WaitOptions,
 ): Promise<"called-off" | "finished" | "none"> {
-  const { move, epoch, now } = await readMoveState(client, seen.from, wait);
+  const source = await readMoveState(client, seen.from, wait);
+  const { move, now } = source;
   const isAbandoned =
     seen.phase === "arriving"
-      ? // A source that was restored or replaced since may have committed the move, and then this is the only copy.
-        move?.id !== seen.id && epoch < seen.id
+      ? wasCalledOff(seen, source)
       : move?.id === seen.id && now >= move.progressAt + moveAbandonedMs;
   return isAbandoned ? endMove(client, seen, wait) : "none";
 }
@@ -190,11 +192,14 @@ class Mover {
     const [from, to] = [this.#source.space, this.#target.space];
     for (;;) {
       const { move: leftOver } = await this.#state(this.#target);
-      const { move, version } = await this.#state(this.#source);
+      // The source is asked second, so it has had the move of the target.
+      const source = await this.#state(this.#source);
+      const { move, version } = source;
       if (move?.to === to && isSameSet(move.set, set)) return move;
-      // The source was asked second, so it has had this move, and has called it off.
-      if (move === null && leftOver?.phase === "arriving" && leftOver.from === from)
+      if (move === null && leftOver?.phase === "arriving" && leftOver.from === from) {
+        if (!wasCalledOff(leftOver, source)) throw otherMoveError(leftOver);
         await this.#run(this.#target, discardSet, leftOver);
+      }
       this.#progressMs = this.#client.context.clock.monotonic();
       await this.#attempt(() =>
         this.#run(this.#source, beginMove, { from, to, set, after: version }).catch((error) =>

@@ -61,6 +61,7 @@ export function needsOfMove(): Requirement[] {
 export interface MoveState {
   readonly move: Move | null;
   readonly arrivals: readonly MoveEnd[];
+  readonly lastMoves: PastMoves["lastMoves"];
   readonly epoch: number;
   readonly version: number;
   readonly now: number;
@@ -74,9 +75,19 @@ export const getMoveState: ReadOperation<null, MoveState> = defineRead({
   output: layout.cbor(),
   run: (_table, _input, context) => {
     const { current: move, past, version } = movesOf(context);
-    return { move, arrivals: past.arrivals, epoch: context.epoch, version, now: context.now };
+    const { arrivals, lastMoves } = past;
+    return { move, arrivals, lastMoves, epoch: context.epoch, version, now: context.now };
   },
 });
+
+/**
+ * True if a move that its target still expects was called off by its source. A source that has committed it, or was
+ * restored since, may have left the target with the only copy.
+ */
+export function wasCalledOff({ id, to }: Move, { move, epoch, lastMoves }: MoveState): boolean {
+  const wasCommitted = lastMoves.some((last) => last.space === to && last.id >= id);
+  return move?.id !== id && epoch < id && !wasCommitted;
+}
 
 /** The current move, if it has this id and one of these phases. @throws `CONFLICT` */
 export function moveIn(context: ReadContext, id: number, ...phases: Move["phase"][]): Move {

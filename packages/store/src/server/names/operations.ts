@@ -106,6 +106,17 @@ export const mendRecord: WriteOperation<
     ownersOf(context).record(subject, space, after, context),
 });
 
+/** Makes a space forget that a subject has left it, unless it has done so after the version `after`. */
+export const forgetMove: WriteOperation<
+  { readonly subject: Subject; readonly after: number },
+  void
+> = defineWrite({
+  ...step,
+  name: "names.forget-move",
+  input: layout.struct({ subject: subjectLayout, after: layout.uint64 }),
+  run: (_table, { subject, after }, context) => movesOf(context).forgetDeparture(subject, after),
+});
+
 /** Tells the default space that the names of another were read during an epoch. It has no effect in a later epoch. */
 export const finishReading: WriteOperation<
   { readonly space: string; readonly epoch: number },
@@ -123,7 +134,16 @@ export const finishReading: WriteOperation<
 export const namesKind: Kind = {
   name: "names",
   ownCollections: [namesCollection],
-  operations: [wantName, claimName, confirmName, listNames, voidNotes, mendRecord, finishReading],
+  operations: [
+    wantName,
+    claimName,
+    confirmName,
+    listNames,
+    voidNotes,
+    mendRecord,
+    forgetMove,
+    finishReading,
+  ],
   // The mark of what is in use must stay, because a rebuild finds elections and schedules by their marks.
   expired: (_table, key, _entry, context) => {
     const subject = subjectOfUnit(textOf(key));

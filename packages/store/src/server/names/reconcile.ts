@@ -12,6 +12,7 @@ import {
 import { findWhereabouts } from "../../engine/spaces/whereabouts.ts";
 import {
   finishReading,
+  forgetMove,
   type ListedName,
   listNames,
   mendRecord,
@@ -46,7 +47,8 @@ export async function addRecords(client: KeyspaceClient, space: string): Promise
       // The source of a move answers for what is arriving here.
       if (there.kind === "moving" && there.space !== space) return;
       // An old referral is better than no record, but must not replace the record of the space that it leads to.
-      if (there.kind === "moved" && !wasStored && recorded !== undefined) return;
+      if (there.kind === "moved" && recorded !== undefined && !wasStored) return;
+      if (there.kind === "moved" && recorded === there.space) return;
       const mending = call(namesCollection, mendRecord, { subject, space, after: point.version });
       if (await home.run(mending)) return;
     }
@@ -67,8 +69,35 @@ export function deleteUnusedRecords(client: KeyspaceClient, space: string): Prom
   );
 }
 
+/**
+ * Frees the names that were in retired spaces.
+ *
+ * @param named - the named spaces that exist.
+ */
+export async function freeNames(
+  client: KeyspaceClient,
+  named: readonly string[],
+  isRetired: (space: string) => boolean,
+): Promise<void> {
+  // A name may have moved on from a retired space, which was the only one to say so.
+  for (const space of named) await addRecords(client, space);
+  for (const space of [defaultSpace, ...named]) {
+    const referrer = client.inSpace(space);
+    for await (const { names } of pagesOf(referrer, "moved")) {
+      const forgetting = names.map(async ({ name }) => {
+        const subject = subjectOfUnit(name);
+        const { output, point } = await ask(referrer, subject);
+        if (output.kind === "moved" && isRetired(output.space))
+          await referrer.run(call(namesCollection, forgetMove, { subject, after: point.version }));
+      });
+      await Promise.all(forgetting);
+    }
+  }
+  await deleteRecords(client, (_subject, recorded) => isRetired(recorded));
+}
+
 /** Deletes the records that `isUnused` picks, unless they have changed since before it was asked. */
-export async function deleteRecords(
+async function deleteRecords(
   client: KeyspaceClient,
   isUnused: (subject: Subject, recorded: string) => boolean | Promise<boolean>,
 ): Promise<void> {

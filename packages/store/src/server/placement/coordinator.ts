@@ -106,6 +106,12 @@ export class Coordinator implements Disposable {
     const { records, reports } = await this.#freshRound();
     const record = records.spaces.find(({ name }) => name === space);
     if (record === undefined) throw new RangeError(`there is no space "${space}"`);
+    const held = [...reports.values()].flatMap(({ holds }) => holds);
+    // The other space of the move could never end it.
+    if (held.some(({ leads }) => leads?.moving?.includes(space)))
+      throw new RangeError(
+        `the space "${space}" takes part in a move: finish that, or run \`mosaik data move --cancel\`. If the space is lost, run \`mosaik data refound ${space}\` first`,
+      );
     const leads = replicasIn(reports, space).find((replica) => replica.leads)?.leads;
     if (!force && record.state !== "retired" && leads?.isEmpty !== true) {
       const why = leads

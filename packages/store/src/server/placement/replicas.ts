@@ -396,6 +396,7 @@ function claimOf({ running, reservedBytes = 0 }: Replica): Claim {
 function leadershipOf({ group, machine, isServing }: RunningSpace): ReplicaReport["leads"] {
   const { role, term, lastIndex, members, settings, settled } = group.status.value;
   if (role !== "leader" || settings === undefined || !isServing) return undefined;
+  const { move } = machine.head;
   const voters = members.filter(({ voting, bonded }) => voting && bonded);
   return {
     term,
@@ -404,6 +405,7 @@ function leadershipOf({ group, machine, isServing }: RunningSpace): ReplicaRepor
     replicas: settings.votersMax,
     isComplete: settled && group.areMembersCommitted && voters.length >= settings.votersMax,
     isEmpty: machine.store.inventory.totals.collections === 0,
+    ...(move && { moving: [move.from, move.to] }),
     quotaBytes: machine.quota.limitBytes,
   };
 }

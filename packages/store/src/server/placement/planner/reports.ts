@@ -38,6 +38,8 @@ const leadership = v.object({
   isComplete: v.boolean(),
   /** True if the space has no collection, queue or event log. */
   isEmpty: v.boolean(),
+  /** The source and the target of the move of data in which the space takes part. */
+  moving: v.optional(v.array(text)),
   quotaBytes: count,
 });
 
