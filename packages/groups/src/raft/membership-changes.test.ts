@@ -36,7 +36,7 @@ function votersWhenSilent(silentMs: ReadonlyMap<MemberId, number>): readonly Mem
     member.heard(now - (silentMs.get(id) ?? 0), Number.POSITIVE_INFINITY);
     return [id, member] as const;
   });
-  const leader = { firstIndex: 1, joins: new Map(), progress: new Map(progress) };
+  const leader = { firstIndex: 1, joins: new Map(), placement: {}, progress: new Map(progress) };
   const next = planChange(core as unknown as Core, leader as unknown as Leader) ?? latest;
   return next.members.filter(({ voting }) => voting).map(({ id }) => id);
 }

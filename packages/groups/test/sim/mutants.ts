@@ -384,8 +384,8 @@ export const mutants: readonly Mutant[] = [
     bug: "members that are gone are never removed",
     patches: [
       {
-        from: "superseded,\n    promoted,\n    leaving,\n    demoted,\n    joining,\n    forgotten,",
-        to: "promoted,\n    leaving,\n    superseded,\n    demoted,\n    joining,",
+        from: "superseded,\n    promoted,\n    leaving,\n    dismissed,\n    demoted,\n    joining,\n    forgotten,\n    surplus,",
+        to: "promoted,\n    leaving,\n    superseded,\n    dismissed,\n    demoted,\n    joining,",
       },
     ],
     swarm: withFaults("scale"),

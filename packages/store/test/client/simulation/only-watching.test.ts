@@ -4,7 +4,7 @@ import { invariant } from "@mosaik/primitives/internal";
 import { type Machine, simulate, type Workload } from "@mosaik/simulator";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineMap } from "../../src/index.ts";
+import { defineMap } from "../../../src/index.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
 
