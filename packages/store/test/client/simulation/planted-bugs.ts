@@ -17,7 +17,7 @@ export const reconnectBugs: readonly PlantedBug[] = [
   {
     name: "trusts-own-data-node",
     bug: "A client asks no other data node while its own answers pings.",
-    seed: 14,
+    seed: 24,
   },
   {
     name: "redials-without-backoff",

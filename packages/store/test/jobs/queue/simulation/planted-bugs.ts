@@ -20,7 +20,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "successor-lost",
     bug: "the value that waits for a running job never runs",
     needs: ({ changes, behaviours }) => changes.includes("debounce") && behaviours.includes("slow"),
-    seed: 20,
+    seed: 4,
   },
   {
     name: "abort-frees-key",
