@@ -25,7 +25,11 @@ test("six data nodes hold more than three", { tags: "slow" }, async () => {
   const fill = async (): Promise<number> => {
     for (const space of spaces) {
       const map = await client.open(mapIn(space));
-      const add = () => map.set(`${stored}`, "x".repeat(40_000)).then(() => true, () => false);
+      const add = () =>
+        map.set(`${stored}`, "x".repeat(40_000)).then(
+          () => true,
+          () => false,
+        );
       while (await add()) stored++;
     }
     return stored;
@@ -45,7 +49,9 @@ test("the default space has five voters among seven data nodes, and survives the
   const members = await membersOf(cluster, "default");
   expect(members.map(({ voting }) => voting)).toEqual([true, true, true, true, true]);
   expect(cluster.dataNodes.filter((node) => heldBy(node).length > 0)).toHaveLength(5);
-  expect(cluster.dataNodes.map(({ dataNode }) => dataNode?.unreadySpace)).toEqual(Array(7).fill(undefined));
+  expect(cluster.dataNodes.map(({ dataNode }) => dataNode?.unreadySpace)).toEqual(
+    Array(7).fill(undefined),
+  );
   const holders = cluster.dataNodes.filter((node) => heldBy(node).length > 0);
   for (const node of holders.slice(0, 2)) cluster.crash(node);
   await orders.set("a", "paid");
@@ -61,7 +67,12 @@ test("a holder that stays dead is replaced, and deletes its files when it return
   expect(heldBy(fourth)).toEqual([]);
   await cluster.advance(30_000);
   const peers = (await membersOf(cluster, "default")).map(({ peer }) => peer);
-  expect(peers.sort()).toEqual(cluster.dataNodes.slice(1).map(({ peer }) => peer).sort());
+  expect(peers.sort()).toEqual(
+    cluster.dataNodes
+      .slice(1)
+      .map(({ peer }) => peer)
+      .sort(),
+  );
   await cluster.restart(dead);
   await cluster.advance(3_000);
   expect([heldBy(dead), dead.dataNode?.unreadySpace]).toEqual([[], undefined]);
@@ -73,7 +84,9 @@ test("a data node that has left is given nothing again, also after a restart", a
   const events = await (await cluster.addNode()).open(mapIn("events"));
   await events.set("a", "kept");
   for (const old of [...cluster.dataNodes]) {
-    await expect(cluster.advanceUntil(old.dataNode?.leave() ?? Promise.reject())).rejects.toMatchObject({
+    await expect(
+      cluster.advanceUntil(old.dataNode?.leave() ?? Promise.reject()),
+    ).rejects.toMatchObject({
       code: "REJECTED",
       message: expect.stringContaining("needs another data node for its 3 replicas"),
     });

@@ -58,7 +58,8 @@ spec:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             # Kubernetes 1.35 and later copy this label from the machine. Without it, zones are ignored.
             - name: ZONE
-              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
           # There is no liveness probe, because a restart would not help a data node that is
           # loading or catching up.
           readinessProbe:
