@@ -103,6 +103,17 @@ test("a data node stays ready while replicas arrive and leave", () =>
     expect([[...unready], leaves.dataNode.spaces.size]).toEqual([[undefined], 0]);
   }));
 
+test("a new data node is not ready while a lost holder has not been replaced", () =>
+  inCluster(async (cluster) => {
+    const nodes = await start(cluster, 3);
+    await settle(cluster, nodes);
+    cluster.kill(nodes[0] as Server);
+    await cluster.sleep(10_000);
+    const [successor] = (await start(cluster, 1)) as [Server];
+    await cluster.within(150_000, Promise.resolve(successor.dataNode.when.ready()));
+    expect([...successor.dataNode.spaces.keys()]).toEqual(space);
+  }));
+
 test("new machines found no second default space while one machine without a copy remembers the first", () =>
   inCluster(async (cluster) => {
     const holders = await start(cluster, 3, { space: "default" });

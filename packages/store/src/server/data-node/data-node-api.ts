@@ -73,7 +73,7 @@ export interface DataNodeWiring extends DataNodeOptions, Founding {
 export interface DataNode extends Service {
   /**
    * True if every replica here serves requests, has caught up, reaches every voter, and has no disk that hangs, and no
-   * other space that this node may hold is being moved or lacks founders. Before you stop a data node, ask them all with `mosaik data can-stop`.
+   * other space that this node may hold is being moved, or lacks founders or a holder. Before you stop a data node, ask them all with `mosaik data can-stop`.
    */
   readonly settled: boolean;
   /**

@@ -78,7 +78,9 @@ export class RunningDataNode implements DataNode {
     const changed = (): void => this.#review();
     const replicas = new Replicas(init, spaces, file, changed);
     this.#replicas = replicas;
-    this.#readiness = new Readiness({ context, discovery, spaces, replicas, changed });
+    const mayBeNeeded = (space: string): boolean =>
+      file.records.length === 0 && !this.#settled.includes(space);
+    this.#readiness = new Readiness({ context, discovery, spaces, replicas, mayBeNeeded, changed });
     this.when = {
       ready: (wait): Condition => condition(this.#isReady, (isReady) => isReady, wait),
     };

@@ -13,6 +13,8 @@ export interface ReadinessInit {
   readonly discovery: Discovery;
   readonly spaces: readonly string[];
   readonly replicas: Pick<Replicas, "held" | "stateOf">;
+  /** True while the data node is new, and the space may be waiting for it to take the place of a lost one. */
+  readonly mayBeNeeded: (space: string) => boolean;
   /** Called when a space has been reached. */
   readonly changed: () => void;
 }
@@ -20,6 +22,9 @@ export interface ReadinessInit {
 /**
  * Decides whether a data node is ready. It answers for the replicas that it holds. Of any other space it is a client,
  * and ready once it has reached that space. So neither a copy that arrives nor one that leaves fails a probe.
+ *
+ * A new data node also waits until the space has all its holders. It may have replaced one that lost its disk, and an
+ * orchestrator that saw it ready would take down the next one.
  */
 export class Readiness implements Disposable {
   readonly #init: ReadinessInit;
@@ -45,11 +50,12 @@ export class Readiness implements Disposable {
 
   /** Call it whenever a replica has changed. */
   review(): void {
-    const { spaces, replicas } = this.#init;
+    const { spaces, replicas, mayBeNeeded } = this.#init;
     for (const space of spaces) {
       if (this.#reached.has(space)) continue;
       if (replicas.held.get(space)?.running.ready) this.#reached.add(space);
-      else if (this.#isClient(space) && !this.#asking.has(space)) void this.#ask(space);
+      else if (this.#isClient(space) && !mayBeNeeded(space) && !this.#asking.has(space))
+        void this.#ask(space);
     }
   }
 

@@ -20,7 +20,7 @@ const poll = v.object({
   /** The spaces as the default space has committed them. */
   records: recordsSchema,
   orders: v.array(orderSchema),
-  /** The spaces that have a leader and stay where they are. It is empty until the planner has had this data node's report. */
+  /** The spaces that have a leader and all their holders, and stay where they are. It is empty until the planner has had this data node's report. */
   settled: v.array(spaceSchema),
   /** Present if this data node is drained, or wants to leave. */
   drain: v.optional(drainSchema),

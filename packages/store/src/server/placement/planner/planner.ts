@@ -32,7 +32,7 @@ export interface Plan {
   readonly orders: Map<string, Order[]>;
   /** The spaces whose replicas are being changed. */
   readonly busy: Set<string>;
-  /** The spaces that have a leader, and are not busy. */
+  /** The spaces that have a leader and all their holders, and are not busy. */
   readonly settled: string[];
   /** True if time alone will lead to further orders. */
   isWaiting: boolean;
@@ -100,7 +100,10 @@ export class Planner {
     // The load of a data node is not known while one of its spaces has no leader.
     if (busy.size === 0 && !isLeaderless) this.#balance(led, layout, plan, nowMs);
     for (const space of led) this.#release(space, layout, plan);
-    for (const { name } of led) if (!busy.has(name)) plan.settled.push(name);
+    for (const space of led) {
+      const isWhole = space.holders.every((peer) => isPresent(peer, space, layout));
+      if (isWhole && !busy.has(space.name)) plan.settled.push(space.name);
+    }
     for (const peer of records.drained) plan.drains.set(peer, drainOf(peer, round, layout, plan));
     return plan;
   }
