@@ -56,6 +56,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "revoked-at-once",
     bug: "a lease that an operator ends without force passes on before its holder has been told",
     needs: (plan, conditions) => plan.endsLeases && seedsWith(["elect"])(plan, conditions),
-    seed: 39,
+    seed: 41,
   },
 ];

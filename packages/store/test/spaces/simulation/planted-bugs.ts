@@ -36,7 +36,7 @@ export const nameBugs: readonly PlantedBug[] = [
   {
     name: "note-is-overlooked",
     bug: "a record counts as unused while its space is still creating the name",
-    seed: 1,
+    seed: 14,
   },
   {
     name: "trusts-restored-records",
