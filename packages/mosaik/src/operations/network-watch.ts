@@ -192,7 +192,9 @@ export class NetworkWatch implements Disposable {
       health = this.assess();
     }
     // A short time limit must not hide the problems that there was no time to confirm.
-    return health.inDoubt && until === endMs ? assessNetwork(this.#state()) : health;
+    // Nor is a network healthy while a group takes no writes, even if that may only be starting.
+    const isUnsafe = until === endMs || health.groups.some(({ canCommit }) => !canCommit);
+    return health.inDoubt && isUnsafe ? assessNetwork(this.#state()) : health;
   }
 
   /**

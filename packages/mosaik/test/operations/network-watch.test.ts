@@ -1,4 +1,6 @@
 import { discovery } from "@mosaik/discovery";
+import { groups } from "@mosaik/groups";
+import { wiredDataNode } from "@mosaik/store/internal";
 import { defineStream, streams } from "@mosaik/streams";
 import { diagnostics } from "@mosaik/transport";
 import { readReport, watchNetwork } from "mosaik/operations";
@@ -38,6 +40,20 @@ test("a watch ends with its node, and does not call the network healthy afterwar
   });
 });
 
+test("a network is not healthy while its data nodes have not started yet", async () => {
+  const network = new SimulatedNetwork();
+  await network.run(async () => {
+    const node = await network.start({
+      discovery: discovery(),
+      diagnostics: diagnostics(),
+      groups: groups(),
+      dataNode: wiredDataNode({ founders: 3 }),
+    });
+    using watch = watchNetwork(node);
+    expect((await watch.settle()).state).toBe("failing");
+  });
+});
+
 test("unknown options are refused", async () => {
   const network = new SimulatedNetwork();
   await network.run(async () => {
@@ -55,8 +71,10 @@ test("a watch that runs out of time returns what it knows, and names the silent 
   await cluster.advanceUntil(() => node.discovery.catalog.value.peers.has(frozen.peer));
   cluster.pause(frozen);
   using watch = watchNetwork(node);
-  const { groups, problems } = await cluster.advanceUntil(watch.settle({ timeoutMs: 1_000 }));
-  expect(groups).toMatchObject([{ canCommit: true }]);
+  const { groups: healths, problems } = await cluster.advanceUntil(
+    watch.settle({ timeoutMs: 1_000 }),
+  );
+  expect(healths).toMatchObject([{ canCommit: true }]);
   expect(problems).toMatchObject([{ causedBy: [frozen.peer] }]);
 });
 
