@@ -168,7 +168,9 @@ test("the default space is recovered from its last holder, beside data nodes wit
   // Which data nodes hold a space must not change from here on.
   for (const name of ["db-4", "db-5", "db-6"]) await json(`data drain ${name}`);
   await stop("db-2", "db-3");
-  for (const space of ["default", "events"]) await json(`data recover --space ${space} --yes`);
+  // The command refuses until the last holder has noticed that it is alone.
+  for (const space of ["default", "events"])
+    await vi.waitFor(() => json(`data recover --space ${space} --yes`), patience);
   await start("db-7", "db-8");
   await whenPlaced();
   expect(await values()).toEqual([3, 7]);

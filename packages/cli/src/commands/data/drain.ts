@@ -37,7 +37,10 @@ export async function drain(
       send: (planner, signal) => planner.act(DrainAction, { peer, isDrained }, { signal }),
       isDone: ({ planner }) => (planner?.drains[peer] !== undefined) === isDrained,
     });
-    if (isDrained) await awaitEmpty(environment, options, session, peer);
+    if (isDrained) {
+      notice(environment, options, "the drain has begun, and goes on even if this command ends");
+      await awaitEmpty(environment, options, session, peer);
+    }
     const label = peerLabel(peer);
     const text = isDrained
       ? `${label} is drained, and can be removed`

@@ -39,7 +39,6 @@ export async function askPlanner(
       hint: "mosaik data status",
     },
   );
-  let refusedAtMs: number | undefined;
   do {
     const { placement } = await readDataNodes(environment, options, session);
     if (placement.planner !== undefined) {
@@ -56,15 +55,11 @@ export async function askPlanner(
       } catch (cause) {
         if (!isMosaikError(cause) || cause.code === "NOT_ALLOWED") throw cause;
         const hint = "mosaik data status";
-        if (cause.code === "INVALID_VALUE") {
-          failure = new CliError("REJECTED", cause.message, { hint });
-          // The planner also refuses while a space is electing its leader.
-          refusedAtMs ??= performance.now();
-          if (performance.now() - refusedAtMs >= electionWait.forMs) throw failure;
-        } else {
-          const message = `the change may or may not have been made: ${messageOf(cause)}`;
-          failure = new CliError("UNKNOWN_OUTCOME", message, { cause, hint });
-        }
+        // A refusal is final, unless an earlier attempt may still take effect.
+        if (cause.code === "INVALID_VALUE" && failure.code !== "UNKNOWN_OUTCOME")
+          throw new CliError("REJECTED", cause.message, { hint });
+        const message = `the change may or may not have been made: ${messageOf(cause)}`;
+        failure = new CliError("UNKNOWN_OUTCOME", message, { cause, hint });
       }
     }
     await pause(electionWait.everyMs, session.signal);

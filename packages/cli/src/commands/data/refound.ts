@@ -24,7 +24,7 @@ export async function refound(
     checkIsLost(answers, space);
     const question =
       state === "retired"
-        ? `start the retired space '${space}' again, without its data? A holder that has been down since it was retired would cause a split brain`
+        ? `start the retired space '${space}' again, without its data?`
         : `are all disks that held the space '${space}' permanently lost? It will start again without data, and one that returns would cause a split brain`;
     await confirm(environment, options, question);
     if (space === defaultSpace) await refoundDefault(environment, options, session);

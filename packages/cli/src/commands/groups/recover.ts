@@ -61,7 +61,12 @@ export async function recoverIn(
   const lost = voters
     .filter(([id, one]) => one.peer !== peer && (!one.bonded || isEmptied(id, one.peer)))
     .map(([, one]) => one);
-  if (view.online || lost.length * 2 < voters.length) {
+  const hasMajority = lost.length * 2 < voters.length;
+  if (view.online && !hasMajority) {
+    const message = `${group.name} still has a leader, which gives up within seconds of losing its majority`;
+    throw new CliError("USAGE", message, { hint: "run this command again" });
+  }
+  if (hasMajority) {
     const there = voters.length - lost.length;
     const message = `${group.name} has a majority: ${there} of ${voters.length} voters are present`;
     throw new CliError("USAGE", message, { hint: "mosaik groups status" });
