@@ -1,4 +1,6 @@
+import { RefoundAction, RetireAction } from "@mosaik/store/internal";
 import { defineMap } from "mosaik";
+import { watchNetwork } from "mosaik/operations";
 import { createTestCluster, type TestCluster, type TestNode } from "mosaik/testing";
 import { expect, test } from "vitest";
 import { z } from "zod";
@@ -98,4 +100,28 @@ test("a data node that has left is given nothing again, also after a restart", a
   await cluster.advance(60_000);
   expect(cluster.dataNodes.map(heldBy)).toEqual([[], [], [], spaces, spaces, spaces]);
   expect(await events.get("a")).toBe("kept");
+});
+
+test("a holder that has missed the retirement of its space does not bring it back", async () => {
+  const spaces = ["default", "events"];
+  await using cluster = await createTestCluster({ space: spaces });
+  const former = await cluster.addNode();
+  await (await former.open(mapIn("events"))).set("a", "old");
+  await cluster.advanceUntil(former.close());
+  const planner = await cluster.leader();
+  const absent = cluster.dataNodes.find((node) => node !== planner) as TestNode;
+  cluster.crash(absent);
+  await cluster.advance(60_000);
+  await using inspection = await planner.diagnostics.inspect(planner.peer);
+  await cluster.advanceUntil(inspection.act(RetireAction, { space: "events", force: true }));
+  await cluster.advanceUntil(inspection.act(RefoundAction, { space: "events" }));
+  await cluster.addNode({ space: spaces });
+  const client = await cluster.addNode();
+  const events = await client.open(mapIn("events"));
+  await events.set("b", "new");
+  await cluster.restart(absent);
+  await cluster.advance(30_000);
+  const { problems } = await cluster.advanceUntil(watchNetwork(client).settle());
+  expect(problems.filter(({ severity }) => severity === "error")).toEqual([]);
+  expect([await events.get("a"), await events.get("b")]).toEqual([undefined, "new"]);
 });

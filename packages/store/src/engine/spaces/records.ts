@@ -20,6 +20,8 @@ export interface SpaceRecord {
   readonly state: (typeof spaceStates)[number];
   /** The peer ids of its founders while it is `founding`, and empty otherwise. */
   readonly founders: readonly string[];
+  /** The instance of its group that was last retired. A holder that was down meanwhile sets that aside when it returns. */
+  readonly retiredInstance?: string | undefined;
 }
 
 /** What the default space stores about the network. */
@@ -48,6 +50,7 @@ export const recordsChangeFields: { [Name in keyof RecordsChange]: Layout<Record
       generation: layout.uint(),
       state: layout.oneOf(spaceStates),
       founders: layout.list(layout.text()),
+      retiredInstance: layout.optional(layout.text()),
     }),
   ),
   drain: layout.list(layout.text()),
@@ -94,8 +97,8 @@ export function recordIn(
   state: SpaceRecord["state"],
   founders: readonly string[] = [],
 ): SpaceRecord {
-  const generation = records.find((record) => record.name === name)?.generation ?? 0;
-  return { name, generation, state, founders };
+  const before = records.find((record) => record.name === name);
+  return { generation: 0, ...before, name, state, founders };
 }
 
 /** The names of the spaces that may have data. */

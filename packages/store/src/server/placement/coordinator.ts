@@ -1,6 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import { MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
-import { abortable, Deadline } from "@mosaik/primitives/internal";
+import { abortable, Deadline, sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placement } from "../../config.ts";
@@ -94,8 +94,15 @@ export class Coordinator implements Disposable {
 
   /** As `DrainAction`. @throws `RangeError` with the reason. */
   async drain(peer: string, isDrained: boolean): Promise<void> {
-    const reason = isDrained && this.#planner.whyNotDrain(peer, await this.#freshRound());
-    if (reason) throw new RangeError(this.#named(`${peer} cannot be drained: ${reason}`));
+    const { clock } = this.#init.context;
+    // As for `leave()`, only an obstacle that lasts is a reason to refuse.
+    for (const endMs = clock.monotonic() + placement.answerMs; isDrained; ) {
+      const reason = this.#planner.whyNotDrain(peer, await this.#freshRound());
+      if (reason === undefined) break;
+      if (clock.monotonic() >= endMs)
+        throw new RangeError(this.#named(`${peer} cannot be drained: ${reason}`));
+      await sleep(clock, placement.busyRoundMs, this.#closing.signal);
+    }
     await this.#commit(isDrained ? { drain: [peer] } : { undrain: [peer] });
     await this.#freshRound();
   }
@@ -119,7 +126,12 @@ export class Coordinator implements Disposable {
         : "does not answer, so it may have data";
       throw new RangeError(`the space "${space}" ${why}. To retire it all the same, pass --force`);
     }
-    await this.#commit({ spaces: [recordIn(records.spaces, space, "retired")] });
+    const instance = replicasIn(reports, space).find(({ isBlank }) => !isBlank)?.instance;
+    const retired = {
+      ...recordIn(records.spaces, space, "retired"),
+      ...(instance && { retiredInstance: instance }),
+    };
+    await this.#commit({ spaces: [retired] });
     await this.#freshRound();
   }
 
@@ -132,7 +144,7 @@ export class Coordinator implements Disposable {
     if (silent.length > 0)
       throw new RangeError(this.#named(`${silent[0]} does not answer, and may hold the space`));
     const generation = record.generation + 1;
-    await this.#commit({ spaces: [{ name: space, generation, state: "wanted", founders: [] }] });
+    await this.#commit({ spaces: [{ ...record, generation, state: "wanted", founders: [] }] });
     await this.#freshRound();
   }
 

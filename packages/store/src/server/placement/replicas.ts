@@ -124,7 +124,9 @@ export class Replicas {
   review(): void {
     if (!this.#isOpen) return;
     const state = this.#init.storage.durable ? "founded" : "in-memory";
-    const begun = [...this.#held].filter(([, { running }]) => !isBlank(running));
+    const begun = [...this.#held].filter(
+      ([space, { running }]) => !isBlank(running) && !this.#isRetired(space, running),
+    );
     const hasLearnt = this.learn(begun.map(([space]) => recordIn(this.#records, space, state)));
     if (hasLearnt) void this.change([]);
   }
@@ -180,6 +182,11 @@ export class Replicas {
     return this.#records.find(({ name }) => name === space);
   }
 
+  #isRetired(space: string, { group }: RunningSpace): boolean {
+    const record = this.#recordOf(space);
+    return record?.state === "retired" || record?.retiredInstance === group.status.value.instance;
+  }
+
   #mayFound(space: string): boolean {
     const record = this.#recordOf(space);
     if (!this.#init.storage.durable) return true;
@@ -205,9 +212,9 @@ export class Replicas {
   async #follow(space: string): Promise<void> {
     const record = this.#recordOf(space);
     const replica = this.#held.get(space);
-    if (replica !== undefined && record?.state === "retired") {
+    if (replica !== undefined && this.#isRetired(space, replica.running)) {
       if (isEmpty(replica.running)) await this.#release({ kind: "release", space });
-      else await this.#archive(record, replica.running);
+      else await this.#archive(space, replica);
     } else if (replica && record && record.generation > replica.generation && isUnfounded(record)) {
       // A blank log may still be bound to the founders or the instance of the former generation.
       await this.#release({ kind: "release", space });
@@ -234,7 +241,7 @@ export class Replicas {
       this.#init.context.log.info(`the space "${space}" has moved away, so its files were deleted`);
   }
 
-  async #archive({ name, generation }: SpaceRecord, { group }: RunningSpace): Promise<void> {
+  async #archive(name: string, { generation, running: { group } }: Replica): Promise<void> {
     const { storage, context } = this.#init;
     await this.#stop(name);
     const label = generation === 0 ? "retired" : `retired-${generation + 1}`;

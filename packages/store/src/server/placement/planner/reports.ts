@@ -23,6 +23,7 @@ export const recordsSchema = list(
     generation: count,
     state: v.picklist(spaceStates),
     founders: list(text),
+    retiredInstance: v.optional(text),
   }),
 );
 
