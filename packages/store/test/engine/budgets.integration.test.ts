@@ -54,6 +54,7 @@ import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeRead, encodeWrite } from "../../src/engine/requests.ts";
 import { type Entry, type Key, LazyEntry, leadingNumber, take } from "../../src/engine/table.ts";
 import { builtInKinds } from "../../src/server/kinds.ts";
+import { mendRecord } from "../../src/server/names/operations.ts";
 import { blockLayout, blocksFrom } from "../../src/work/event-log/operations/log-layout.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
@@ -216,6 +217,11 @@ function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
       return page.map((key) =>
         call({ ...of("queue"), name: `subject#${nameOf(key)}` }, createCollection, null),
       );
+    case "names":
+      return page.map((key) => {
+        const subject = { sort: "collection", name: nameOf(key) } as const;
+        return call(collection, mendRecord, { subject, space: "events", after: 2 ** 52 });
+      });
     case "tools":
       return fill(locksCollection, page); // It has no entries of its own, and its longest read lists the locks.
     case "schedule":
