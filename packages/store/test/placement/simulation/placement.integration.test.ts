@@ -15,7 +15,8 @@ function play(steps: readonly Step[]) {
 const grow = (count: number): Step => ({ kind: "grow", machines: Array(count).fill("large") });
 
 // More seeds: pnpm sim placement --seeds 200. The planted bugs run the seeds without faults.
-test.each([9, 11].slice(0, inject("casesMax")))(
+// In seed 36, the leader of a space is paused during a copy, while the planner moves.
+test.each([9, 11, 36].slice(0, inject("casesMax")))(
   "placement keeps its rules under faults in seed %i",
   async (seed) => {
     const outcome = await simulate([placement], seed);

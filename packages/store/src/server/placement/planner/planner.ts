@@ -55,6 +55,8 @@ export class Planner {
   readonly #replaceAfterMs: number;
   /** Since when each holder has been of no use to its space, by `SPACE PEER`. */
   #absentSinceMs = new Map<string, number>();
+  /** Since when each space that has replicas has had no leader. */
+  #leaderlessSinceMs = new Map<string, number>();
   /** The copies that were ordered and have not begun, by space. */
   readonly #planned = new Map<string, { readonly peer: string; readonly sinceMs: number }>();
   /** The copies that never began, as `SPACE PEER`. */
@@ -127,6 +129,12 @@ export class Planner {
         this.#absentSinceMs.set(key, before.get(key) ?? nowMs);
       }
     }
+    const leaderless = [...layout.nodes.values()]
+      .flatMap(({ holds }) => holds)
+      .filter(({ space }) => !layout.spaces.has(space));
+    this.#leaderlessSinceMs = new Map(
+      leaderless.map(({ space }) => [space, this.#leaderlessSinceMs.get(space) ?? nowMs]),
+    );
     for (const [name, { peer, sinceMs }] of this.#planned) {
       const space = layout.spaces.get(name);
       const isOverdue = nowMs - sinceMs >= this.#replaceAfterMs;
@@ -198,12 +206,12 @@ export class Planner {
       Number(this.#passedOver.has(`${space.name} ${peer}`)),
       layout.crowding(peer, staying),
       Number(!layout.isRoomy(peer, space)),
-      Number(this.#isReceiving(peer, layout)),
+      Number(this.#isReceiving(peer, layout, nowMs)),
       // It may still have most of the log.
       Number(layout.replicaOf(peer, space.name)?.isBlank !== false),
       layout.loadWith(peer, space),
     ]);
-    if (target === undefined || this.#isReceiving(target, layout)) plan.busy.add(space.name);
+    if (target === undefined || this.#isReceiving(target, layout, nowMs)) plan.busy.add(space.name);
     else this.#copy(space, target, layout, plan, nowMs);
   }
 
@@ -242,9 +250,13 @@ export class Planner {
     order(plan, space.leader, { kind, space: space.name, peer: successor ?? peer });
   }
 
-  #isReceiving(peer: string, layout: Layout): boolean {
+  #isReceiving(peer: string, layout: Layout, nowMs: number): boolean {
     PLANTED: if (globalThis.plantedBug === "many-copies-to-one-target") return false;
+    // Only its leader knows of a copy, and that may just be silent. A space that stays without one must not stop repairs.
+    const mayBeArriving = ([space, sinceMs]: [string, number]): boolean =>
+      nowMs - sinceMs < placement.calmMs && layout.replicaOf(peer, space)?.isOnline === false;
     return (
+      [...this.#leaderlessSinceMs].some(mayBeArriving) ||
       [...this.#planned.values()].some((copy) => copy.peer === peer) ||
       [...layout.spaces.values()].some((space) => isCatchingUp(peer, space, layout))
     );
