@@ -1,5 +1,5 @@
 // A data node that sends its invite, and then answers each message with its memory.
-import { getHeapSpaceStatistics } from "node:v8";
+import { getHeapCodeStatistics, getHeapSpaceStatistics } from "node:v8";
 import { createNode } from "mosaik";
 import type { Sample } from "./plateau.ts";
 
@@ -12,8 +12,10 @@ process.on("message", () => {
   gc?.();
   gc?.(); // buffers are counted until the collection after the one that found them
   const { heapUsed, external } = process.memoryUsage();
+  const code = getHeapCodeStatistics();
   process.send?.({
     heap: heapUsed / 1e6,
+    code: (code.code_and_metadata_size + code.bytecode_and_metadata_size) / 1e6,
     external: external / 1e6,
     resident: resident / 1e6,
     young: (young?.physical_space_size ?? 0) / 1e6,

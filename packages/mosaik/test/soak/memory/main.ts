@@ -30,11 +30,12 @@ const seeds: string[] = [];
 const secret = randomBytes(32).toString("hex");
 const access = { network: "memory", secret, listen: ["127.0.0.1:0"], seeds };
 const dataNodes: { name: string; child: ChildProcess; samples: Sample[] }[] = [];
+const children = new Set<ChildProcess>();
 const counts = { closed: 0, vanished: 0, writes: 0, failures: 0 };
 
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
 process.on("exit", () => {
-  for (const { child } of dataNodes) child.kill("SIGKILL");
+  for (const child of children) child.kill("SIGKILL");
   rmSync(folder, { recursive: true, maxRetries: 5 });
 });
 
@@ -69,7 +70,7 @@ void repeat(1, async (round) => {
   counts.vanished += vanishingPerMinute;
 });
 
-print("Megabytes of each data node: heap, external, resident, and the young generation in that.");
+print("Megabytes of each data node: heap (code in it), external, resident (young generation).");
 const startedMs = performance.now();
 for (let minute = 1; minute <= minutes; minute++) {
   await sleep(Math.max(0, startedMs + minute * 60_000 - performance.now()));
@@ -78,8 +79,13 @@ for (let minute = 1; minute <= minutes; minute++) {
     child.send("measure");
     const [sample] = await once(child, "message");
     samples.push(sample);
-    const figures = [sample.heap, sample.external, sample.resident, sample.young];
-    cells.push(`${name}: ${figures.map((figure) => figure.toFixed(1)).join(" ")}`);
+    const { heap, code, external, resident, young } = sample;
+    const figures = [
+      `${heap.toFixed(2)} (${code.toFixed(2)})`,
+      external.toFixed(1),
+      `${resident.toFixed(0)} (${young.toFixed(0)})`,
+    ];
+    cells.push(`${name}: ${figures.join(" ")}`);
   }
   print([...cells, JSON.stringify(counts)].join(" | "));
 }
@@ -98,9 +104,11 @@ print(problems.length === 0 ? "Memory has reached a plateau." : `Failed: ${probl
 process.exit(problems.length === 0 ? 0 : 1);
 
 function start(program: string, argument: object): ChildProcess {
-  return fork(join(import.meta.dirname, program), [JSON.stringify(argument)], {
+  const child = fork(join(import.meta.dirname, program), [JSON.stringify(argument)], {
     execArgv: [...process.execArgv, "--expose-gc", "--heapsnapshot-signal=SIGUSR2"],
   });
+  children.add(child);
+  return child.on("exit", () => children.delete(child));
 }
 
 /** Runs one round at a time and outlasts failures, so an overloaded machine only slows it down. */

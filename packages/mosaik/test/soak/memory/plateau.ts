@@ -2,6 +2,8 @@
 export interface Sample {
   /** The heap after a full collection. */
   readonly heap: number;
+  /** The part of the heap that is compiled code. It grows as V8 optimises functions that are seldom called. */
+  readonly code: number;
   /** Buffers after a full collection. */
   readonly external: number;
   readonly resident: number;
