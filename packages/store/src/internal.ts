@@ -57,6 +57,7 @@ export {
   type MoveResult,
   moveData,
 } from "./server/mover/mover.ts";
+export { addRecords } from "./server/names/reconcile.ts";
 export { checkHeldSpaces, readNodeFile } from "./server/placement/node-file.ts";
 export type {
   Drain,

@@ -429,11 +429,13 @@ export class KeyspaceMachine
       this.#housekeep((context) => withholdLock(lock, context));
   }
 
-  /** After a restore or a recovery, the default space may lack the records of names that the other spaces have. */
+  /**
+   * A default space that was restored, recovered or founded again may lack the records of names that the other spaces have.
+   * A new network on disk waits for nothing, because its other spaces are founded later.
+   */
   #distrustRecords(isNamedSpace: boolean, spaces: readonly string[]): void {
     const head = this.#head;
-    // A new network must not wait for a space whose founders have not all started.
-    let awaited = isNamedSpace || head.graceUntil === 0 ? [] : spaces;
+    let awaited = isNamedSpace ? [] : spaces;
     PLANTED: if (globalThis.plantedBug === "trusts-restored-records") awaited = [];
     // A restore may also bring back a note, whose claim has been replaced since.
     head.names = { ...head.names, isNamedSpace, awaited, read: [], voidedAt: head.version };

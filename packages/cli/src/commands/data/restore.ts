@@ -1,11 +1,11 @@
 import { createReadStream } from "node:fs";
 import { resolve } from "node:path";
-import { defaultSpace, keyspaceMachineName } from "@mosaik/store/internal";
+import { addRecords, defaultSpace, keyspaceMachineName } from "@mosaik/store/internal";
 import { readBackedUpSpace } from "@mosaik/store/internal/machine";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
-import { withNode } from "../../network/join.ts";
+import { CliError, messageOf } from "../../errors.ts";
+import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { type RestoreFlags, recoverIn, restoreSnapshots, verifyFile } from "../groups/recover.ts";
 import { findGroup, readGroupViews } from "../groups/views.ts";
@@ -94,6 +94,8 @@ export async function restore(
       path,
       replacements,
     );
+    // A restored default space waits for the names of all others by itself.
+    if (!spaces.includes(defaultSpace)) await recordNames(environment, options, session, spaces);
     const results = restored.map(({ peer, behind }, at) => ({ space: spaces[at], peer, behind }));
     const former = saved && { saved: saved.file };
     const facts = isNamed
@@ -104,6 +106,24 @@ export async function restore(
       [{ text: isNamed ? `restored ${quoted(spaces)} from ${path}` : `restored ${path}` }],
     ]);
   });
+}
+
+/**
+ * A backup may bring back names whose records have been deleted. The leader of a restored space adds them too, but a
+ * program that starts right after this command could create one of those names elsewhere first.
+ */
+async function recordNames(
+  environment: Environment,
+  options: RestoreFlags,
+  { node }: NodeSession<ClientNode>,
+  spaces: readonly string[],
+): Promise<void> {
+  try {
+    for (const space of spaces) await addRecords(node.data.client, space);
+  } catch (error) {
+    const message = `the data was restored, but the default space has not recorded its names yet (${messageOf(error)}); the data nodes keep trying, and mosaik doctor reports a name that is created twice meanwhile`;
+    notice(environment, options, message);
+  }
 }
 
 /** Reads a backup to its end, and describes the spaces in it. */

@@ -18,8 +18,8 @@
  * claim. That is what makes it safe to replace or delete a record that has not changed since before the space was asked.
  * The default space needs no note and no confirmation, and no step at all for a name without a record.
  *
- * A restore or recovery of the default space may lose records. It then gives no name away, and creates none, until it has
- * read the names of every other space. That voids their notes first, so a lost claim is never confirmed later.
+ * A default space that was restored, recovered or founded again may lack records. It gives no name away, and creates none,
+ * until it has read the names of every other space. That voids their notes first, so a lost claim is never confirmed later.
  *
  * @module
  */
