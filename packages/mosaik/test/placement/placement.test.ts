@@ -1,3 +1,4 @@
+import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
 import { RefoundAction, RetireAction } from "@mosaik/store/internal";
 import { defineMap } from "mosaik";
 import { watchNetwork } from "mosaik/operations";
@@ -125,3 +126,37 @@ test("a holder that has missed the retirement of its space does not bring it bac
   expect(problems.filter(({ severity }) => severity === "error")).toEqual([]);
   expect([await events.get("a"), await events.get("b")]).toEqual([undefined, "new"]);
 });
+
+test.for(["default", "events"])(
+  "the space %s is saved and restored while it is being copied to a new machine",
+  { tags: "slow" },
+  async (space) => {
+    const spaces = ["default", "events"];
+    await using cluster = await createTestCluster({ space: spaces, latencyMs: [20, 40] });
+    const map = await (await cluster.addNode()).open(mapIn(space));
+    for (let at = 0; at < 30; at++) await map.set(`${at}`, "x".repeat(100_000));
+    await map.set("a", "saved");
+    const leader = await cluster.leader(space);
+    const { id } = leader.dataNode?.spaces.get(space)?.group ?? expect.unreachable();
+    await using inspection = await leader.diagnostics.inspect(leader.peer);
+    const newcomer = await cluster.addNode({ space: spaces });
+    const old = cluster.dataNodes.find((node) => node !== leader) ?? expect.unreachable();
+    const leaving = old.dataNode?.leave().catch((error: unknown) => error);
+    const copy = () => newcomer.dataNode?.spaces.get(space)?.group.status.value;
+    await cluster.advanceUntil(() => copy()?.catchUp !== undefined);
+
+    // The copy cannot end while the new machine is paused.
+    cluster.pause(newcomer);
+    const backup = await cluster.advanceUntil(Array.fromAsync(downloadSnapshot(inspection, id)));
+    await map.set("a", "discarded");
+    await cluster.advanceUntil(uploadSnapshot(inspection, id, backup));
+    cluster.resume(newcomer);
+    await cluster.advanceUntil(Promise.resolve(leaving));
+    await cluster.advanceUntil(old.dataNode?.leave() ?? Promise.reject());
+    await cluster.advanceUntil(() => cluster.dataNodes.every(({ dataNode }) => dataNode?.settled));
+
+    expect([heldBy(old), heldBy(newcomer)]).toEqual([[], spaces]);
+    cluster.crash(leader);
+    expect([await map.get("a"), await map.size()]).toEqual(["saved", 31]);
+  },
+);

@@ -1,7 +1,12 @@
+import { discovery } from "@mosaik/discovery";
+import { groups } from "@mosaik/groups";
+import { diagnostics } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { defineMap } from "../../src/index.ts";
-import type { DataNodeWiring } from "../../src/internal.ts";
+import { modelEngine } from "../../src/engine/disk/memory/index.ts";
+import { defineMap, keyspaceClient } from "../../src/index.ts";
+import { type DataNodeWiring, RefoundAction, wiredDataNode } from "../../src/internal.ts";
+import { placementProtocol } from "../../src/server/placement/wire.ts";
 import { type Cluster, inCluster, type Server } from "../cluster.ts";
 
 const Events = defineMap("events", { schema: z.string(), space: "events" });
@@ -133,6 +138,37 @@ test("new machines found no second default space while one machine without a cop
     await expect(nodes[1]?.data.list()).rejects.toThrow("mosaik data refound default");
   }));
 
+test("a default space that is founded again creates nothing until it has read the names of the others", () =>
+  inCluster(async (cluster) => {
+    const options = { founders: 1, replicas: 1 };
+    const [lost] = (await start(cluster, 1, { ...options, space: "default" })) as [Server];
+    await settle(cluster, [lost]);
+    const services = {
+      discovery: discovery(),
+      diagnostics: diagnostics(),
+      groups: groups(),
+      dataNode: wiredDataNode({
+        ...options,
+        space: "default",
+        engine: modelEngine,
+        storage: cluster.newStorage(),
+      }),
+      ...keyspaceClient(),
+    };
+    const successor = await cluster.start(services, { seededWith: "all" });
+    const [events] = (await start(cluster, 1, { ...options, space: "events" })) as [Server];
+    await (await events.open(Events)).set("a", "kept");
+    await settle(cluster, [successor, events]);
+    for (const node of [lost, events]) await node.close();
+
+    await using inspection = await successor.diagnostics.inspect(successor.peer);
+    await cluster.within(5_000, inspection.act(RefoundAction, { space: "default" }));
+    const AtHome = defineMap("events", { schema: z.string() });
+    await expect(successor.open(AtHome)).rejects.toThrow('has not yet read the names in "events"');
+    await cluster.restart(events);
+    expect(await (await successor.open(AtHome)).get("a")).toBe("kept");
+  }));
+
 test("a data node finds its spaces without its file", () =>
   inCluster(async (cluster) => {
     const storage = cluster.newStorage();
@@ -163,4 +199,24 @@ test("files that could not be deleted are deleted later", () =>
     await start(cluster, 1, options);
     await cluster.within(30_000, leaver.dataNode.leave());
     expect([failures, await disk.has?.(id)]).toEqual([2, false]);
+  }));
+
+test("a late order of a former planner deletes no replica that has been written to since", () =>
+  inCluster(async (cluster) => {
+    const nodes = await start(cluster, 3);
+    await settle(cluster, nodes);
+    const [holder, formerPlanner] = nodes as [Server, Server];
+    const replica = holder.dataNode.spaces.get("events") ?? expect.unreachable();
+    const { instance, term, lastIndex: position } = replica.group.status.value;
+    await (await holder.open(Events)).set("a", "kept");
+    await cluster.until(() => replica.group.status.value.lastIndex > position, 5_000);
+
+    const link = await formerPlanner.data.client.context.open(placementProtocol, holder.peer);
+    const answered = Promise.withResolvers<unknown>();
+    link.listen({ message: answered.resolve, closed: answered.reject });
+    const completeAt = { instance, term, position };
+    const orders = [{ kind: "release" as const, space: "events", completeAt }];
+    link.send({ kind: "poll", poll: { records: [], orders, settled: [] } });
+    await cluster.within(5_000, answered.promise);
+    expect(holder.dataNode.spaces.get("events")).toBe(replica);
   }));
