@@ -90,10 +90,10 @@ export const labels: Readonly<Record<string, string>> = {
   drainSeconds: "Time to drain them (s)",
   threeMegabytes: "Live data on the busiest of three machines (MB)",
   sixMegabytes: "Live data on the busiest of six machines (MB)",
-  liveBytesShare: "Live data at six ÷ at three (target: 0.6)",
+  liveBytesShare: "Live data at six ÷ at three",
   threeCpuMsPerSecond: "CPU time of the busiest of three machines (ms per second)",
   sixCpuMsPerSecond: "CPU time of the busiest of six machines (ms per second)",
-  cpuShare: "CPU time at six ÷ at three (target: 0.7)",
+  cpuShare: "CPU time at six ÷ at three",
 
   // greedy
   writeAloneP50us: "Median write alone (µs)",
