@@ -17,7 +17,7 @@ ${benchmarks.join("\n")}
 
 Options:
   --quick           Run only the main cases, with fewer and shorter rounds. This takes
-                    less than three minutes on two cores.
+                    a few minutes on two cores.
   --case NAME       Run only the cases with this name or prefix. Can be repeated.
   --side NAME       Run only this side, such as "ours" or "nats". Can be repeated.
   --baseline DIR    Also measure the built checkout in this folder (speed, event-logs and weight).
@@ -26,6 +26,7 @@ Options:
   --page            Run three times, store the figures in bench/results, and update the report
                     in docs/benchmarks and the tables in docs/compare.md and the README.
                     With --case, the other published cases are kept. failover runs only once.
+  --runs N          Run each case this many times.
 
 If the server of another side is not installed, that side is skipped with a note on stderr.
 Figures differ between machines and between runs, so only compare figures from the same run.

@@ -2,13 +2,13 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { help } from "./help.ts";
 import { writePages } from "./report/pages.ts";
-import { resultsToExtend, withVersion, writeResults } from "./report/results.ts";
+import { readResults, withVersion, writeResults } from "./report/results.ts";
 import { caseSection } from "./report/tables.ts";
 import type { Figures } from "./run-cases.ts";
 import { selectNamed } from "./select.ts";
 import { subjects } from "./subjects.ts";
 
-/** How often `--page` runs each case. One run can be off by tens of percent. */
+/** How often `--page` runs each case by default. One run can be off by tens of percent. */
 const publishedRuns = 3;
 
 type Flags = ReturnType<typeof parseArguments>["values"];
@@ -24,6 +24,7 @@ function parseArguments() {
       baseline: { type: "string" },
       profile: { type: "string" },
       page: { type: "boolean", default: false },
+      runs: { type: "string" },
       help: { type: "boolean", short: "h", default: false },
     },
   });
@@ -60,8 +61,12 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
   if (flags.baseline !== undefined && !("baseline" in subject.sides)) {
     throw new RangeError(`the benchmark '${name}' has no option --baseline`);
   }
+  const runs = Number(flags.runs ?? (page ? (subject.publishedRuns ?? publishedRuns) : 1));
+  if (!Number.isInteger(runs) || runs < 1) {
+    throw new RangeError(`--runs must be a whole number of at least 1, not '${flags.runs}'`);
+  }
   const baseline = flags.baseline && resolve(flags.baseline);
-  const earlier = page && flags.case.length > 0 ? resultsToExtend(name, quick) : undefined;
+  const kept = page && flags.case.length > 0 ? readResults(name) : [];
   const cases = quick && flags.case.length === 0 ? subject.quick : flags.case;
   const chosen = selectNamed(subject.cases, cases);
   const servers = new Set<string>();
@@ -70,7 +75,7 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
   const options = { quick, cases, sides, profile, baseline, met };
   const found: Record<string, (Figures | null)[]> = {};
   let hasPassed = true;
-  for (let run = 0; run < (page ? (subject.publishedRuns ?? publishedRuns) : 1); run++) {
+  for (let run = 0; run < runs; run++) {
     const measured = new Map<string, Figures>();
     const hasRunPassed = await subject.run(options, ({ case: one, figures }) => {
       measured.set(one, figures);
@@ -83,7 +88,7 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
     }
     // Each run is stored at once, so that an interruption does not lose the finished ones.
     const peers = [...servers, ...subject.packages.map(withVersion)];
-    if (page) writeResults(name, { quick, peers, cases: found }, earlier);
+    if (page) writeResults(name, { quick, peers, cases: found }, kept);
   }
   if (servers.size > 0) console.error(`Compared with ${[...servers].join(", ")}.`);
   if (page) {

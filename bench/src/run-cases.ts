@@ -41,8 +41,12 @@ export class Seats {
   }
 
   /** Starts a process that runs a compiled program on the built packages. */
-  startBuilt<Table extends CallTable<Table>>(program: URL, role: string): Child<Table> {
-    return this.#start({ program, role, isBuilt: true });
+  startBuilt<Table extends CallTable<Table>>(
+    program: URL,
+    role: string,
+    flags: readonly string[] = [],
+  ): Child<Table> {
+    return this.#start({ program, role, flags, isBuilt: true });
   }
 
   /** Starts a process through another command, such as `unshare`. */

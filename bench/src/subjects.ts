@@ -30,7 +30,7 @@ export interface Subject {
   readonly sides: Readonly<Record<string, string>>;
   /** The npm packages of the other sides, whose versions the report states. */
   readonly packages: readonly string[];
-  /** How often `--page` runs each case. Default: three times. */
+  /** How often `--page` runs each case unless `--runs` is given. Default: three times. */
   readonly publishedRuns?: number;
 }
 
@@ -45,20 +45,30 @@ export const subjects: Readonly<Record<string, Subject>> = {
   speed: {
     summary: "Writes, reads and jobs, compared with Redis, BullMQ and etcd (Linux only)",
     ...eachOf(speedCases),
-    quick: speedCases.map(({ name }) => name).filter((name) => /^(set|get|counter|job)/.test(name)),
+    quick: speedCases
+      .map(({ name }) => name)
+      .filter((name) => /^(set-(\d|large)|get|counter|job)/.test(name)),
     titles: {
       "set-N": "Writes, N at a time",
       "set-N-replicated": "Writes to three data nodes, N at a time",
       "set-N-embedded": "Writes inside the data node, N at a time",
+      "set-large": "Writes of 200 kB, 4 at a time",
+      "set-beside-reader": "Writes, 128 at a time, beside a client that reads once a second",
       "get-N": "Reads, N at a time",
       "get-N-replicated": "Reads from three data nodes, N at a time",
       "get-N-embedded": "Reads inside the data node, N at a time",
       counter: "Sixteen processes increment one counter",
+      "update-burst": "A burst of 2,000 updates of one key",
       "job-add-N": "Adding jobs, N at a time",
       "jobs-N": "Adding and running jobs, N added at a time",
+      "jobs-N-ids": "Jobs with ids, N added at a time",
+      "jobs-large": "Jobs of 200 kB, 4 added at a time",
       "jobs-N-replicated": "Jobs on three data nodes, N added at a time",
       "job-drain": "Running jobs from a backlog",
-      "job-latency": "From adding a job to its start",
+      "job-latency": "From adding a job to its start, at 200 jobs a second",
+      "job-latency-replicated":
+        "From adding a job to its start on three data nodes, at 200 jobs a second",
+      "equal-load": "Memory and CPU time at 2,000 jobs a second",
       "with-keys": "Jobs with keys",
       "with-priorities": "Jobs with priorities",
       "with-delays": "Jobs with delays",
@@ -67,6 +77,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
       transactions: "Transactions on two keys",
       "counted-orders":
         "Fifty callers in five processes each add an order and count it in a transaction",
+      "start-up": "Starting a data node and a client",
       "first-writes": "The first writes after a start",
       idle: "Three idle servers and ten idle clients",
       "workers-N": "Jobs with N worker processes",
@@ -79,11 +90,12 @@ export const subjects: Readonly<Record<string, Subject>> = {
   "event-logs": {
     summary: "Appends and consumer groups, compared with NATS JetStream (Linux only)",
     ...eachOf(logCases),
-    quick: ["append-1", "append-256", "events-256"],
+    quick: ["append-1", "append-256", "events-256", "events-one-key"],
     titles: {
       "append-N": "Appending events of 1 kB to three data nodes, N at a time",
       "events-N": "Appending N events at a time while a consumer group handles them",
       "events-with-keys": "The same with 10,000 keys, whose order JetStream does not keep",
+      "events-one-key": "Appending and handling the events of one key",
       "growth-log": "A log grows from 5 MB to 5 GB, and is replayed beside single appends",
     },
     sides: speedSides,

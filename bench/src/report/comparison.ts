@@ -1,5 +1,5 @@
 import { median } from "../statistics.ts";
-import { type Runs, readResults, valuesOf } from "./results.ts";
+import { type Measurement, type Runs, readResults, valuesOf } from "./results.ts";
 import { formatNumber } from "./tables.ts";
 
 /** A row of the table in docs/compare.md. */
@@ -19,6 +19,8 @@ const nats = ["nats", "NATS"] as const;
 const redis = ["redis", "Redis"] as const;
 const jetStream = ["jetstream", "NATS JetStream"] as const;
 const bullmq = ["bullmq", "BullMQ"] as const;
+const threeRedis = ["redisReplicated", "Redis with two replicas"] as const;
+const threeBullmq = ["bullmqReplicated", "BullMQ with two replicas"] as const;
 
 const data = { subject: "data", rate: "PerSecond" };
 const speed = { subject: "speed", rate: "PerSecond" };
@@ -29,30 +31,39 @@ const streams = { subject: "streams", rate: "ItemsPerSecond" };
 
 const rows: readonly Row[] = [
   { task: "Jobs, added 64 at a time", ...speed, case: "jobs-64", peer: bullmq, isInReadme: true },
+  {
+    task: "Jobs with ids, added 64 at a time",
+    ...speed,
+    case: "jobs-64-ids",
+    peer: bullmq,
+    isInReadme: true,
+  },
+  { task: "Jobs of 200 kB", ...speed, case: "jobs-large", peer: bullmq },
   { task: "Jobs, run from a backlog", ...speed, case: "job-drain", peer: bullmq },
   { task: "Adding jobs, one at a time", ...speed, case: "job-add-1", peer: bullmq },
   {
     task: "Replicated jobs, added 64 at a time",
     ...speed,
     case: "jobs-64-replicated",
-    peer: bullmq,
+    peer: threeBullmq,
     isInReadme: true,
   },
   {
     task: "Replicated jobs, added 64 at a time",
     ...speed,
     case: "jobs-64-replicated",
-    peer: ["bullmqEverysec", "BullMQ, fsync every second"],
+    peer: ["bullmqEverysec", "BullMQ with two replicas, fsync every second"],
   },
   {
     task: "Replicated jobs, added one at a time",
     ...speed,
     case: "jobs-1-replicated",
-    peer: bullmq,
+    peer: threeBullmq,
     isInReadme: true,
   },
   { task: "Map writes, 128 at a time", ...speed, case: "set-128", peer: redis, isInReadme: true },
   { task: "Map writes, one at a time", ...speed, case: "set-1", peer: redis, isInReadme: true },
+  { task: "Map writes of 200 kB", ...speed, case: "set-large", peer: redis },
   { task: "Map writes inside the data node", ...speed, case: "set-1-embedded", peer: redis },
   { task: "Map reads, 16 at a time", ...speed, case: "get-16", peer: redis },
   { task: "Map reads, one at a time", ...speed, case: "get-1", peer: redis, isInReadme: true },
@@ -66,16 +77,21 @@ const rows: readonly Row[] = [
     peer: etcd,
     isInReadme: true,
   },
-  { task: "Replicated map reads, 16 at a time", ...data, case: "reads-16", peer: etcd },
-  { task: "Replicated map reads, one at a time", ...speed, case: "get-1-replicated", peer: redis },
-  { task: "Taking and releasing a replicated lock", ...data, case: "usual-lock", peer: etcd },
   {
-    task: "Workflows of five steps",
-    subject: "workflows",
-    rate: "WorkflowsPerSecond",
-    case: "five-steps",
-    peer: ["dbosQueue", "DBOS"],
+    task: "Replicated map writes, one at a time",
+    ...speed,
+    case: "set-1-replicated",
+    peer: threeRedis,
   },
+  { task: "Replicated map reads, 16 at a time", ...data, case: "reads-16", peer: etcd },
+  { task: "Replicated map reads, one at a time", ...speed, case: "get-1-replicated", peer: etcd },
+  {
+    task: "Replicated map reads, one at a time",
+    ...speed,
+    case: "get-1-replicated",
+    peer: threeRedis,
+  },
+  { task: "Taking and releasing a replicated lock", ...data, case: "usual-lock", peer: etcd },
   { task: "Calls, 64 at a time", ...calls, case: "pending-64", peer: nats, isInReadme: true },
   { task: "Calls, 64 at a time", ...calls, case: "pending-64", peer: ["moleculer", "Moleculer"] },
   { task: "Calls, one at a time", ...calls, case: "pending-1", peer: ["moleculer", "Moleculer"] },
@@ -102,13 +118,42 @@ const rows: readonly Row[] = [
     peer: jetStream,
     isInReadme: true,
   },
+  {
+    task: "Appending and handling the events of one key",
+    ...logs,
+    case: "events-one-key",
+    peer: jetStream,
+  },
 ];
 
-/** The table of docs/compare.md, from the published results. */
-export function comparisonTable(): string {
-  const header =
-    "| Task | mosaik, per second | Compared with | Ratio | Range | Report |\n|---|--:|---|--:|--:|---|";
-  return [header, ...rows.map(lineOf)].join("\n");
+const latencyRows: readonly Row[] = [
+  { task: "One server", ...speed, case: "job-latency", peer: bullmq },
+  { task: "Three servers", ...speed, case: "job-latency-replicated", peer: threeBullmq },
+];
+
+/** The tables of docs/compare.md, from the published results. */
+export function comparisonTables(): string {
+  const used = [...rows, ...latencyRows].flatMap((row) => measurementOf(row)?.machine ?? []);
+  const machines = [...new Set(used)];
+  const letterOf = (machine: string) => String.fromCharCode(65 + machines.indexOf(machine));
+  const sourceCells = (row: Row): string => {
+    const machine = measurementOf(row)?.machine;
+    return `${machine ? letterOf(machine) : ""} | [${row.subject}](benchmarks/${row.subject}.md)`;
+  };
+  return [
+    "| Task | mosaik, per second | Compared with | Ratio | Range | Machine | Report |",
+    "|---|--:|---|--:|--:|---|---|",
+    ...rows.map(
+      (row) =>
+        `| ${row.task} | ${figureCell(row, `ours${row.rate}`)} | ${row.peer[1]} | ${ratioCells(row)} | ${sourceCells(row)} |`,
+    ),
+    "",
+    "| From adding a job to its start, at 200 jobs a second | mosaik, median (ms) | p99 | BullMQ, median (ms) | p99 | Machine | Report |",
+    "|---|--:|--:|--:|--:|---|---|",
+    ...latencyRows.map((row) => `| ${row.task} | ${latencyCells(row)} | ${sourceCells(row)} |`),
+    "",
+    ...machines.map((machine) => `- Machine ${letterOf(machine)}: ${machine}`),
+  ].join("\n");
 }
 
 /** The shorter table of the README. */
@@ -119,12 +164,18 @@ export function readmeTable(): string {
   return ["| Task | Compared with | Ratio | Range |\n|---|---|--:|--:|", ...lines].join("\n");
 }
 
-function lineOf(row: Row): string {
-  const { task, subject, rate, peer } = row;
-  const rates = valuesOf(runsOf(row), `ours${rate}`);
+function figureCell(row: Row, figure: string, divisor = 1): string {
+  const values = valuesOf(runsOf(row), figure);
   // Two digits are all that runs on one machine agree on.
-  const shownRate = rates.length === 0 ? "" : formatNumber(Number(median(rates).toPrecision(2)));
-  return `| ${task} | ${shownRate} | ${peer[1]} | ${ratioCells(row)} | [${subject}](benchmarks/${subject}.md) |`;
+  return values.length === 0 ? "" : formatNumber(Number((median(values) / divisor).toPrecision(2)));
+}
+
+/** Four cells: the median and the p99 of each side, in milliseconds. */
+function latencyCells(row: Row): string {
+  return ["ours", row.peer[0]]
+    .flatMap((side) => [`${side}P50us`, `${side}P99us`])
+    .map((figure) => figureCell(row, figure, 1_000) || "not measured")
+    .join(" | ");
 }
 
 /** Two cells: the median of the runs' ratios, and their range. */
@@ -138,6 +189,10 @@ function ratioCells(row: Row): string {
   return `${digits}×${Number(digits) < 1 ? " (slower)" : ""} | ${ratios.length === 1 ? "one run" : range}`;
 }
 
+function measurementOf(row: Row): Measurement | undefined {
+  return readResults(row.subject).find(({ cases }) => row.case in cases);
+}
+
 function runsOf(row: Row): Runs {
-  return readResults(row.subject)?.cases[row.case] ?? [];
+  return measurementOf(row)?.cases[row.case] ?? [];
 }

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Subject, subjects } from "../subjects.ts";
-import { comparisonTable, readmeTable } from "./comparison.ts";
-import { readResults } from "./results.ts";
+import { comparisonTables, readmeTable } from "./comparison.ts";
+import { type Measurement, readResults } from "./results.ts";
 import { caseSection } from "./tables.ts";
 
 const docs = join(import.meta.dirname, "../../../docs");
@@ -15,17 +15,24 @@ export function writePages(): void {
   for (const [name, subject] of Object.entries(subjects)) {
     replaceGenerated(join(docs, "benchmarks", `${name}.md`), reportOf(name, subject));
   }
-  replaceGenerated(join(docs, "compare.md"), comparisonTable());
+  replaceGenerated(join(docs, "compare.md"), comparisonTables());
   replaceGenerated(join(docs, "../README.md"), readmeTable());
 }
 
 function reportOf(name: string, subject: Subject): string {
-  const results = readResults(name);
-  if (results === undefined) return `No run is published yet. Run \`pnpm bench ${name} --quick\`.`;
-  const { date, machine, quick, peers, cases } = results;
+  const parts = readResults(name).map((measurement) => partOf(name, subject, measurement));
+  if (parts.length === 0) return `No run is published yet. Run \`pnpm bench ${name} --quick\`.`;
+  return parts.join(
+    "\n\n---\n\n**The following cases are from an earlier run. Do not compare their figures with those above.**\n\n",
+  );
+}
+
+function partOf(name: string, subject: Subject, measurement: Measurement): string {
+  const { date, commit, machine, quick, peers, cases } = measurement;
   const counts = new Set(Object.values(cases).map((runs) => runs.length));
   const facts = [
     `- Date: ${date}`,
+    ...(commit === undefined ? [] : [`- Commit: ${commit}`]),
     `- Command: \`pnpm bench ${name}${quick ? " --quick" : ""}\`${quick ? ", which has fewer and shorter rounds than a full run" : ""}`,
     `- Runs of each case: ${[...counts].sort().join(" or ")}`,
     `- Machine: ${machine}`,

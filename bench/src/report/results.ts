@@ -1,15 +1,19 @@
+import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { arch, cpus, platform, totalmem } from "node:os";
 import { join } from "node:path";
+import { commitOf, root } from "../build.ts";
 import type { Figures } from "../run-cases.ts";
 
 /** The figures of a case in each run, or `null` for a run in which the case failed. */
 export type Runs = readonly (Figures | null)[];
 
-/** The published runs of a benchmark, from which its report and its rows in docs/compare.md are generated. */
-export interface Results {
-  /** The day of the run, such as `2026-12-27`. If cases were measured again later, it lists all days. */
+/** The cases that one command has measured, with its conditions. */
+export interface Measurement {
+  /** The day of the run, such as `2026-12-27`. */
   readonly date: string;
+  /** The commit of mosaik. The oldest results have none. */
+  readonly commit?: string;
   readonly machine: string;
   readonly quick: boolean;
   /** The programs that mosaik was compared with, and their versions. */
@@ -17,27 +21,20 @@ export interface Results {
   readonly cases: Readonly<Record<string, Runs>>;
 }
 
+/** A file of results: the latest measurement, and what is left of the earlier ones. */
+interface Results extends Measurement {
+  readonly earlier?: readonly Measurement[];
+}
+
 const bench = join(import.meta.dirname, "../..");
 const folder = join(bench, "results");
 
-/** Reads the published run of a benchmark, if it has been run. */
-export function readResults(name: string): Results | undefined {
+/** Reads the published measurements of a benchmark, newest first. Each case is in only one of them. */
+export function readResults(name: string): Measurement[] {
   const path = join(folder, `${name}.json`);
-  return existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : undefined;
-}
-
-/**
- * Reads the published run to which single cases are about to be added.
- *
- * @throws `RangeError` if it had another machine or length, because its report states them for all cases.
- */
-export function resultsToExtend(name: string, quick: boolean): Results | undefined {
-  const results = readResults(name);
-  if (results === undefined || (results.quick === quick && results.machine === thisMachine()))
-    return results;
-  throw new RangeError(
-    `the published results are from a ${results.quick ? "quick" : "full"} run on ${results.machine}: add cases in the same way, or replace them all by leaving out --case`,
-  );
+  if (!existsSync(path)) return [];
+  const { earlier = [], ...latest }: Results = JSON.parse(readFileSync(path, "utf8"));
+  return [latest, ...earlier];
 }
 
 function thisMachine(): string {
@@ -45,20 +42,33 @@ function thisMachine(): string {
   return `${cpus().length} cores of ${cpus()[0]?.model.trim()}, ${gibibytes} GiB, ${platform()} ${arch()}, Node.js ${process.versions.node}`;
 }
 
-/** Stores a run on this machine in place of the published run. The other cases of `earlier` are kept. */
+function thisCommit(): string {
+  const status = ["status", "--porcelain", "packages", "bench/src"];
+  const isClean = execFileSync("git", status, { cwd: root }).length === 0;
+  return commitOf(root) + (isClean ? "" : " with uncommitted changes");
+}
+
+/**
+ * Publishes a measurement on this machine, and keeps the other cases of the measurements in `kept`.
+ * A case is replaced with all its sides, so no ratio ever mixes two measurements.
+ */
 export function writeResults(
   name: string,
-  run: Pick<Results, "quick" | "cases"> & { readonly peers: readonly string[] },
-  earlier: Results | undefined,
+  run: Pick<Measurement, "quick" | "cases"> & { readonly peers: readonly string[] },
+  kept: readonly Measurement[],
 ): void {
-  const extended = (list: string | undefined, items: readonly string[]): string =>
-    [...new Set([...(list ? list.split(", ") : []), ...items])].join(", ");
+  const earlier = kept.flatMap((measurement) => {
+    const left = Object.entries(measurement.cases).filter(([one]) => !(one in run.cases));
+    return left.length === 0 ? [] : { ...measurement, cases: Object.fromEntries(left) };
+  });
   const results: Results = {
-    date: extended(earlier?.date, [new Date().toISOString().slice(0, 10)]),
+    date: new Date().toISOString().slice(0, 10),
+    commit: thisCommit(),
     machine: thisMachine(),
     quick: run.quick,
-    peers: extended(earlier?.peers, run.peers),
-    cases: { ...earlier?.cases, ...run.cases },
+    peers: run.peers.join(", "),
+    cases: run.cases,
+    ...(earlier.length > 0 && { earlier }),
   };
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, `${name}.json`), `${JSON.stringify(results, null, 2)}\n`);

@@ -47,15 +47,8 @@ export async function startRedisSide(root: string, reaper: ProcessReaper): Promi
       server = await startRedisServer(folder, reaper);
     },
     async addReplica() {
-      // By default Redis waits five seconds for further replicas before it begins, which would flatter us.
-      await server.client.config("SET", "repl-diskless-sync-delay", "0");
-      const flags = ["--replicaof", "127.0.0.1", String(server.port)];
-      replica = await startRedisServer(join(root, "redis-new"), reaper, flags);
+      replica = await startRedisReplica(server, join(root, "redis-new"), reaper);
       const { client } = replica;
-      await waitUntil(
-        "the replica has its copy",
-        async () => (await info(client, "master_link_status")) === "up",
-      );
       const offset = Number(await info(server.client, "master_repl_offset"));
       await waitUntil(
         "the replica has caught up",
@@ -106,6 +99,24 @@ export async function startRedisServer(
     return client.status === "ready" && (await info(client, "loading")) === "0";
   });
   return { process, port, client };
+}
+
+/** Starts a replica of a server, and waits until it has its first copy. */
+export async function startRedisReplica(
+  primary: Server,
+  dir: string,
+  reaper: ProcessReaper,
+  flags: string[] = [],
+): Promise<Server> {
+  // By default Redis waits five seconds for further replicas before it begins, which would flatter us.
+  await primary.client.config("SET", "repl-diskless-sync-delay", "0");
+  const replicaOf = ["--replicaof", "127.0.0.1", String(primary.port)];
+  const replica = await startRedisServer(dir, reaper, [...replicaOf, ...flags]);
+  await waitUntil(
+    "the replica has its copy",
+    async () => (await info(replica.client, "master_link_status")) === "up",
+  );
+  return replica;
 }
 
 async function stopServer(

@@ -6,20 +6,31 @@ import { hasRedis } from "../redis/server.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { hasNats, jetStream } from "./jetstream-servers.ts";
-import { firstWrites, idle, inRounds, largeLog, type Measure, type Side } from "./measure.ts";
+import {
+  firstWrites,
+  idle,
+  inRounds,
+  largeLog,
+  type Measure,
+  type Side,
+  startUp,
+} from "./measure.ts";
 import { etcd, mosaik, redis, Site, type StartSystem } from "./systems.ts";
-import { calls, counter, drain, jobs } from "./workloads.ts";
+import { besideReader, calls, counter, drain, jobs } from "./workloads.ts";
 
 /** The column headings of the sides other than ours. */
 export const sideTitles = {
   redis: "Redis",
   bullmq: "BullMQ",
-  bullmqEverysec: "BullMQ, fsync every second",
+  redisReplicated: "Redis, three servers",
+  bullmqReplicated: "BullMQ, three servers",
+  bullmqEverysec: "BullMQ, three servers, fsync every second",
   etcd: "etcd",
   jetstream: "JetStream, sync always",
   jetstreamDefault: "JetStream, no sync",
   littleData: "mosaik with little data",
   twoWorkers: "mosaik with two workers",
+  alone: "mosaik without the reader",
   baseline: "mosaik, baseline",
 } as const;
 
@@ -31,35 +42,75 @@ interface NamedSide extends Omit<Side, "createSite"> {
 const single = mosaik(1);
 const replicated = mosaik(3);
 const embedded = mosaik(1, { isEmbedded: true });
-const withRedis: NamedSide = { name: "redis", start: redis("always"), isInstalled: hasRedis };
+const withRedis: NamedSide = { name: "redis", start: redis(1), isInstalled: hasRedis };
 const withBullmq: NamedSide = { ...withRedis, name: "bullmq" };
-const withEverysec: NamedSide = { ...withRedis, name: "bullmqEverysec", start: redis("everysec") };
+const withThreeRedis: NamedSide = { ...withRedis, name: "redisReplicated", start: redis(3) };
+const withThreeBullmq: NamedSide = { ...withThreeRedis, name: "bullmqReplicated" };
+const withEverysec: NamedSide = {
+  ...withRedis,
+  name: "bullmqEverysec",
+  start: redis(3, "everysec"),
+};
 const withEtcd: NamedSide = { name: "etcd", start: etcd, isInstalled: hasEtcd };
 const log = mosaik(3, { isLog: true });
 // A process handles only a few hundred single appends a second, so V8 needs longer to optimise their code.
 const longWarmUp = { fullWarmUpMs: 15_000 };
+const withSyncedJetStream: NamedSide = {
+  name: "jetstream",
+  start: jetStream("always"),
+  isInstalled: hasNats,
+};
 const withJetStream: NamedSide[] = [
-  { name: "jetstream", start: jetStream("always"), isInstalled: hasNats },
+  withSyncedJetStream,
   { name: "jetstreamDefault", start: jetStream("default"), isInstalled: hasNats },
 ];
+const large = { bytes: 200_000 };
+const moderateLoad = jobs(2, { perSecond: 200 });
 
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
   compare("set-1", inRounds(calls("set", 1)), single, withRedis),
   compare("set-128", inRounds(calls("set", 128)), single, withRedis),
-  compare("set-1-replicated", inRounds(calls("set", 1, 1_000)), replicated, withEtcd),
+  compare(
+    "set-1-replicated",
+    inRounds(calls("set", 1, 1_000)),
+    replicated,
+    withEtcd,
+    withThreeRedis,
+  ),
   compare("set-1-embedded", inRounds(calls("set", 1)), embedded, withRedis),
+  compare("set-large", inRounds(calls("set", 4, 100, large)), single, withRedis),
+  compare("set-beside-reader", inRounds(besideReader(calls("set", 128))), single, {
+    name: "alone",
+    start: single,
+    workload: calls("set", 128),
+  }),
   compare("get-1", inRounds(calls("get", 1)), single, withRedis),
   compare("get-16", inRounds(calls("get", 16)), single, withRedis),
-  compare("get-1-replicated", inRounds(calls("get", 1)), replicated, withRedis),
+  compare(
+    "get-1-replicated",
+    inRounds(calls("get", 1, 1_000)),
+    replicated,
+    withEtcd,
+    withThreeRedis,
+  ),
   compare("get-1-embedded", inRounds(calls("get", 1)), embedded, withRedis),
   compare("counter", inRounds(counter("increment", 16, 1)), single, withRedis),
+  compare("update-burst", inRounds(counter("update", 1, 2_000, { countMax: 2_000 })), single),
   compare("job-add-1", inRounds(calls("add", 1, 0)), single, withBullmq),
   compare("jobs-64", inRounds(jobs(64)), single, withBullmq),
-  compare("jobs-64-replicated", inRounds(jobs(64)), replicated, withBullmq, withEverysec),
-  compare("jobs-1-replicated", inRounds(jobs(1)), replicated, withBullmq),
+  compare("jobs-64-ids", inRounds(jobs(64, { feature: "ids" })), single, withBullmq),
+  compare("jobs-64-replicated", inRounds(jobs(64)), replicated, withThreeBullmq, withEverysec),
+  compare("jobs-1-replicated", inRounds(jobs(1)), replicated, withThreeBullmq),
+  compare("jobs-large", inRounds(jobs(4, large)), single, withBullmq),
   compare("job-drain", inRounds(drain(100_000)), single, withBullmq),
-  compare("job-latency", inRounds(jobs(1, { pauseMs: 5 })), single, withBullmq),
+  compare("job-latency", inRounds(moderateLoad), single, withBullmq),
+  compare("job-latency-replicated", inRounds(moderateLoad), replicated, withThreeBullmq),
+  compare(
+    "equal-load",
+    inRounds(jobs(64, { perSecond: 2_000, isAlwaysPaced: true }), { fullWarmUpMs: 8_000 }),
+    single,
+  ),
   compare("with-keys", inRounds(jobs(64, { feature: "keys" })), single),
   compare("with-priorities", inRounds(jobs(64, { feature: "priorities" })), single),
   compare("with-delays", inRounds(jobs(64, { feature: "delays" })), single),
@@ -68,6 +119,7 @@ export const benchCases: readonly BenchCase[] = [
   compare("transactions", inRounds(calls("swap", 16)), single),
   // Fifty processes would take 5 GB for each side, and measure mostly how they share the processors.
   compare("counted-orders", inRounds(counter("order", 5, 10)), single),
+  compare("start-up", startUp, single),
   compare("first-writes", firstWrites, replicated),
   compare("idle", idle, replicated, withEtcd),
   // Each of twenty workers sees a twentieth of the jobs, so V8 needs far longer to optimise them all.
@@ -98,6 +150,13 @@ export const logCases: readonly BenchCase[] = [
     inRounds(jobs(256, { feature: "keys" }), longWarmUp),
     log,
     ...withJetStream,
+  ),
+  // A round has a fixed size, because appending can be many times as fast as handling.
+  compare(
+    "events-one-key",
+    inRounds(jobs(64, { feature: "oneKey", countMax: 1_000 }), { fullWarmUpMs: 8_000 }),
+    log,
+    withSyncedJetStream,
   ),
   compare("growth-log", largeLog, mosaik(1, { isLog: true })),
 ];

@@ -5,8 +5,8 @@ export interface Mail {
   readonly sentAtMs: number;
 }
 
-/** What the jobs of a case use. Only mosaik is measured with these features. */
-type JobFeature = "keys" | "priorities" | "delays" | "steps";
+/** What the jobs of a case use. BullMQ is given the ids too, and JetStream has no keys. */
+type JobFeature = "ids" | "keys" | "oneKey" | "priorities" | "delays" | "steps";
 
 /** How a node of mosaik joins its network. */
 export interface NodePlace {
@@ -30,6 +30,8 @@ export interface Store {
   /** Exchanges the values of two keys in a transaction. */
   swap(one: string, other: string): Promise<unknown>;
   increment(): Promise<number>;
+  /** Increments the same counter by reading it, and writing it if it has not changed. */
+  update(): Promise<unknown>;
   /** Stores an order and increments the counter in one transaction. */
   order(key: string, mail: Mail): Promise<unknown>;
   add(mail: Mail, feature?: JobFeature): Promise<unknown>;
@@ -51,6 +53,7 @@ export const onlyEvents = {
   swap: notCompared,
   order: notCompared,
   increment: notCompared,
+  update: notCompared,
   addMany: notCompared,
 };
 
@@ -64,13 +67,17 @@ export function pick(count: number): number {
 
 /** What a client does again and again. */
 export interface Load {
-  readonly operation: "set" | "get" | "swap" | "order" | "increment" | "add";
+  readonly operation: "set" | "get" | "swap" | "order" | "increment" | "update" | "add";
   readonly pending: number;
   /** Each operation chooses at random among this many keys. */
   readonly keys?: number;
   readonly feature?: JobFeature | undefined;
-  /** The pause after each operation. */
-  readonly pauseMs?: number;
+  /** The size of each value or job, if it is not the usual one. */
+  readonly bytes?: number;
+  /** Ends the round after this many operations, even if there is time left. */
+  readonly countMax?: number;
+  /** Starts operations at this steady rate, however many are pending. */
+  readonly perSecond?: number | undefined;
 }
 
 /** The number of operations in a round, and a sample of their latencies. */
@@ -99,12 +106,14 @@ export interface Calls {
   readonly passEvents: Call<{ readonly events: number }>;
   /** Reads the whole log, and returns the number of its events. */
   readonly replayLog: Call<null, number>;
-  readonly openRedis: Call<{ readonly port: number }>;
+  readonly openRedis: Call<{ readonly port: number; readonly hasReplicas: boolean }>;
   readonly openEtcd: Call<{ readonly url: string }>;
   readonly fillKeys: Call<{ readonly keys: number }>;
   /** Adds jobs until this many are unfinished. */
   readonly fillJobs: Call<{ readonly jobs: number }>;
   readonly load: Call<Load & { readonly ms: number }, Round>;
+  /** Reads a key once a second from now on. A read that fails ends the process. */
+  readonly readEverySecond: Call<null>;
   /** Writes keys one at a time, and returns how long that took in milliseconds. */
   readonly timeWrites: Call<{ readonly keys: number }, number>;
   readonly increment: Call<null, number>;

@@ -16,6 +16,9 @@ export interface Side {
 /** Measures the sides of a case, and returns their samples in the same order. */
 export type Measure = (sides: readonly Side[], quick: boolean) => Promise<Samples[]>;
 
+/** V8 would take a process that waits for its turn for an idle one, and give up speed to save memory. */
+const turnFlags = ["--no-memory-reducer"];
+
 /** Warms all sides up at the same time, and then lets them take turns. */
 export function inRounds(workload: Workload, { fullWarmUpMs = 4_000 } = {}): Measure {
   return async (sides, quick) => {
@@ -24,7 +27,7 @@ export function inRounds(workload: Workload, { fullWarmUpMs = 4_000 } = {}): Mea
       : [fullWarmUpMs, 5, 1_000, 1];
     await using sites = new AsyncDisposableStack();
     const ready = await Promise.all(
-      (await startAll(sides, sites)).map(async ({ side, site, system }) => ({
+      (await startAll(sides, sites, turnFlags)).map(async ({ side, site, system }) => ({
         ...(await (side.workload ?? workload)(system, scale)),
         serverPids: system.serverPids,
         pids: [...system.serverPids, ...site.clientPids],
@@ -71,6 +74,22 @@ export function inRounds(workload: Workload, { fullWarmUpMs = 4_000 } = {}): Mea
     return samples;
   };
 }
+
+/** From starting the servers, and then a client, until its first write is confirmed. */
+export const startUp: Measure = async (sides, quick) => {
+  const found = await inTurns(sides, quick ? 1 : 7, async ({ createSite, start }) => {
+    await using site = await createSite();
+    const beganMs = performance.now();
+    const system = await start(site);
+    await (await system.connect()).call("timeWrites", { keys: 1 });
+    const ms = performance.now() - beganMs;
+    return { ms, cpuMs: await total([...system.serverPids, ...site.clientPids], processCpuMs) };
+  });
+  return found.map((runs) => ({
+    firstAnswerMs: runs.map(({ ms }) => ms),
+    firstAnswerCpuMs: runs.map(({ cpuMs }) => cpuMs),
+  }));
+};
 
 /** The first 1,000 writes, one at a time. Every round starts new servers and a new client. */
 export const firstWrites: Measure = async (sides, quick) => {
@@ -153,10 +172,15 @@ export const largeLog: Measure = async (sides, quick) => {
   return found.flat();
 };
 
-async function startAll(sides: readonly Side[], sites: AsyncDisposableStack) {
+async function startAll(
+  sides: readonly Side[],
+  sites: AsyncDisposableStack,
+  flags: readonly string[] = [],
+) {
   const started = [];
   for (const side of sides) {
     const site = sites.use(await side.createSite());
+    site.flags = flags;
     started.push({ side, site, system: await side.start(site) });
   }
   return started;

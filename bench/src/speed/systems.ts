@@ -6,7 +6,7 @@ import { compileProgram, root } from "../build.ts";
 import { startEtcd } from "../etcd/members.ts";
 import type { Child } from "../processes/child.ts";
 import type { Seats } from "../run-cases.ts";
-import { startRedisServer } from "../size/redis.ts";
+import { startRedisReplica, startRedisServer } from "../size/redis.ts";
 import type { Calls } from "./calls.ts";
 
 /** All systems keep their data on the disk that this repository is on. */
@@ -18,6 +18,8 @@ export class Site implements AsyncDisposable {
   readonly folder: string;
   readonly reaper: ProcessReaper;
   readonly clientPids: number[] = [];
+  /** The flags of Node.js for the processes that start from now on. */
+  flags: readonly string[] = [];
   readonly #side: string;
   readonly #seats: Seats;
   readonly #program: URL;
@@ -41,7 +43,7 @@ export class Site implements AsyncDisposable {
 
   start(role: "client" | "data-node"): Child<Calls> {
     const name = `${this.#side}-${role}-${this.#children.length}`;
-    const child = this.#seats.startBuilt<Calls>(this.#program, name);
+    const child = this.#seats.startBuilt<Calls>(this.#program, name, this.flags);
     this.#children.push(child);
     if (role === "client") this.clientPids.push(child.pid);
     return child;
@@ -106,16 +108,21 @@ export function mosaik(
   };
 }
 
-/** One server, which syncs its log before each answer or once a second. */
-export function redis(sync: "always" | "everysec"): StartSystem {
+/** A primary and its replicas, which all sync their logs after each write or once a second. */
+export function redis(servers: number, sync: "always" | "everysec" = "always"): StartSystem {
   return async (site) => {
-    const server = await startRedisServer(site.folder, site.reaper, ["--appendfsync", sync]);
-    server.client.disconnect();
+    const flags = ["--appendfsync", sync];
+    const folderOf = (number: number) => join(site.folder, String(number));
+    const primary = await startRedisServer(folderOf(0), site.reaper, flags);
+    const all = [primary];
+    while (all.length < servers)
+      all.push(await startRedisReplica(primary, folderOf(all.length), site.reaper, flags));
+    for (const { client } of all) client.disconnect();
     return {
-      serverPids: [server.process.pid ?? 0],
+      serverPids: all.map(({ process }) => process.pid ?? 0),
       async connect() {
         const client = site.start("client");
-        await client.call("openRedis", { port: server.port });
+        await client.call("openRedis", { port: primary.port, hasReplicas: servers > 1 });
         return client;
       },
     };

@@ -1,7 +1,7 @@
 // A data node, or a client of any system. It loads only the libraries of its own side.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Node } from "mosaik";
-import { keepPending } from "../keep-pending.ts";
+import { keepPending, keepRate } from "../keep-pending.ts";
 import type { Answers } from "../processes/calls.ts";
 import { nowUs } from "../processes/clock.ts";
 import { serveCalls } from "../processes/serve.ts";
@@ -17,7 +17,8 @@ let store: Store;
 let orders = 0;
 const startedAfterUs: number[] = [];
 
-function operationOf({ operation, keys = 1, feature }: Load): () => Promise<unknown> {
+function operationOf({ operation, keys = 1, feature, bytes }: Load): () => Promise<unknown> {
+  if (bytes !== undefined) note = Buffer.alloc(bytes, "x").toString();
   const anyKey = (): string => keyOf(pick(keys));
   switch (operation) {
     case "set":
@@ -33,6 +34,8 @@ function operationOf({ operation, keys = 1, feature }: Load): () => Promise<unkn
       return () => store.order(`order:${process.pid}:${++orders}`, newMail());
     case "increment":
       return () => store.increment();
+    case "update":
+      return () => store.update();
     case "add":
       return () => store.add(newMail(), feature);
   }
@@ -76,8 +79,8 @@ const answers: Answers<Calls> = {
     await inParts(events, (part) => log.appendMany(part.map(() => ({ value: newMail() }))));
   },
   replayLog: async () => (await import("./sides/our-log.ts")).replayLog(node),
-  async openRedis({ port }) {
-    store = await (await import("./sides/redis.ts")).openRedis(port);
+  async openRedis({ port, hasReplicas }) {
+    store = await (await import("./sides/redis.ts")).openRedis(port, hasReplicas);
   },
   async openEtcd({ url }) {
     store = await (await import("./sides/etcd.ts")).openEtcd(url);
@@ -87,10 +90,15 @@ const answers: Answers<Calls> = {
   fillJobs: async ({ jobs }) =>
     inParts(jobs - (await store.unfinishedJobs()), (part) => store.addMany(part.map(newMail))),
   async load(load) {
-    const { pending, ms, pauseMs } = load;
-    const operate = operationOf(load);
-    const call = pauseMs ? () => operate().then(() => sleep(pauseMs)) : operate;
-    return roundOf((await keepPending(pending, ms, call)).timesUs);
+    const { pending, ms, countMax, perSecond } = load;
+    const call = operationOf(load);
+    const { timesUs } = await (perSecond === undefined
+      ? keepPending(pending, ms, call, countMax)
+      : keepRate(perSecond, ms, call));
+    return roundOf(timesUs);
+  },
+  async readEverySecond() {
+    setInterval(() => void store.get(keyOf(0)), 1_000);
   },
   async timeWrites({ keys }) {
     const beganMs = performance.now();

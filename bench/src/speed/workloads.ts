@@ -22,27 +22,42 @@ export type Workload = (system: System, scale: number) => Promise<Prepared>;
 const fillTimeoutMs = 600_000;
 
 /** One process keeps calls pending, on keys that exist. */
-export function calls(operation: Load["operation"], pending: number, keysCount = 10_000): Workload {
+export function calls(
+  operation: Load["operation"],
+  pending: number,
+  keysCount = 10_000,
+  size: Pick<Load, "bytes"> = {},
+): Workload {
   return async (system, scale) => {
     const keys = keysCount * scale;
     const client = await system.connect();
     await client.call("fillKeys", { keys }, fillTimeoutMs);
-    return { round: (ms) => client.call("load", { operation, pending, keys, ms }) };
+    return { round: (ms) => client.call("load", { operation, pending, keys, ms, ...size }) };
+  };
+}
+
+/** Runs a workload beside a further client, which reads one key a second. */
+export function besideReader(workload: Workload): Workload {
+  return async (system, scale) => {
+    const prepared = await workload(system, scale);
+    await (await system.connect()).call("readEverySecond", null);
+    return prepared;
   };
 }
 
 /** Several processes increment one key, each with some calls pending. */
 export function counter(
-  operation: "increment" | "order",
+  operation: "increment" | "update" | "order",
   processes: number,
   pending: number,
+  limit: Pick<Load, "countMax"> = {},
 ): Workload {
   return async (system) => {
     const clients = await connectMany(system, processes);
     let total = 0;
     return {
       async round(ms) {
-        const load = { operation, pending, ms };
+        const load = { operation, pending, ms, ...limit };
         const round = await together(clients.map((client) => client.call("load", load)));
         total += round.count;
         return round;
@@ -55,15 +70,18 @@ export function counter(
   };
 }
 
+interface JobsOptions extends Pick<Load, "feature" | "bytes" | "countMax" | "perSecond"> {
+  readonly workers?: number;
+  /** Keeps to `perSecond` in the warm-up too, so that all sides do the same work from their start. */
+  readonly isAlwaysPaced?: boolean;
+}
+
 /** One process adds jobs and others run them. A round ends when all its jobs are completed. */
 export function jobs(
   pending: number,
-  {
-    feature,
-    pauseMs = 0,
-    workers = 1,
-  }: Pick<Load, "feature" | "pauseMs"> & { workers?: number } = {},
+  { workers = 1, isAlwaysPaced = false, ...load }: JobsOptions = {},
 ): Workload {
+  const { feature, perSecond } = load;
   return async (system) => {
     const producer = await system.connect();
     const consumers = await connectMany(system, workers);
@@ -73,10 +91,10 @@ export function jobs(
         const added = await producer.call("load", {
           operation: "add",
           pending,
-          feature,
+          ...load,
           // A job with steps takes several times as long to run as to add.
           ms: feature === "steps" ? ms / 3 : ms,
-          pauseMs: isWarmUp ? 0 : pauseMs,
+          perSecond: isWarmUp && !isAlwaysPaced ? undefined : perSecond,
         });
         const deadline = AbortSignal.timeout(120_000);
         while ((await producer.call("unfinishedJobs", null)) > 0)

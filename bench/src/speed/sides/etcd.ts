@@ -9,10 +9,15 @@ export async function openEtcd(url: string): Promise<Store> {
   return {
     set,
     setMany: (entries) => Promise.all(entries.map(([key, mail]) => set(key, mail))),
-    get: notCompared,
+    get: (key) =>
+      client
+        .get(key)
+        .string()
+        .then((text) => (text === null ? undefined : JSON.parse(text))),
     swap: notCompared,
     order: notCompared,
     increment: notCompared,
+    update: notCompared,
     add: notCompared,
     addMany: notCompared,
     work: notCompared,

@@ -11,7 +11,11 @@ export async function openOurLog(node: Node): Promise<Store> {
   const log = await node.open(Events);
   return {
     ...onlyEvents,
-    add: (mail, feature) => log.append(mail, feature === "keys" ? jobOptions.keys() : undefined),
+    add: (mail, feature) =>
+      log.append(
+        mail,
+        feature === "keys" || feature === "oneKey" ? jobOptions[feature]() : undefined,
+      ),
     addMany: (mails) => log.appendMany(mails.map((value) => ({ value }))),
     work: (onStart) => log.work("group", onStart),
     unfinishedJobs: async () => (await log.group("group").status())?.lag ?? 1,

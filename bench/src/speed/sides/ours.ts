@@ -10,7 +10,9 @@ const Mails = defineQueue("mails", { schema: mailSchema });
 
 /** The options of a job for each feature that a case measures. */
 export const jobOptions = {
+  ids: () => ({ id: crypto.randomUUID() }),
   keys: () => ({ key: `customer ${pick(10_000)}` }),
+  oneKey: () => ({ key: "customer" }),
   priorities: () => ({ priority: pick(10) }),
   delays: () => ({ delayMs: 10 + pick(10) }),
   steps: () => undefined,
@@ -71,6 +73,7 @@ export async function openOurs(node: Node): Promise<Store> {
         await view.set(other, first);
       }),
     increment: () => counters.increment("hits", 1),
+    update: () => counters.update("hits", (hits) => hits + 1, { initial: 0 }),
     order: (key, mail) =>
       node.transaction(async (tx) => {
         await tx.open(Users).set(key, mail);
