@@ -46,6 +46,8 @@ jobs:
             run: pnpm sim all --seeds 1000 --from "$FROM"
           - name: competing transactions
             run: pnpm sim contention --seeds 200 --from "$FROM"
+          - name: bursts of updates
+            run: pnpm sim updates --seeds 200 --from "$FROM"
           - name: a restarted first node
             run: pnpm sim first-node --seeds 500 --from "$FROM"
           - name: rollouts beside a sick data node

@@ -14,6 +14,7 @@ import { events } from "../../../packages/store/test/event-log/simulation/worklo
 import { queue } from "../../../packages/store/test/jobs/queue/simulation/workload.ts";
 import { shop } from "../../../packages/store/test/jobs/workflow/simulation/shop/workload.ts";
 import { workflows } from "../../../packages/store/test/jobs/workflow/simulation/workload.ts";
+import { updates } from "../../../packages/store/test/map/simulation/updates.ts";
 import { placement } from "../../../packages/store/test/placement/simulation/workload.ts";
 import { data } from "../../../packages/store/test/simulation/workload.ts";
 import { isolation } from "../../../packages/store/test/spaces/simulation/isolation.ts";
@@ -49,6 +50,8 @@ const solitary: readonly Workload[] = [
   greedy,
   // Half of its seeds must be free of faults, and it measures how long writes wait.
   contention,
+  // Half of its seeds must be free of faults, and its model knows no restore.
+  updates,
   // Half of its seeds must be free of faults, and its deploys would make every seed of `all` slow.
   shop,
   // It may end with two key spaces.

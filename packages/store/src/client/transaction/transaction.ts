@@ -169,8 +169,18 @@ export function runTransaction<Value>(
   options: TransactionOptions = {},
   fences: Fences<Value> = [],
 ): Promise<Value> {
+  return inTransactionSpan(client, (span) =>
+    runAttempts(client, callback, options, fences, { span }),
+  );
+}
+
+/** Calls a function in the span of a transaction, which is a child of the caller's span. */
+export function inTransactionSpan<Value>(
+  client: KeyspaceClient,
+  run: (span: Span | undefined) => Promise<Value>,
+): Promise<Value> {
   const span = client.context.tracer?.start(transactionSpan);
-  return inSpan(span, () => runAttempts(client, callback, options, fences, span));
+  return inSpan(span, () => run(span));
 }
 
 const transactionSpan: SpanDescription = {
@@ -179,12 +189,20 @@ const transactionSpan: SpanDescription = {
   attributes: { "db.system.name": "mosaik", "db.operation.name": "transaction" },
 };
 
-async function runAttempts<Value>(
+/** Who follows the attempts of a transaction. */
+interface AttemptObserver {
+  readonly span?: Span | undefined;
+  /** Is called as soon as an attempt has lost, before the pause that follows it. */
+  conflicted?(): void;
+}
+
+/** Does {@link runTransaction} without starting a span. */
+export async function runAttempts<Value>(
   client: KeyspaceClient,
   callback: (tx: Transaction) => Value | PromiseLike<Value>,
   options: TransactionOptions,
   fences: Fences<Value>,
-  span: Span | undefined,
+  { span, conflicted }: AttemptObserver,
 ): Promise<Value> {
   checkArguments(callback, options);
   const { timeoutMs = transactionTimeoutMs, signal, lock } = options;
@@ -239,6 +257,7 @@ async function runAttempts<Value>(
         conflicts.lostCommits++;
       }
     }
+    conflicted?.();
     conflicts.last = conflict;
     conflicts.hasIncremented ||= attempt.hasIncremented(conflict);
     // A reservation that runs out before the commit would delay others for nothing.

@@ -14,3 +14,12 @@ export const loadCheckMs = 1_000;
 export const comparedBytesMax: number = 4 * KiB;
 /** Bytes of a request that are left for everything but its keys and values. */
 export const requestOverheadBytes: number = 2 * KiB;
+/** The waiting updates of one entry share a commit until they reach one of these limits. The others take the next. */
+export const updateBatchLimits = {
+  /** A conflict runs all their callbacks again. */
+  calls: 500,
+  /** The size of their results, which are held until the commit. */
+  bytes: 4_096 * KiB,
+  /** How long the first of them waits for the callbacks of the others. It is far shorter than a reservation. */
+  ms: 10,
+};

@@ -286,6 +286,8 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    *
    * The call is a transaction, so `change` runs again if another write comes between, and should
    * have no side effects. The updates that one node makes to a key run in the order of the calls.
+   * Those that have to wait commit together, so watchers see only the last of their values. Each
+   * call still has its own result or error, but an `UNKNOWN_OUTCOME` reaches all calls of a commit.
    *
    * @param change - gets the value as `get` returns it, and returns a value as `set` takes it.
    * @throws `NOT_FOUND` if the key is missing and there is no `initial` value. `REJECTED` if `change`

@@ -1,29 +1,25 @@
 import { MosaikError } from "@mosaik/primitives";
-import {
-  abortable,
-  checkOptions,
-  checkType,
-  copyValue,
-  Deadline,
-  type OptionNames,
-} from "@mosaik/primitives/internal";
+import { checkOptions, checkType, copyValue, type OptionNames } from "@mosaik/primitives/internal";
 import { type Executor, KeyspaceClient } from "../../client/client.ts";
-import { runTransaction } from "../../client/transaction/transaction.ts";
+import { inTransactionSpan } from "../../client/transaction/transaction.ts";
 import { transactionTimeoutMs } from "../../config.ts";
 import { describePlace } from "../../engine/encoding/errors.ts";
 import type { Values } from "../../engine/encoding/values.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
+import type { Key } from "../../engine/table.ts";
 import { lifetimeOf, type TtlOptions, ttlOptions } from "../collection/options.ts";
 import { encodeToFit, type Slot } from "../collection/remote-values.ts";
 import { getValue, swapEntry } from "./operations.ts";
+import { type Changed, UpdateLine } from "./update-line.ts";
 
 /** Options of `update`. Without `ttlMs`, the entry keeps its TTL. */
 export interface UpdateOptions<Value> extends TtlOptions {
   /** The value that the callback gets if there is no entry. Default: the call fails with `NOT_FOUND`. */
   readonly initial?: Value | undefined;
   /**
-   * How long all attempts together may take, in milliseconds. Inside a transaction, only the limit
-   * of the transaction applies. Default: 30 seconds.
+   * How long the wait for earlier updates and all attempts together may take, in milliseconds. A
+   * commit that is under way is still awaited. Inside a transaction, only the limit of the
+   * transaction applies. Default: 30 seconds.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -52,8 +48,7 @@ export async function updateValue<Value>(
   const { encoded, key } = slot;
   const place = { collection: collection.name, field: "value", key };
 
-  const readAndWrite = async (transaction: Executor): Promise<Value> => {
-    const stored = await transaction.run(call(collection, getValue, encoded), { signal });
+  const changeStored = async (stored: Uint8Array | undefined): Promise<Changed<Value>> => {
     if (stored === undefined && initial === undefined) {
       const message = `${describePlace(place)} does not exist, so update() has written nothing; to create it, pass the option initial`;
       throw new MosaikError("NOT_FOUND", message, { data: place });
@@ -64,60 +59,54 @@ export async function updateValue<Value>(
     // A schema with a default would turn a forgotten `return` into that default.
     checkType("the result of update()'s callback", "the new value", changed, changed !== undefined);
     const own = encodeToFit(collection.name, values, slot, changed);
-    const next = stored ? values.keepUnknownFields(stored, own, key) : own;
-    const swap = { key: encoded, expected: stored ?? null, next, lifetime };
-    if (await transaction.run(call(collection, swapEntry, swap), { signal }))
-      return values.decode(own, key);
+    const bytes = stored ? values.keepUnknownFields(stored, own, key) : own;
+    return { bytes, value: values.decode(own, key) };
+  };
+
+  signal?.throwIfAborted();
+  const entry = JSON.stringify([collection.name, encoded]);
+  if (executor instanceof KeyspaceClient) {
+    const update = { collection, place, lifetime, signal, timeoutMs, change: changeStored };
+    return inTransactionSpan(executor, (span) =>
+      lineOf(executor, entry, encoded).add(update, span),
+    );
+  }
+  return inTurn(executor, entry, async () => {
+    const stored = await executor.run(call(collection, getValue, encoded), { signal });
+    const { bytes, value } = await changeStored(stored);
+    const swap = { key: encoded, expected: stored ?? null, next: bytes, lifetime };
+    if (await executor.run(call(collection, swapEntry, swap), { signal })) return value;
     throw new TypeError(
       `${describePlace(place)} was changed by another call of the transaction while update() was running, so ` +
         "update() has written nothing; await each call that writes this key before you make the next",
     );
-  };
-
-  return inTurn(executor, JSON.stringify([collection.name, encoded]), async (turn) => {
-    if (!(executor instanceof KeyspaceClient)) {
-      if (turn !== undefined) await turn;
-      return readAndWrite(executor);
-    }
-    const { clock } = executor.context;
-    const endMs = clock.monotonic() + timeoutMs;
-    if (turn !== undefined) {
-      const message = `${describePlace(place)} was not updated, because this node's earlier updates of it took more than ${timeoutMs} ms; start fewer at once, or raise timeoutMs`;
-      const reason = () =>
-        new MosaikError("TIMEOUT", message, { detail: "no-effect", data: place });
-      using deadline = new Deadline(clock, timeoutMs, { signal, reason });
-      await abortable(turn, deadline.signal);
-    }
-    const definition = {
-      ...collection,
-      createHandle: () => undefined,
-      createTransactionHandle: (transaction: Executor) => () => readAndWrite(transaction),
-    };
-    const leftMs = Math.max(1, Math.round(endMs - clock.monotonic()));
-    return runTransaction(executor, (tx) => tx.open(definition)(), { signal, timeoutMs: leftMs });
   });
 }
 
-/** For each client and each attempt of a transaction, the end of the last pending update of each entry. */
-const lastUpdates = new WeakMap<Executor, Map<string, Promise<void>>>();
+/** For each client, the entries that it is updating. */
+const linesOfClients = new WeakMap<KeyspaceClient, Map<string, UpdateLine>>();
 
-/**
- * Lines up the updates of one entry. On a client they would otherwise conflict with each other, and in a transaction
- * they would all read the same value.
- *
- * @param update - gets a promise for the end of the earlier updates, if there are any.
- */
+function lineOf(client: KeyspaceClient, entry: string, key: Key): UpdateLine {
+  const lines = linesOfClients.get(client) ?? new Map<string, UpdateLine>();
+  linesOfClients.set(client, lines);
+  const line = lines.get(entry) ?? new UpdateLine(client, key, () => lines.delete(entry));
+  lines.set(entry, line);
+  return line;
+}
+
+/** For each attempt of a transaction, the end of the last update of each entry. */
+const lastUpdates = new WeakMap<Executor, Map<string, Promise<unknown>>>();
+
+/** Lines up the updates of one entry in a transaction, which would otherwise all read the same value. */
 function inTurn<Value>(
-  executor: Executor,
+  attempt: Executor,
   entry: string,
-  update: (turn: Promise<void> | undefined) => Promise<Value>,
+  update: () => Promise<Value>,
 ): Promise<Value> {
-  const last = lastUpdates.get(executor) ?? new Map<string, Promise<void>>();
-  lastUpdates.set(executor, last);
-  const turn = last.get(entry);
-  const result = update(turn);
-  // An update that has given up waiting must not let its successor overtake the others.
-  const end = Promise.allSettled([turn, result]).then(() => {
+  const last = lastUpdates.get(attempt) ?? new Map<string, Promise<unknown>>();
+  lastUpdates.set(attempt, last);
+  const result = last.get(entry)?.then(update) ?? update();
+  const end = Promise.allSettled([result]).then(() => {
     if (last.get(entry) === end) last.delete(entry);
   });
   last.set(entry, end);
