@@ -6,7 +6,7 @@ import { moveBackoff, requestTimeoutMs } from "../config.ts";
 import { inventoryCollection } from "../engine/common-operations.ts";
 import type { LeaseTerms } from "../engine/lock/lease-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
-import { decodeWriteOutcome, type ReadPoint, type Written } from "../engine/requests.ts";
+import { type AskedPoint, decodeWriteOutcome, type Written } from "../engine/requests.ts";
 import {
   defaultSpace,
   describeSubject,
@@ -310,7 +310,7 @@ export class KeyspaceClient implements Executor {
    */
   read<Output>(
     call: Call<Output>,
-    options?: OrderOptions & { readonly point?: ReadPoint | undefined },
+    options?: OrderOptions & { readonly point?: AskedPoint },
   ): Promise<SpaceRead<Output>> {
     const client = this.at(call.collection);
     const refused = (error: unknown) =>

@@ -9,7 +9,7 @@ import {
   writeBytesMax,
 } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
-import { encodeRead, encodeWrite, type ReadPoint } from "../engine/requests.ts";
+import { type AskedPoint, encodeRead, encodeWrite } from "../engine/requests.ts";
 import type { KeyspaceLink } from "../engine/wire.ts";
 
 /** Options of every call that waits for the data nodes. */
@@ -116,7 +116,7 @@ export function encodeCheckedWrite(calls: readonly Call[]): Uint8Array {
 }
 
 /** Encodes a read. @throws `INVALID_VALUE` or `TOO_LARGE` */
-export function encodeCheckedRead(call: Call, point: ReadPoint | undefined): Uint8Array {
+export function encodeCheckedRead(call: Call, point: AskedPoint): Uint8Array {
   return checkSize("read", [call], encodeRead(call, point), readBytesMax);
 }
 

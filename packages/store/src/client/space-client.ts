@@ -12,11 +12,11 @@ import {
 import { inventoryCollection, probe } from "../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import {
+  type AskedPoint,
   decodeFailure,
   decodeReadOutcome,
   decodeWriteOutcome,
   isRefusedOutcome,
-  type ReadPoint,
   type ReadResult,
   versionOfOutcome,
   type Written,
@@ -277,7 +277,7 @@ export class SpaceClient {
    */
   async read<Output>(
     call: Call<Output>,
-    options?: WaitOptions & { readonly point?: ReadPoint | undefined },
+    options?: WaitOptions & { readonly point?: AskedPoint },
     refused?: (error: unknown) => Promise<SpaceRead<Output>>,
     writes?: Promise<unknown>,
   ): Promise<SpaceRead<Output>> {

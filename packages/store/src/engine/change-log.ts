@@ -51,6 +51,8 @@ export class ChangeLog {
   readonly #collections: StoredCollection[] = [];
   #completeAfter = 0;
   #latest = 0;
+  /** The latest version that a transaction has read on this data node. */
+  #snapshotVersion = Number.NEGATIVE_INFINITY;
 
   constructor(limits: typeof changeLogLimits = changeLogLimits) {
     this.#limits = limits;
@@ -64,6 +66,19 @@ export class ChangeLog {
   /** Whether the log has every change after a version. */
   covers(version: number): boolean {
     return version >= this.#completeAfter;
+  }
+
+  /** Notes that a transaction reads at a version, and may go on doing so for as long as the log covers it. */
+  noteSnapshot(version: number): void {
+    this.#snapshotVersion = Math.max(this.#snapshotVersion, version);
+  }
+
+  /**
+   * Whether a transaction may still read an entry that is being replaced. None can if the entry is newer than the latest
+   * snapshot, or if the log no longer reaches back to that snapshot.
+   */
+  isInSnapshot(entry: Entry): boolean {
+    return entry.version <= this.#snapshotVersion && this.covers(this.#snapshotVersion);
   }
 
   /** Forgets all changes. The next change will be later than `version`. */

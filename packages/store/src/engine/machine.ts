@@ -286,12 +286,17 @@ export class KeyspaceMachine
       const { operation, input } = call;
       if (operation.access !== "read")
         throw new MosaikError("INVALID_VALUE", `${operation.name} is a write`);
-      const point = askedPoint ?? { version, committedAt: now, readAt: Math.max(now, readAt) };
+      const point =
+        typeof askedPoint === "object"
+          ? askedPoint
+          : { version, committedAt: now, readAt: Math.max(now, readAt) };
       // A point from the space that a collection has moved to may lie ahead, and the client must be referred there.
       if (point.version > version)
         throw (
           this.moves.refusal({ sort: "collection", name: collection.name }, "read") ?? outdated()
         );
+      // A snapshot may have begun on another data node, so each of its reads counts.
+      if (askedPoint !== undefined) this.store.log.noteSnapshot(point.version);
       const { moves } = this;
       const checkPlace = (subject: Subject): void => {
         const refusal = moves.refusal(subject, "read");

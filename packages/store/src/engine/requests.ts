@@ -20,7 +20,7 @@ import {
 //
 // A call:                  target | input
 // A write:                 number of calls | calls
-// A read:                  point, if any | call
+// A read:                  0 | call,  or 1 | point | call,  or 2 | call if it begins a snapshot
 // The outcome of a write:  1 | version | the output of each call
 // The outcome of a read:   1 | point | output
 // A refusal:               0 | error
@@ -112,15 +112,32 @@ function readPoint(reader: ByteReader): ReadPoint {
   return { version: reader.position(), committedAt: reader.position(), readAt: reader.position() };
 }
 
-const askedPointLayout = layout.optional({ write: writePoint, read: readPoint });
+/**
+ * Where a read takes place: at the point of an earlier read, or else at the present version. With `"new-snapshot"`, it
+ * announces that later reads may ask for its point, so that the data node keeps the large values that they will need.
+ */
+export type AskedPoint = ReadPoint | "new-snapshot" | undefined;
+
+const askedPointKinds = ["present", "earlier", "new-snapshot"] as const;
+const askedPointLayout: Layout<AskedPoint> = {
+  write(writer, point) {
+    if (typeof point === "object") writePoint(writer.u8(askedPointKinds.indexOf("earlier")), point);
+    else writer.u8(askedPointKinds.indexOf(point ?? "present"));
+  },
+  read(reader) {
+    const kind = reader.oneOf(askedPointKinds);
+    if (kind === "earlier") return readPoint(reader);
+    return kind === "present" ? undefined : kind;
+  },
+};
 
 /** Reads the beginning of a read: the point that it asks for, if any. @throws `INVALID_VALUE` */
-export function readAskedPoint(reader: ByteReader): ReadPoint | undefined {
+export function readAskedPoint(reader: ByteReader): AskedPoint {
   return readPart(askedPointLayout, reader);
 }
 
-/** Encodes a read, which is made at `point` if that is given, and at the present version otherwise. */
-export function encodeRead(call: Call, point: ReadPoint | undefined): Uint8Array {
+/** Encodes a read. */
+export function encodeRead(call: Call, point: AskedPoint): Uint8Array {
   return writeBytes((writer) => {
     askedPointLayout.write(writer, point);
     writeCall(writer, call);

@@ -287,27 +287,33 @@ export class Store {
     if (payer !== undefined || !this.accounts.isEmpty)
       for (const one of this.#changes) this.#account(one, payer);
     const changes = this.#changes.filter(isLogged);
-    const kept = this.#loadReplacedValues(changes);
-    for (const [at, logged] of changes.entries())
-      this.log.append(logged, at < kept || !replacesLargeValue(logged));
+    const loaded = this.#loadReplacedValues(changes);
+    for (const logged of changes)
+      this.log.append(logged, !replacesLargeValue(logged) || loaded?.has(logged) === true);
     this.#endWrite();
     return changes;
   }
 
   /**
-   * Loads the large values that the first changes have replaced, and returns the number of those changes. It comes before
-   * the first append, because the engine may fail, and watchers must never see a part of a write.
+   * Loads the large values that the first changes have replaced, if a transaction may still read them, and returns those
+   * changes. It comes before the first append, because the engine may fail, and watchers must never see a part of a write.
    */
-  #loadReplacedValues(changes: readonly LoggedChange[]): number {
+  #loadReplacedValues(changes: readonly LoggedChange[]): ReadonlySet<LoggedChange> | undefined {
+    let loaded: Set<LoggedChange> | undefined;
     let bytes = 0;
-    for (const [at, logged] of changes.entries()) {
+    for (const logged of changes) {
       if (!replacesLargeValue(logged)) continue;
-      if (bytes >= replacedBytesMax) return at;
-      const { length } = logged.before.value;
+      if (bytes >= replacedBytesMax) break;
+      const length = valueLength(logged.before);
       bytes += length;
+      // Each data node knows only its own readers, but a write must cost the same on all of them.
       this.budget.add(costs.lookup + costOfBytes(length));
+      if (!this.log.isInSnapshot(logged.before)) continue;
+      void logged.before.value;
+      loaded ??= new Set();
+      loaded.add(logged);
     }
-    return changes.length;
+    return loaded;
   }
 
   /** Charges what a change has stored, or refunds what it has removed. At the commit, this never has to be undone. */

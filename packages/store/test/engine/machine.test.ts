@@ -22,6 +22,7 @@ import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import { type Call, call, defineWrite, noInput } from "../../src/engine/operation.ts";
 import { Registry } from "../../src/engine/registry.ts";
 import {
+  type AskedPoint,
   decodeFailure,
   decodeReadOutcome,
   encodeRead,
@@ -30,6 +31,7 @@ import {
   readCallCount,
   readTarget,
 } from "../../src/engine/requests.ts";
+import { LazyEntry } from "../../src/engine/table.ts";
 import { builtInKinds } from "../../src/server/kinds.ts";
 
 const reader = { peer: "", check: undefined };
@@ -127,7 +129,7 @@ class Subject {
     this.machine.apply({ kind: "tick", ...this.#stamp, writes: [] });
   }
 
-  read<Output>(read: Call<Output>, at?: ReadPoint): { output: Output; point: ReadPoint } {
+  read<Output>(read: Call<Output>, at?: AskedPoint): { output: Output; point: ReadPoint } {
     const answer = this.machine.read(encodeRead(read, at), this.now, reader);
     if (answer === undefined) throw new Error("the time must be committed first");
     return decodeReadOutcome(answer, read);
@@ -260,11 +262,44 @@ describe("the state machine of the key space", () => {
     const keys = [..."abcdefg"];
     for (const key of keys)
       subject.write(call(prices, putEntry, { key, value: new Uint8Array(500_000) }));
-    const { point } = subject.read(call(prices, countEntries, null));
+    const { point } = subject.read(call(prices, countEntries, null), "new-snapshot");
     subject.write(...keys.map((key) => call(prices, deleteEntry, key)));
     expect(subject.read(call(prices, countEntries, null), point).output).toBe(7);
     expect(subject.read(call(prices, getEntry, "a"), point).output?.value.length).toBe(500_000);
     expect(() => subject.read(call(prices, getEntry, "g"), point)).toThrow("too much has changed");
+  });
+
+  test("loads a large value that is overwritten only if a snapshot may read it, at the same cost", () => {
+    const subject = new Subject();
+    const { engine } = subject;
+    const { set } = engine;
+    let loads = 0;
+    engine.set = (key, entry) => {
+      const before = set(key, entry);
+      if (before === undefined || before.value.length < 500_000) return before;
+      return new LazyEntry(before, before.value.length, 0, () => {
+        loads++;
+        return before.value;
+      });
+    };
+    const overwrite = (key: string, byte: number): number => {
+      const { budget } = subject.machine.store;
+      const spentBefore = budget.spent;
+      subject.write(call(prices, putEntry, { key, value: new Uint8Array(500_000).fill(byte) }));
+      return budget.spent - spentBefore;
+    };
+    for (const key of "ab") overwrite(key, 1);
+    const cost = overwrite("a", 2);
+    expect(loads).toBe(0);
+
+    const { point } = subject.read(call(prices, countEntries, null), "new-snapshot");
+    expect([overwrite("a", 3), overwrite("a", 4), loads]).toEqual([cost, cost, 1]);
+    expect(subject.read(call(prices, getEntry, "a"), point).output?.value[0]).toBe(2);
+
+    // The snapshot ends when the log of changes no longer reaches back to it.
+    while (subject.machine.store.log.covers(point.version)) overwrite("a", 5);
+    overwrite("b", 2);
+    expect(loads).toBe(1);
   });
 
   test("never applies a frame again after 10,000 other clients have made it forget the session", {
@@ -449,7 +484,7 @@ describe("the state machine of the key space", () => {
     const subject = new Subject();
     const { point } = subject.read(call(prices, countEntries, null));
     const value = new Uint8Array(500 * 1_024);
-    for (let step = 0; step < 20; step++)
+    for (let step = 0; step < 40; step++)
       subject.write(call(prices, putEntry, { key: "large", value }));
     expect(() => subject.content(point)).toThrow("too much has changed");
   });

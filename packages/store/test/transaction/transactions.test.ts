@@ -2,12 +2,13 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { MosaikError, seededRandom } from "@mosaik/primitives";
 import { layout, randomInteger } from "@mosaik/primitives/internal";
 import { describe, expect, test, vi } from "vitest";
+import { z } from "zod";
 import { runTransaction } from "../../src/client/transaction/transaction.ts";
 import { clearEntries, deleteEntry, putEntry } from "../../src/engine/entry-operations.ts";
 import { defineWrite } from "../../src/engine/operation.ts";
 import { checkReads } from "../../src/engine/transaction/operations.ts";
 import { decodeData, encodeData } from "../../src/engine/wire.ts";
-import type { CollectionDefinition, Transaction } from "../../src/index.ts";
+import { type CollectionDefinition, defineMap, type Transaction } from "../../src/index.ts";
 import {
   call,
   countEntries,
@@ -439,6 +440,23 @@ describe("a transaction", () => {
         ["late", 1],
         ["slow", 1],
       ]);
+    }));
+
+  test("still reads the large values that were overwritten after its first read", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const node = await cluster.client();
+      const Files = defineMap("files", { schema: z.string() });
+      const files = await node.open(Files);
+      const write = (letter: string) => files.set("large", letter.repeat(200_000));
+      await write("a");
+      const callback = vi.fn(async (tx: Transaction) => {
+        await tx.open(Files).get("other");
+        for (const letter of "bc") await write(letter);
+        return (await tx.open(Files).get("large"))?.[0];
+      });
+      expect(await node.transaction(callback)).toBe("a");
+      expect(callback).toHaveBeenCalledOnce();
     }));
 
   test("does not run its callback again after an unknown outcome", () =>

@@ -85,7 +85,8 @@ export class Snapshot {
     const { collection } = request;
     const locating = this.#client.together([collection]);
     if (locating !== undefined) await locating;
-    const { output, point, space } = await this.#client.read(request, { isUnordered: true });
+    const options = { point: "new-snapshot", isUnordered: true } as const;
+    const { output, point, space } = await this.#client.read(request, options);
     this.#point = point;
     this.#origin = { collection, space };
     return output;
