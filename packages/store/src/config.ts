@@ -143,8 +143,13 @@ export const turnLimits = {
   busyMs: 500,
   /** Busy peers rest only for a polite peer whose latest requests have cost at most this much. */
   smallCost: 250,
-  /** For how long after a polite request the data node expects another. */
-  politeMs: 2_000,
+  /**
+   * For how long after a polite request the data node expects another. It is the minimum after a pause of more than
+   * `pauseMsMax`, and grows with the time for which the peer has been making requests since.
+   */
+  politeMsMin: 30,
+  politeMsMax: 2_000,
+  pauseMsMax: 500,
   /** How much all busy peers together may have in the log. Two entries let the disks work while one is applied. */
   windowCost: 40_000,
   /** The same beside polite peers. A smaller window would spend most of its time on syncs. */

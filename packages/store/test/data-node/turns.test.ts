@@ -2,9 +2,12 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/collections/map/map.ts";
 import { turnLimits } from "../../src/config.ts";
+import { joinParts, type WriteFrame } from "../../src/engine/commands.ts";
 import { PeerLoad } from "../../src/server/data-node/peer-loads.ts";
 import { Turns } from "../../src/server/data-node/turns.ts";
-import { type Client, inCluster } from "../cluster.ts";
+import type { FrameSource } from "../../src/server/data-node/write-queue.ts";
+import { WriteTurns } from "../../src/server/data-node/write-turns.ts";
+import { type Client, type Cluster, inCluster } from "../cluster.ts";
 
 const Rows = defineMap("rows", { schema: z.number() });
 
@@ -16,6 +19,26 @@ async function load(client: Client, perCall: number, written = (_: number): unkn
   await Promise.all(Array.from({ length: 12_000 / perCall }, write));
 }
 
+/** Reads a key at intervals, until the result is disposed of. */
+async function keepReading(
+  cluster: Cluster,
+  client: Client,
+  everyMs: number,
+): Promise<AsyncDisposable> {
+  const rows = await client.open(Rows);
+  let isReading = true;
+  const read = async (): Promise<void> => {
+    for (; isReading; await cluster.sleep(everyMs)) await rows.get("other");
+  };
+  const reading = read();
+  return {
+    [Symbol.asyncDispose]: () => {
+      isReading = false;
+      return reading;
+    },
+  };
+}
+
 test(
   "busy clients share the log by the cost of their writes, not by their number",
   { tags: "slow" },
@@ -23,7 +46,8 @@ test(
     inCluster(async (cluster) => {
       await cluster.dataNodes();
       const [first, second] = [await cluster.client(), await cluster.client()];
-      for (const client of [first, second, await cluster.client()]) await client.open(Rows);
+      for (const client of [first, second]) await client.open(Rows);
+      await using _polite = await keepReading(cluster, await cluster.client(), 10);
       const leads = [0];
       await Promise.all([
         load(first, 1_000, (count) => leads.push((leads.at(-1) ?? 0) + count)),
@@ -33,21 +57,77 @@ test(
     }),
 );
 
-test("a busy client is held back only while a polite client is active", () =>
+test(
+  "a busy client is held back by a steady reader, but not by a rare one or by a lock",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes();
+      const [importer, polite] = [await cluster.client(), await cluster.client()];
+      await importer.open(Rows);
+      const timeImport = async (readEveryMs?: number): Promise<number> => {
+        await cluster.sleep(turnLimits.politeMsMax);
+        await using _reading =
+          readEveryMs === undefined ? undefined : await keepReading(cluster, polite, readEveryMs);
+        // The import begins between two reads of the rare reader.
+        await cluster.sleep(2_200);
+        const startMs = cluster.world.elapsedMs;
+        await load(importer, 500);
+        return cluster.world.elapsedMs - startMs;
+      };
+      const aloneMs = await timeImport();
+      await polite.lock("door");
+      expect(await timeImport()).toBeLessThan(1.5 * aloneMs);
+      expect(await timeImport(1_000)).toBeLessThan(1.5 * aloneMs);
+      expect(await timeImport(100)).toBeGreaterThan(3 * aloneMs);
+    }),
+);
+
+/** The writes that a data node applies in ten seconds, one after the other in 2 ms each, for a peer that has always more. */
+async function bulkWrites(cluster: Cluster, politeEveryMs?: number): Promise<number> {
+  const clock = cluster.world.clock();
+  using turns = new Turns(clock);
+  const writeTurns = new WriteTurns(clock, turns);
+  const [bulk, polite] = [new PeerLoad(clock), new PeerLoad(clock)];
+  const endMs = clock.monotonic() + 10_000;
+  const writes = joinParts([new Uint8Array(4_000)]);
+  let [sequence, applied, freeAtMs] = [0, 0, 0];
+  const send = (): void => {
+    if (clock.monotonic() >= endMs) return;
+    bulk.writes.add(source, 0, {
+      session: new Uint8Array(8),
+      sequence: ++sequence,
+      writes,
+    } as WriteFrame); // all that the queue reads
+    turns.arrived(bulk);
+    writeTurns.serve(bulk);
+  };
+  const source: FrameSource = {
+    isFull: false,
+    isHeld: () => false,
+    notWritten: () => {},
+    written: () => {
+      applied++;
+      clock.soon(send);
+    },
+    propose: async () => {
+      freeAtMs = Math.max(freeAtMs, clock.monotonic()) + 2;
+      // The disk adds a delay, but not to the work.
+      await cluster.sleep(freeAtMs + 1 - clock.monotonic());
+      return { cost: 2_000, outcomes: joinParts([Uint8Array.of(1)]) };
+    },
+  };
+  for (let left = 8; left > 0; left--) send();
+  for (; clock.monotonic() < endMs; await cluster.sleep(politeEveryMs ?? 1_000))
+    if (politeEveryMs !== undefined) turns.arrived(polite);
+  return applied;
+}
+
+test("a bulk writer keeps nine tenths of its rate beside one request a second, and rests beside ten", () =>
   inCluster(async (cluster) => {
-    await cluster.dataNodes();
-    const [importer, polite] = [await cluster.client(), await cluster.client()];
-    const timeImport = async (): Promise<number> => {
-      const startMs = cluster.world.elapsedMs;
-      await load(importer, 500);
-      return cluster.world.elapsedMs - startMs;
-    };
-    await importer.open(Rows);
-    await polite.lock("door");
-    const besideMs = await timeImport();
-    // The polite client goes on renewing its lock, which does not count.
-    await cluster.world.sleep(turnLimits.politeMs);
-    expect(await timeImport()).toBeLessThan(besideMs / 2);
+    const alone = await bulkWrites(cluster);
+    expect((await bulkWrites(cluster, 1_000)) / alone).toBeGreaterThan(0.9);
+    expect((await bulkWrites(cluster, 100)) / alone).toBeLessThan(0.5);
   }));
 
 test.each([

@@ -16,6 +16,8 @@ export class PeerLoad implements Standing {
   servedCost = 0;
   busyUntilMs: number = Number.NEGATIVE_INFINITY;
   politeUntilMs: number = Number.NEGATIVE_INFINITY;
+  activeSinceMs: number = Number.NEGATIVE_INFINITY;
+  arrivedAtMs: number = Number.NEGATIVE_INFINITY;
   asksLittle = true;
   readonly writes: PeerWriteQueue;
   readonly readRate: RequestRate;

@@ -5,6 +5,9 @@ import { turnLimits } from "../../config.ts";
 export interface Standing {
   busyUntilMs: number;
   politeUntilMs: number;
+  /** The first and the latest of the polite requests that it has made without a long pause. */
+  activeSinceMs: number;
+  arrivedAtMs: number;
   /** Whether its latest requests were small. */
   asksLittle: boolean;
 }
@@ -18,6 +21,9 @@ export interface Standing {
  * peers rest for as long as their work has taken, and most polite requests find the data node idle.
  * Nobody rests for a polite peer that sends batches. It loses little by waiting for one short turn,
  * and it may be the producer whose jobs the busy peer has to keep up with.
+ *
+ * A polite peer counts as active for about as long again as it has been making requests. A lone
+ * request therefore slows the busy peers down only for a moment, and may have to wait for a full turn.
  */
 export class Turns {
   readonly #clock: Pick<Clock, "monotonic" | "after">;
@@ -49,7 +55,11 @@ export class Turns {
   arrived(peer: Standing): void {
     const nowMs = this.#clock.monotonic();
     if (nowMs < peer.busyUntilMs) return;
-    peer.politeUntilMs = nowMs + turnLimits.politeMs;
+    const { pauseMsMax, politeMsMin, politeMsMax } = turnLimits;
+    if (nowMs - peer.arrivedAtMs > pauseMsMax) peer.activeSinceMs = nowMs;
+    peer.arrivedAtMs = nowMs;
+    const politeMs = Math.min(politeMsMin + nowMs - peer.activeSinceMs, politeMsMax);
+    peer.politeUntilMs = Math.max(peer.politeUntilMs, nowMs + politeMs);
     peer.asksLittle = true;
     this.#polite.add(peer);
   }

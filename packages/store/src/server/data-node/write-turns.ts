@@ -18,8 +18,11 @@ export class WriteTurns {
   readonly #waiting = new Set<PeerLoad>();
   /** The pieces of busy peers that are in the log and not yet applied. */
   readonly #window = new Set<Piece>();
-  /** When the window was last empty, and the cost of the pieces that have left it since. */
-  #round = { startMs: 0, cost: 0 };
+  /**
+   * When the window was last empty, and the cost of the pieces that have left it since. Only a small round is followed
+   * by a rest. The large window may not have been empty for minutes, during which it was in nobody's way.
+   */
+  #round = { startMs: 0, cost: 0, isSmall: true };
   /** The `servedCost` with which the latest turn began. A peer that was idle has saved nothing up. */
   #servedCostMin = 0;
 
@@ -50,7 +53,8 @@ export class WriteTurns {
     if (this.#waiting.size === 0) return;
     const { hasPolitePeers } = this.#turns;
     if (hasPolitePeers && (this.#window.size > 0 || !this.#turns.admit(this.#fillWindow))) return;
-    if (this.#window.size === 0) this.#round = { startMs: this.#clock.monotonic(), cost: 0 };
+    if (this.#window.size === 0)
+      this.#round = { startMs: this.#clock.monotonic(), cost: 0, isSmall: true };
     let room = hasPolitePeers ? turnLimits.smallWindowCost : turnLimits.windowCost;
     for (const { expectedCost } of this.#window) room -= expectedCost;
     while (room > 0 && this.#waiting.size > 0) {
@@ -65,6 +69,7 @@ export class WriteTurns {
       peer.servedCost += piece.expectedCost;
       room -= piece.expectedCost;
       this.#window.add(piece);
+      this.#round.isSmall &&= hasPolitePeers;
       void this.#propose(peer, piece);
     }
   };
@@ -81,7 +86,7 @@ export class WriteTurns {
     if (this.#window.delete(piece)) {
       peer.servedCost += cost - piece.expectedCost;
       this.#round.cost += cost;
-      if (this.#window.size === 0) {
+      if (this.#window.size === 0 && this.#round.isSmall) {
         // The time beyond what the cost can explain was spent waiting for disks and other data nodes.
         const tookMs = this.#clock.monotonic() - this.#round.startMs;
         this.#turns.worked(Math.min(tookMs, this.#round.cost * turnLimits.msPerCostMax));
