@@ -1,7 +1,8 @@
 import { encodeUtf8 } from "../bytes.ts";
 import { cborCodec } from "../codec/cbor.ts";
 import { attemptDecode, type Codec } from "../codec/codec.ts";
-import { ByteReader, LayoutError } from "./reader.ts";
+import { ByteReader, inField, LayoutError } from "./reader.ts";
+import { compileStruct, usesBeforeCompiling } from "./struct-compiler.ts";
 import { type ByteWriter, writeBytes } from "./writer.ts";
 
 /**
@@ -218,11 +219,17 @@ type StructOf<Of> = {
 /** An object whose fields lie in the order of their declaration. A field that is `undefined` is left out when it is read. */
 export function struct<Of extends Fields>(declared: Of): Layout<StructOf<Of>> {
   const fields = Object.entries(declared).map(([name, field]) => ({ name, field }));
-  return {
+  let uses = 0;
+  const countUse = (): void => {
+    if (++uses === usesBeforeCompiling) Object.assign(layout, compileStruct(declared));
+  };
+  const layout: Layout<StructOf<Of>> = {
     write(writer, value: Readonly<Record<string, unknown>>) {
+      countUse();
       for (const { name, field } of fields) writeField(field, name, writer, value[name]);
     },
     read(reader) {
+      countUse();
       const object: Record<string, unknown> = {};
       for (const { name, field } of fields) {
         const value = readField(field, name, reader);
@@ -231,6 +238,7 @@ export function struct<Of extends Fields>(declared: Of): Layout<StructOf<Of>> {
       return object as StructOf<Of>;
     },
   };
+  return layout;
 }
 
 type VariantOf<Tag extends string, Of> = {
@@ -300,8 +308,7 @@ function writeField<Value>(
   try {
     field.write(writer, value);
   } catch (error) {
-    if (error instanceof LayoutError) error.path.unshift(name);
-    throw error;
+    throw inField(error, name);
   }
 }
 
@@ -309,7 +316,6 @@ function readField<Value>(field: Layout<Value>, name: string | number, reader: B
   try {
     return field.read(reader);
   } catch (error) {
-    if (error instanceof LayoutError) error.path.unshift(name);
-    throw error;
+    throw inField(error, name);
   }
 }

@@ -7,6 +7,12 @@ export class LayoutError extends Error {
   readonly path: (string | number)[] = [];
 }
 
+/** Adds the field in which an error has occurred to the front of its path, and returns the error. */
+export function inField(error: unknown, name: string | number): unknown {
+  if (error instanceof LayoutError) error.path.unshift(name);
+  return error;
+}
+
 /** The text that was read last. Successive messages often repeat a name, and comparing costs less than decoding. */
 let lastText = "";
 const float = new DataView(new ArrayBuffer(8));

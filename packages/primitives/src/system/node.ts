@@ -18,6 +18,7 @@ import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { performance } from "node:perf_hooks"; // the global is a getter, called each time
 import { setAsyncVariables } from "../async-variable.ts";
+import { setStructCompiler } from "../binary/struct-compiler.ts";
 import { concatBytes, decodeHex } from "../bytes.ts";
 import type { Clock } from "../clock.ts";
 import { detached, setDetach } from "../detached.ts";
@@ -29,6 +30,7 @@ import type { Random } from "../random.ts";
 import { setIgnoreRejections } from "../rejections.ts";
 import { createDetach, createStorage } from "./empty-context.ts";
 import { watchEventLoop } from "./event-loop.ts";
+import { generateStruct } from "./generated-struct.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 import { ignoreRejections } from "./unhandled-rejections.ts";
 
@@ -83,6 +85,7 @@ export function systemSha256(bytes: Uint8Array): Uint8Array {
 setDetach(createDetach());
 setAsyncVariables(createStorage);
 setIgnoreRejections(ignoreRejections);
+setStructCompiler(generateStruct);
 
 /**
  * The clock of the machine. Its callbacks run with every `AsyncLocalStorage` empty: one timer often serves many
