@@ -9,7 +9,7 @@ import {
   groupOperations,
   lastStatus,
 } from "./event-log/operations/group-operations.ts";
-import { addJob, addJobs } from "./jobs/queue/operations/adding.ts";
+import { addEach, addJobs } from "./jobs/queue/operations/adding.ts";
 import { change } from "./jobs/queue/operations/change.ts";
 import { checkRun } from "./jobs/queue/operations/completing.ts";
 import { expireDeclinedJobs } from "./jobs/queue/operations/declining.ts";
@@ -64,7 +64,7 @@ export const queueKind: QueueKind = {
   // The cost of a call depends on the jobs that it starts and removes on the way, which its client cannot influence.
   boundsOwnWork: true,
   operations: [
-    addJob,
+    addEach,
     addJobs,
     findOriginal,
     checkOriginals,

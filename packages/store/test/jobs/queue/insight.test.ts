@@ -310,6 +310,10 @@ describe("the history", () => {
       await expect(queue.add(2)).rejects.toMatchObject({ code: "QUOTA_EXCEEDED" });
       await cluster.sleep(60_000);
       expect(await queue.add(1, { id: "a" })).toMatchObject({ isNew: false });
+      expect(await Promise.allSettled(["b", "a"].map((id) => queue.add(1, { id })))).toMatchObject([
+        { reason: { code: "QUOTA_EXCEEDED" } },
+        { value: { isNew: false } },
+      ]);
     }));
 });
 

@@ -20,6 +20,7 @@ import {
   type ScheduleTimes,
 } from "../schedule/schedule-records.ts";
 import { jobIdAttribute, withSpanContext } from "../spans.ts";
+import { addOne, sizeOf } from "./add-one.ts";
 import { oneWrite } from "./batches.ts";
 import type { AddedJob, AddResult, Job, JobOptions, JobsPage, QueueSettings } from "./job.ts";
 import { checkState, formatCursor, type JobFilter, parseCursor, sourceOf } from "./job-filter.ts";
@@ -30,7 +31,7 @@ import {
   type JobFormat,
   jobOptions,
 } from "./job-format.ts";
-import { addJob, addJobs, type NewJob } from "./operations/adding.ts";
+import { addJobs } from "./operations/adding.ts";
 import type { JobAttempt } from "./operations/attempts.ts";
 import type { FailureGroup } from "./operations/failure-groups.ts";
 import type { QueueMinute } from "./operations/history.ts";
@@ -149,22 +150,12 @@ export class BaseQueue<Value, Result, Input> {
   async add(value: Input, options?: JobOptions & WaitOptions): Promise<AddedJob<Value, Result>> {
     checkOptions("add()", options, addOptions);
     const job = this.#format.newJob(value, options, this.#client.context);
-    // A job shares a write with others only if nothing can refuse or withdraw it alone.
-    const canShare =
-      options?.id === undefined &&
-      job.unique === undefined &&
-      options?.signal === undefined &&
-      job.capacity === undefined;
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set(jobIdAttribute, decodeJobId(job.id));
     const sent = withSpanContext(job, span);
     try {
-      const shared = canShare
-        ? await this.#client.runGathered(this.#queue, addJobs, sent, sizeOf(sent))
-        : null;
-      const isAdded = shared !== null && !("original" in shared);
-      const output = isAdded ? shared : await this.#run(addJob, sent, options);
-      if ("existing" in output) return { ...this.#format.job(output.existing), isNew: false };
+      const output = await addOne(this.#client, this.#queue, sent, options?.signal);
+      if ("record" in output) return { ...this.#format.job(output), isNew: false };
       return this.#format.added(job, output);
     } catch (error) {
       span?.fail(error);
@@ -838,14 +829,4 @@ function sumOf(counts: readonly number[]): number {
 
 function removedJobs(batches: readonly (readonly RemovedJob[])[]): RemovedJob[] {
   return batches.flat().map((job) => ({ ...job, id: decodeJobId(job.id) }));
-}
-
-function sizeOf({ id, key, unique, value, trace }: NewJob): number {
-  return (
-    id.length +
-    (unique?.length ?? 0) +
-    (key?.length ?? 0) +
-    value.byteLength +
-    (trace?.byteLength ?? 0)
-  );
 }

@@ -240,7 +240,6 @@ class Story implements WorkloadRun {
     let [behaviour = "quick"] = dice.sample(behaviours, 1);
     // Each of these costs five processes, which is most of the time of a seed.
     if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
-    // Jobs without an id share a write with those that are added in the same turn.
     const id = given.id ?? (dice.chance(0.4) ? undefined : `job ${serial}`);
     const inheritsKey = given.replace === true && keys !== undefined && dice.chance(0.5);
     const [key] = keys === undefined || inheritsKey ? [] : dice.sample(keys, 1);

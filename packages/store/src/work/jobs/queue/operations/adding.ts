@@ -13,7 +13,7 @@ import { need } from "../../../../engine/rights.ts";
 import type { Key, Table } from "../../../../engine/table.ts";
 import { findSchedule, scheduleId, schedulesCollection } from "../../schedule/record-operations.ts";
 import { change } from "./change.ts";
-import { holderOfName, keysOfJob, openWindow, readWindow } from "./duplicates.ts";
+import { holderOfName, openWindow, readWindow } from "./duplicates.ts";
 import {
   batchOf,
   counterLayout,
@@ -35,10 +35,10 @@ import {
 } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { type JobContent, type JobPlace, newRecord } from "./new-record.ts";
+import { type Original, Originals, originalFields } from "./originals.ts";
 import { readLink } from "./parent-link.ts";
 import { queueKeys, valueKey } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
-import { readJob, type StoredJob, storedJobLayout } from "./reading.ts";
 import { deleteSuccessor, isUnderWay, readSuccessor, storeSuccessor } from "./successors.ts";
 
 /** A job to add. */
@@ -98,76 +98,49 @@ export interface Duplicate {
   readonly hasOtherValue?: true | undefined;
 }
 
-/** What the producer of a single duplicate is told. */
-interface ExistingJob extends Omit<Duplicate, "original"> {
-  readonly existing: StoredJob;
-}
-
 const hasOtherValue = layout.optional(layout.constant(true));
 
-/** Adds a job. For a duplicate, the output is the job that was there first. */
-export const addJob: WriteOperation<NewJob, AddReceipt | ExistingJob> = defineWrite({
+/**
+ * Adds the jobs of separate calls of `add`, in order. It differs from {@link addJobs} only in its output for a
+ * duplicate, which is the job that was there first.
+ */
+export const addEach: WriteOperation<
+  readonly NewJob[],
+  readonly (AddReceipt | (Original & Omit<Duplicate, "original">))[]
+> = defineWrite({
   name: "queue.add",
-  keysOf: keysOfJob,
-  countAdded: () => 1,
-  needs: (job, { collection }) => [
-    ...needsToAdd([job], collection),
+  keysOf: keysOfJobs,
+  countAdded: (jobs) => jobs.length,
+  needs: (jobs, { collection }) => [
+    ...needsToAdd(jobs, collection),
     { ...need(collection, "read"), isOnlyForOutput: true },
   ],
-  input: newJobLayout,
-  output: layout.either(
-    layout.struct({ existing: storedJobLayout, hasOtherValue }),
-    receiptLayout,
-    (output) => "existing" in output,
+  input: batchOf(newJobLayout),
+  output: batchOf(
+    layout.either(
+      layout.struct({ ...originalFields, hasOtherValue }),
+      receiptLayout,
+      (output) => "existing" in output,
+    ),
   ),
-  warning: (job, output) => otherValueWarning("a job", [job], [output]),
-  run: (table, job, context, collection) => {
-    const [outcome] = enqueueAll(table, [job], context, collection);
-    invariant(outcome !== undefined, "each job has an outcome");
-    if (!("original" in outcome)) return outcome;
-    const existing = readJob(table, outcome.original) ?? removedJob(table, job);
-    // The retention has removed the original at the end of this very write, so its id is free now.
-    if (existing === undefined) return addJob.run(table, job, context, collection);
-    if (context.mayRead) return { ...outcome, existing };
-    // A node that may only add could otherwise read any job by adding one with the same id.
-    const record = {
-      ...existing.record,
-      error: "",
-      output: null,
-      trace: null,
-      key: null,
-      unique: null,
-      decline: null,
-    };
-    return { ...outcome, existing: { ...existing, record, value: job.value } };
+  warning: (jobs, outputs) => otherValueWarning("a job", jobs, outputs),
+  run: (table, jobs, context, collection) => {
+    const originals = new Originals(table, context);
+    const outcomes = enqueueAll(table, jobs, context, collection, originals);
+    return jobs.map((job, at) => {
+      const outcome = outcomes[at];
+      invariant(outcome !== undefined, "each job has an outcome");
+      if (!("original" in outcome)) return outcome;
+      return { ...outcome, ...originals.describe(outcome.original, job) };
+    });
   },
 });
-
-/** Stands for a job of which only the duplicate window is left, if that has not ended. */
-function removedJob(table: Table, job: NewJob): StoredJob | undefined {
-  const left = readWindow(table, job.id);
-  if (left === undefined) return undefined;
-  const record = {
-    ...newRecord(job, { ...left, order: 0, dueByMs: 0 }),
-    output: null,
-    value: null,
-  };
-  return { id: job.id, record, version: left.addedIn, value: job.value };
-}
 
 /** Adds jobs in order, and returns the outcome of each. */
 export const addJobs: WriteOperation<readonly NewJob[], readonly (AddReceipt | Duplicate)[]> =
   defineWrite({
     name: "queue.add-many",
-    keysOf: (jobs) => {
-      // `flatMap` is several times slower, and this runs for every job.
-      const keys: Key[] = [];
-      for (const { id, unique } of jobs) {
-        keys.push(id);
-        if (unique !== undefined) keys.push(unique);
-      }
-      return keys;
-    },
+    keysOf: keysOfJobs,
     countAdded: (jobs) => jobs.length,
     needs: (jobs, { collection }) => [
       ...needsToAdd(jobs, collection),
@@ -185,6 +158,16 @@ export const addJobs: WriteOperation<readonly NewJob[], readonly (AddReceipt | D
     run: enqueueAll,
   });
 
+function keysOfJobs(jobs: readonly NewJob[]): Key[] {
+  // `flatMap` is several times slower, and this runs for every job.
+  const keys: Key[] = [];
+  for (const { id, unique } of jobs) {
+    keys.push(id);
+    if (unique !== undefined) keys.push(unique);
+  }
+  return keys;
+}
+
 /** Replacing a job removes it, and it may be the job of another node, so that takes more than the right to add. */
 function needsToAdd(jobs: readonly NewJob[], queue: CollectionRef): Requirement[] {
   return [need(queue, jobs.some(({ replace }) => replace) ? "manage" : "add")];
@@ -195,11 +178,16 @@ function enqueueAll(
   jobs: readonly NewJob[],
   context: WriteContext,
   collection: CollectionRef,
+  found?: Originals,
 ): (AddReceipt | Duplicate)[] {
   for (const job of jobs) checkIdOwner(job, collection, context);
   const { queue, originals } = change(table, context, (queue) => ({
     queue,
-    originals: jobs.map((job) => enqueue(queue, job)),
+    originals: jobs.map((job) => {
+      const original = enqueue(queue, job);
+      if (original !== undefined) found?.note(original, queue.job(original));
+      return original;
+    }),
   }));
   // The states are read only now, because the end of the write may have started the jobs.
   return jobs.map(({ id, value, opensWindow }, at) => {
@@ -216,14 +204,18 @@ function enqueueAll(
   });
 }
 
+/** If an id has the form that a schedule gives to its jobs, returns the name of that schedule. */
+export function scheduleNameIn(id: Key): string | undefined {
+  if (!id.includes("@")) return undefined;
+  return /^(.*)@[\d-]{10}T[\d:.]{12}Z$/s.exec(String(decodeKey(id)))?.[1];
+}
+
 /** @throws `INVALID_VALUE` if a client has chosen an id that belongs to a schedule of the queue. */
 export function checkIdOwner(job: NewJob, queue: CollectionRef, context: WriteContext): void {
-  if (!job.id.includes("@") || job.settings?.scheduledMs !== undefined) return;
-  const id = String(decodeKey(job.id));
-  const name = /^(.*)@[\d-]{10}T[\d:.]{12}Z$/s.exec(id)?.[1];
-  if (name === undefined) return;
+  const name = scheduleNameIn(job.id);
+  if (name === undefined || job.settings?.scheduledMs !== undefined) return;
   if (!findSchedule(context.table(schedulesCollection), scheduleId(queue.name, name))) return;
-  const message = `the id "${id}" belongs to the schedule "${name}", so nothing was added; choose another id`;
+  const message = `the id "${decodeKey(job.id)}" belongs to the schedule "${name}", so nothing was added; choose another id`;
   throw new MosaikError("INVALID_VALUE", message, { data: { field: "id" } });
 }
 

@@ -187,8 +187,8 @@ interface JobNames {
   readonly unique?: Key | undefined;
 }
 
-/** The `keysOf` of a call that adds a job, or looks for its original. */
-export function keysOfJob({ id, unique }: JobNames): Key[] {
+/** The `keysOf` of a call that looks for the original of a job. */
+function keysOfJob({ id, unique }: JobNames): Key[] {
   return unique === undefined ? [id] : [id, unique];
 }
 

@@ -53,6 +53,8 @@ export const queueLimits = {
   slotWaitMs: 5_000,
   /** The most jobs that one operation adds, changes, starts, wakes or removes. A timer continues with the rest. */
   batchJobs: 256,
+  /** Once an operation has read this many bytes of the originals of duplicates, it leaves the rest to their producer. */
+  originalBytes: (256 * KiB) as number,
   /** One operation stops starting jobs once it has handed out this many bytes of values. */
   startedBytes: (1_024 * KiB) as number,
   /** After this many bytes of values, a worker gets no more jobs until it has confirmed that they have arrived. */

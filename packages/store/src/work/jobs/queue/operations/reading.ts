@@ -15,6 +15,7 @@ import { readOutput } from "./job-output.ts";
 import {
   decodeJob,
   findJob,
+  type JobRecord,
   type JobWithOutput,
   jobWithOutputLayout,
   readJobRecord,
@@ -126,7 +127,11 @@ export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
   const job = decodeJob(entry.value);
   const value = readJobValue(table, job);
   const record = { ...job, output: readOutput(table, id, job), value: null };
+  return { id, record, version: entry.version, value, parent: readParent(table, job) };
+}
+
+/** Reads the parent of a job, if it has one. */
+export function readParent(table: ReadonlyTable, job: JobRecord): StoredJob["parent"] {
   const link = readLink(table, job);
-  const parent = link && { queue: link.parent.queue.name, id: link.parent.id };
-  return { id, record, version: entry.version, value, parent };
+  return link && { queue: link.parent.queue.name, id: link.parent.id };
 }
