@@ -40,6 +40,7 @@ import { reserveKeys } from "../../../store/src/engine/transaction/reservation-o
 import { type KeyspaceMessage, keyspaceProtocol } from "../../../store/src/engine/wire.ts";
 import { checkRun } from "../../../store/src/work/jobs/queue/operations/completing.ts";
 import { decodeMail } from "../../../store/src/work/jobs/queue/operations/mailbox.ts";
+import { getRunValue } from "../../../store/src/work/jobs/queue/operations/reading.ts";
 import { storeSchedule } from "../../../store/src/work/jobs/schedule/operations.ts";
 import {
   scheduleId,
@@ -338,6 +339,7 @@ describe("a queue", () => {
       for (const stolen of [
         call(Emails, reportRuns, report),
         call(Emails, checkRun, run),
+        call(Emails, getRunValue, run),
         call(Emails, commitStep, { ...run, change }),
         call(Emails, readSteps, { ...run, start: "", after: null }),
         call(Emails, startChild, {

@@ -35,6 +35,7 @@ import {
   getQueueHistory,
   getQueueStatus,
   getQueueWorkers,
+  getRunValue,
 } from "./jobs/queue/operations/reading.ts";
 import { changeWorkerLease, registerWorker } from "./jobs/queue/operations/registering.ts";
 import { rescueJobs } from "./jobs/queue/operations/rescuing.ts";
@@ -79,6 +80,7 @@ export const queueKind: QueueKind = {
     changeWorkerLease,
     reportRuns,
     checkRun,
+    getRunValue,
     getJob,
     getJobAttempts,
     getJobLog,

@@ -1,11 +1,18 @@
-import { MosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { invariant, sleep } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { readPage } from "../../../engine/common-operations.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import { type Entry, keyAfter, prefixRange } from "../../../engine/table.ts";
 import { workerBackoff } from "../config.ts";
-import { decodeMail, type JobDelivery, mailboxPrefix } from "../queue/operations/mailbox.ts";
+import {
+  decodeMail,
+  type JobAssignment,
+  type JobDelivery,
+  type Mail,
+  mailboxPrefix,
+} from "../queue/operations/mailbox.ts";
+import { getRunValue } from "../queue/operations/reading.ts";
 import type { WorkerLease } from "./worker-lease.ts";
 
 /** What a {@link Registration} tells its worker. */
@@ -35,6 +42,8 @@ export class Registration {
   #subscription: Disposable | undefined;
   /** Tokens rise, so an assignment up to this token has been seen before. */
   #lastToken = 0;
+  /** The mail that the worker has not been told of. The first batch is still being read; its reads end with the lease. */
+  readonly #batches: { complete: readonly Mail[] | undefined }[] = [];
 
   constructor(
     client: KeyspaceClient,
@@ -67,10 +76,10 @@ export class Registration {
         { prefix: mailboxPrefix(this.number), after },
         {
           changes: (changes) => {
+            this.#receive(changes.flatMap((change) => (change.kind === "put" ? change.entry : [])));
             for (const change of changes) {
               if (change.kind === "cleared") this.lease.lose("its queue was dropped");
-              else if (change.kind === "put") this.#see(change.entry);
-              else if (change.key === mailboxPrefix(this.number))
+              else if (change.kind !== "put" && change.key === mailboxPrefix(this.number))
                 this.lease.lose("the data nodes have ended it");
             }
           },
@@ -101,7 +110,7 @@ export class Registration {
         }
         if (!output.isLast) continue;
         // Revocations sort after deliveries, so a job must not start before the last page is read.
-        for (const mail of mails) this.#see(mail);
+        this.#receive(mails);
         this.#listener.missed();
         return this.#follow(after);
       } catch {
@@ -111,14 +120,56 @@ export class Registration {
     }
   }
 
-  #see({ value }: Entry): void {
+  /**
+   * Tells the worker of mail that has arrived together, once its omitted values have been read. Later mail waits too, so
+   * that jobs start in their order, and no news overtakes the assignment that it is about.
+   */
+  #receive(entries: readonly Entry[]): void {
+    const mails = entries.map(({ value }) => decodeMail(value));
+    if (mails.some(({ kind }) => kind === "moving")) this.isMoving = true;
+    const batch: { complete: readonly Mail[] | undefined } = { complete: undefined };
+    this.#batches.push(batch);
+    const finish = (complete: readonly Mail[]): void => {
+      batch.complete = complete;
+      // Handlers start only after this loop, so a cancellation that has arrived meanwhile stops its job in time.
+      while (this.#batches[0]?.complete !== undefined)
+        for (const mail of this.#batches.shift()?.complete ?? []) this.#see(mail);
+    };
+    if (!mails.some(omitsValues)) return finish(mails);
+    void Promise.all(mails.map((mail) => this.#withValues(mail))).then(finish);
+  }
+
+  async #withValues(mail: Mail): Promise<Mail> {
+    if (mail.kind !== "delivery") return mail;
+    const assignments = await Promise.all(mail.assignments.map((one) => this.#withValue(one)));
+    return { ...mail, assignments };
+  }
+
+  /** Reads the omitted value of a new assignment. It stays omitted if the run has lost its job, or the lease has ended. */
+  async #withValue(assignment: JobAssignment): Promise<JobAssignment> {
+    const { signal } = this.lease;
+    const { id, token } = assignment;
+    while (isOmitted(assignment) && token > this.#lastToken && !signal.aborted) {
+      try {
+        const reading = call(this.#queue, getRunValue, { id, token });
+        const value = await this.#client.run(reading, { signal, isUnordered: true });
+        return { ...assignment, value, omittedBytes: undefined };
+      } catch (error) {
+        if (signal.aborted || isMosaikError(error, "LEASE_LOST")) break;
+        // If the data nodes stay unavailable, the lease ends, which also ends this loop.
+        if (isMosaikError(error) && error.retryable)
+          await sleep(this.#client.context.clock, workerBackoff.firstMs);
+        else this.lease.lose(String(error), error);
+      }
+    }
+    return assignment;
+  }
+
+  #see(mail: Mail): void {
     if (this.lease.signal.aborted) return;
-    const mail = decodeMail(value);
     switch (mail.kind) {
       case "registered":
-        return;
       case "moving":
-        this.isMoving = true;
         return;
       case "revoked": {
         const message =
@@ -139,8 +190,19 @@ export class Registration {
         if (last.token <= this.#lastToken) return;
         this.#lastToken = last.token;
         this.#client.usage.of(this.#queue).taken += mail.assignments.length;
-        return this.#listener.delivered(mail);
+        this.#listener.delivered(mail);
+        // These runs have lost their jobs. Their notices may still be on their way, and their handlers must not start.
+        for (const { token } of mail.assignments.filter(isOmitted))
+          this.#see({ kind: "revoked", token });
       }
     }
   }
+}
+
+function omitsValues(mail: Mail): boolean {
+  return mail.kind === "delivery" && mail.assignments.some(isOmitted);
+}
+
+function isOmitted({ omittedBytes }: JobAssignment): boolean {
+  return omittedBytes !== undefined;
 }

@@ -11,6 +11,8 @@ import type { Behaviour, JobChange } from "./plan.ts";
 export interface Task {
   readonly serial: number;
   readonly behaviour: Behaviour;
+  /** Makes the value so large that its worker has to read it. */
+  readonly padding?: string | undefined;
 }
 
 /** What a handler returns. */

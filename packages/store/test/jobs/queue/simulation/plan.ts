@@ -96,6 +96,8 @@ export const settings = {
   /** For this long, jobs are added and changed, and faults begin. */
   activeMs: 4_000,
   rushJobs: 48,
+  /** One of this many jobs has a value that is too large for the mailbox of a worker. */
+  largeEvery: 7,
   /** A seed with keys begins with this many quick jobs of one key, and then gives the other keys three each. */
   crowdJobs: 8,
   /** A debounce consists of this many calls, which follow each other faster than their delay. */

@@ -44,7 +44,11 @@ export function defineJobs(
   });
 }
 
-const taskSchema = z.object({ serial: z.number(), behaviour: z.enum(behaviours) });
+const taskSchema = z.object({
+  serial: z.number(),
+  behaviour: z.enum(behaviours),
+  padding: z.string().optional(),
+});
 const outcomeSchema = z.looseObject({
   serial: z.number(),
   token: z.number(),
@@ -150,7 +154,7 @@ export class WorkerProcess implements Program {
     this.end("restart-client");
   }
 
-  async #handle(task: Task, run: JobRun): Promise<Outcome> {
+  async #handle({ padding: _, ...task }: Task, run: JobRun): Promise<Outcome> {
     const { sim, journal } = this.#stage;
     // In a simulation, the microtasks of a process still run after it was killed.
     if (!this.#process.isAlive) return new Promise(() => {});

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { isMosaikError } from "@mosaik/primitives";
 import type { FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
-import { jobStates } from "../../../../src/internal.ts";
+import { jobStates, queueLimits } from "../../../../src/internal.ts";
 import type { JobOptions, JobState, Queue } from "../../../../src/work/jobs/index.ts";
 import { collect } from "../../setup.ts";
 import {
@@ -276,8 +276,10 @@ class Story implements WorkloadRun {
       deadlineMs,
       retry: { attempts: ownAttempts },
     };
+    const isLarge = serial % settings.largeEvery === settings.largeEvery - 1;
+    const padding = isLarge ? { padding: "x".repeat(queueLimits.mailedValueBytes) } : {};
     const job = await queue
-      .add({ serial, behaviour }, options)
+      .add({ serial, behaviour, ...padding }, options)
       .catch((error) => this.#failed("add", error));
     addition.answeredMs = sim.now;
     if (job?.isNew === false && job.id !== id && isEnded(job.state))

@@ -1,12 +1,19 @@
 import { moveBackoff, reserveRetryMs } from "../../../../config.ts";
-import { counterKey, type Key, keyAfter, readCounter } from "../../../../engine/table.ts";
+import {
+  counterKey,
+  type Key,
+  keyAfter,
+  readCounter,
+  valueLength,
+} from "../../../../engine/table.ts";
 import { mayGetJobs, workerForSuspect } from "./choosing-workers.ts";
 import { Offers } from "./declining.ts";
 import type { FreeSlots, Supply } from "./extension.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks } from "./job-index.ts";
-import { isParked, type JobRecord, readJobValue, withoutRun } from "./job-record.ts";
+import { findJobValue, isParked, type JobRecord, withoutRun } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
-import { type JobAssignment, postDelivery } from "./mailbox.ts";
+import { type JobAssignment, postDelivery, valueBytesOf } from "./mailbox.ts";
+import { noValue } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { countStart, forgetStarts, rateLimitedUntil } from "./rate-limit.ts";
 import { jobsInTurn } from "./workers.ts";
@@ -153,7 +160,7 @@ function nextWorker(queue: QueueWrite, suits?: (worker: number) => boolean): num
 
 function handOut(handedOut: HandedOut, worker: number, assignment: JobAssignment): void {
   handedOut.jobs++;
-  handedOut.bytes += assignment.value.length;
+  handedOut.bytes += valueBytesOf(assignment);
   const earlier = handedOut.byWorker.get(worker);
   if (earlier === undefined) handedOut.byWorker.set(worker, [assignment]);
   else earlier.push(assignment);
@@ -204,6 +211,8 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
   const startBy = atMs + queue.workers.get(worker).startWithinMs;
   const hasKeyRate = queue.keys.takeTurn(job, token, startBy);
   const hasQueueRate = countStart(queue, token, startBy);
+  const stored = findJobValue(queue.table, job);
+  const isMailed = valueLength(stored) <= queueLimits.mailedValueBytes;
   const assignment: JobAssignment = {
     id,
     token,
@@ -218,7 +227,8 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     hasRecords: flow !== null && flow.nextNumber + flow.generation > 0,
     loggedLines,
     continues: isParked(job) ? job.token : 0,
-    value: readJobValue(queue.table, job),
+    value: isMailed ? stored.value : noValue,
+    omittedBytes: isMailed ? undefined : valueLength(stored),
     trace: job.trace,
   };
   queue.workers.takeSlot(worker, assignment, rankOf(job));

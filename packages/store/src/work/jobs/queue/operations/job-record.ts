@@ -349,9 +349,15 @@ export function readJobRecord(table: ReadonlyTable, id: Key): JobRecord | undefi
 
 /** Reads the value of a job, wherever it is stored. */
 export function readJobValue(table: ReadonlyTable, job: JobRecord): Uint8Array {
-  const value = job.value ?? table.get(valueKey(job))?.value;
-  invariant(value !== undefined, "every job has a value");
-  return value;
+  return findJobValue(table, job).value;
+}
+
+/** Finds the value of a job as an entry, so that a large one is not loaded yet. */
+export function findJobValue(table: ReadonlyTable, job: JobRecord): Entry {
+  if (job.value !== null) return { value: job.value, version: job.addedIn, expiresAt: 0 };
+  const entry = table.get(valueKey(job));
+  invariant(entry !== undefined, "every job has a value");
+  return entry;
 }
 
 /** True if a job has failed for good or was cancelled, and has not finished undoing its steps. */

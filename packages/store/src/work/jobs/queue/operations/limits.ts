@@ -12,6 +12,8 @@ export const queueLimits = {
   valueBytes: (500 * KiB) as number,
   /** A value of up to this many bytes lies in the record of its job. A larger one would make each change of the job costly. */
   inlineValueBytes: 384,
+  /** A value of up to this many bytes is copied into its delivery. For a larger one, that costs more than a read. */
+  mailedValueBytes: (64 * KiB) as number,
   /** The largest encoded result or progress, in bytes. */
   outputBytes: (256 * KiB) as number,
   /** A result or a progress of up to this many bytes lies in the record of its job. */

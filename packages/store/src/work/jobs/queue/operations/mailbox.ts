@@ -46,7 +46,10 @@ export interface JobAssignment {
   readonly loggedLines: number;
   /** The token of the parked run that this one continues; 0 if there is none. */
   readonly continues: number;
+  /** The value of the job. It is empty if `omittedBytes` is set. */
   readonly value: Uint8Array;
+  /** The size of a value that is too large for the mailbox. The worker reads such a value from its job. */
+  readonly omittedBytes?: number | undefined;
   readonly trace: Uint8Array | null;
 }
 
@@ -67,7 +70,7 @@ export interface JobDelivery {
 type RunNotice = "revoked" | "overdue" | "dismissed" | "touched";
 
 /** An entry of a mailbox. */
-type Mail =
+export type Mail =
   /** `moving` takes the place of `registered` just before a move of the queue ends the registration. */
   | { readonly kind: "registered" | "moving" }
   | ({ readonly kind: "delivery" } & JobDelivery)
@@ -95,6 +98,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
         loggedLines: counterLayout,
         continues: counterLayout,
         value: jobValueLayout,
+        omittedBytes: layout.optional(counterLayout),
         trace: layout.nullable(layout.bytes()),
       }),
     ),
@@ -116,6 +120,11 @@ const deliveryLimits = {
     (settings?.event?.id?.length ?? 0) +
     (settings?.event?.key?.length ?? 0),
 };
+
+/** The size of the value of an assignment, whether or not the mailbox has that value. */
+export function valueBytesOf({ value, omittedBytes }: JobAssignment): number {
+  return omittedBytes ?? value.length;
+}
 
 /** The prefix of the mailbox of a worker, which is also the key of its registration. */
 export function mailboxPrefix(worker: number): Key {

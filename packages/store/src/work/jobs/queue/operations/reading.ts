@@ -8,7 +8,7 @@ import {
 import type { Key, ReadonlyTable } from "../../../../engine/table.ts";
 import { type JobAttempt, jobAttemptLayout, readAttempts } from "./attempts.ts";
 import { type FailureGroup, failureGroupLayout, readFailureGroups } from "./failure-groups.ts";
-import { counterLayout, jobValueLayout } from "./fields.ts";
+import { counterLayout, jobValueLayout, runFields } from "./fields.ts";
 import { type QueueMinute, queueMinuteLayout, readHistory } from "./history.ts";
 import { type JobLog, jobLogLayout, readLog } from "./job-log.ts";
 import { readOutput } from "./job-output.ts";
@@ -25,7 +25,7 @@ import { queueLimits } from "./limits.ts";
 import { readLink } from "./parent-link.ts";
 import { type QueueStatus, queueStatusLayout, readQueueStatus } from "./queue-head.ts";
 import { profileFields } from "./worker-profiles.ts";
-import { readWorkers, type WorkerInfo } from "./workers.ts";
+import { heldJob, readWorkers, type WorkerInfo } from "./workers.ts";
 
 /** A job as it travels to a client. */
 export interface StoredJob {
@@ -55,6 +55,16 @@ export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead({
   output: layout.optional(storedJobLayout),
   run: readJob,
 });
+
+/** Reads the value that the delivery of a run has omitted. It fails with `LEASE_LOST` unless the run still holds its job. */
+export const getRunValue: ReadOperation<{ readonly id: Key; readonly token: number }, Uint8Array> =
+  defineRead({
+    name: "queue.run-value",
+    needs: "work",
+    input: layout.struct(runFields),
+    output: jobValueLayout,
+    run: (table, run, { peer }) => readJobValue(table, heldJob(table, run, peer)),
+  });
 
 /** Reads the attempts of a job, oldest first. A job that does not exist has none. */
 export const getJobAttempts: ReadOperation<Key, readonly JobAttempt[]> = defineRead({

@@ -16,7 +16,13 @@ import { counterLayout, durationLayout } from "./fields.ts";
 import { ranks } from "./job-index.ts";
 import { type JobRecord, readJobRecord } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
-import { deleteDeliveries, deleteMailbox, type JobAssignment, openMailbox } from "./mailbox.ts";
+import {
+  deleteDeliveries,
+  deleteMailbox,
+  type JobAssignment,
+  openMailbox,
+  valueBytesOf,
+} from "./mailbox.ts";
 import type { QueueHead } from "./queue-head.ts";
 import { noValue, queueKeys } from "./queue-keys.ts";
 import { readProfile, retireProfile, type WorkerProfile } from "./worker-profiles.ts";
@@ -208,13 +214,14 @@ export class QueueWorkers {
   }
 
   /** Gives a slot to the run of a job that has waited with a rank. */
-  takeSlot(number: number, { token, value }: JobAssignment, rank: number): void {
+  takeSlot(number: number, assignment: JobAssignment, rank: number): void {
+    const { token } = assignment;
     this.#head.lastWorker = number;
     this.#change(number, (worker) => {
       worker.assigned++;
       worker.hasDeclined = false;
       // Assignments that queue up on a slow link would all arrive too late to start, and be returned again and again.
-      worker.unconfirmedBytes += value.length;
+      worker.unconfirmedBytes += valueBytesOf(assignment);
       if (worker.unconfirmedBytes >= queueLimits.unconfirmedBytes) worker.awaitedToken = token;
       if (rank !== ranks.suspect && rank !== ranks.lastRun) return;
       worker.suspectToken = token;
