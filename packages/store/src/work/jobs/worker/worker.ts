@@ -834,6 +834,8 @@ export class Worker<Value> implements JobWorker {
     if (report.kind === "progress") this.#stallWatch.progressed(report.token);
     else {
       this.#held.delete(report.token);
+      // The tables that a `Map` has outgrown keep their entries until a full collection, and a run is large.
+      held.run = undefined;
       held.registration.lease.forget(report.token);
     }
     // A new report goes to the end of the line. Frequent progress would otherwise keep every result from being sent.
