@@ -1,5 +1,4 @@
 import type { Clock, Random } from "@mosaik/primitives";
-import { encodeHex } from "@mosaik/primitives/internal";
 
 /** The sources from which a new job id is generated. */
 export interface IdSources {
@@ -31,5 +30,15 @@ export function newJobId(sources: IdSources): string {
 /** Returns 32 random bits in hexadecimal. Numbers come from a pool, whereas `bytes` asks the system each time. */
 function randomDigits(random: Random): string {
   const word = Math.floor(random.next() * 2 ** 32);
-  return encodeHex(Uint8Array.of(word >>> 24, word >>> 16, word >>> 8, word));
+  const digit = (shift: number): number => "0123456789abcdef".charCodeAt((word >>> shift) & 0xf);
+  return String.fromCharCode(
+    digit(28),
+    digit(24),
+    digit(20),
+    digit(16),
+    digit(12),
+    digit(8),
+    digit(4),
+    digit(0),
+  );
 }

@@ -154,10 +154,16 @@ export function readIndexBackwards(
   return keys.slice(0, limit);
 }
 
+interface IndexChange {
+  readonly key: Key;
+  readonly isAdded: boolean;
+}
+
 /** The changes of one write to the indexes. They are collected, so that a page is not rewritten for each of its jobs. */
 export class JobIndex {
   readonly #table: Table;
-  #changes: { readonly key: Key; readonly isAdded: boolean }[] = [];
+  /** The changes by the first byte of their keys. Those of one index nearly always come in order, and are quick to sort. */
+  readonly #changes = new Map<number, IndexChange[]>();
 
   constructor(table: Table) {
     this.#table = table;
@@ -165,12 +171,12 @@ export class JobIndex {
 
   /** Adds a key that is not in its index. */
   add(key: Key): void {
-    this.#changes.push({ key, isAdded: true });
+    this.#note({ key, isAdded: true });
   }
 
   /** Removes a key that is in its index. */
   remove(key: Key): void {
-    this.#changes.push({ key, isAdded: false });
+    this.#note({ key, isAdded: false });
   }
 
   /** The first keys in a range, as this write has left them so far. */
@@ -181,9 +187,21 @@ export class JobIndex {
 
   /** Writes the changes so far into the pages. */
   store(): void {
+    if (this.#changes.size === 0) return;
     // The sort is stable, so the changes of one key stay in their order.
-    const changes = this.#changes.sort((a, b) => compareKeys(a.key, b.key));
-    this.#changes = [];
+    for (const changes of this.#changes.values())
+      this.#storeSorted(changes.sort((a, b) => compareKeys(a.key, b.key)));
+    this.#changes.clear();
+  }
+
+  #note(change: IndexChange): void {
+    const index = change.key.charCodeAt(0);
+    const earlier = this.#changes.get(index);
+    if (earlier === undefined) this.#changes.set(index, [change]);
+    else earlier.push(change);
+  }
+
+  #storeSorted(changes: readonly IndexChange[]): void {
     let at = 0;
     for (let next = changes[at]; next !== undefined; ) {
       const { end: sharedEnd = afterAllKeys } = prefixRange(next.key.slice(0, sharedBytes));
