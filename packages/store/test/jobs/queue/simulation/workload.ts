@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { isMosaikError } from "@mosaik/primitives";
 import type { FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
-import { jobStates } from "../../../../src/internal.ts";
+import { jobStates, queueLimits } from "../../../../src/internal.ts";
 import type { JobOptions, JobState, Queue } from "../../../../src/work/jobs/index.ts";
 import { collect } from "../../setup.ts";
 import {
@@ -240,7 +240,6 @@ class Story implements WorkloadRun {
     let [behaviour = "quick"] = dice.sample(behaviours, 1);
     // Each of these costs five processes, which is most of the time of a seed.
     if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
-    // Jobs without an id share a write with those that are added in the same turn.
     const id = given.id ?? (dice.chance(0.4) ? undefined : `job ${serial}`);
     const inheritsKey = given.replace === true && keys !== undefined && dice.chance(0.5);
     const [key] = keys === undefined || inheritsKey ? [] : dice.sample(keys, 1);
@@ -277,8 +276,10 @@ class Story implements WorkloadRun {
       deadlineMs,
       retry: { attempts: ownAttempts },
     };
+    const isLarge = serial % settings.largeEvery === settings.largeEvery - 1;
+    const padding = isLarge ? { padding: "x".repeat(queueLimits.mailedValueBytes) } : {};
     const job = await queue
-      .add({ serial, behaviour }, options)
+      .add({ serial, behaviour, ...padding }, options)
       .catch((error) => this.#failed("add", error));
     addition.answeredMs = sim.now;
     if (job?.isNew === false && job.id !== id && isEnded(job.state))

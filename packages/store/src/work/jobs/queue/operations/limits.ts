@@ -12,6 +12,8 @@ export const queueLimits = {
   valueBytes: (500 * KiB) as number,
   /** A value of up to this many bytes lies in the record of its job. A larger one would make each change of the job costly. */
   inlineValueBytes: 384,
+  /** A value of up to this many bytes is copied into its delivery. For a larger one, that costs more than a read. */
+  mailedValueBytes: (64 * KiB) as number,
   /** The largest encoded result or progress, in bytes. */
   outputBytes: (256 * KiB) as number,
   /** A result or a progress of up to this many bytes lies in the record of its job. */
@@ -53,6 +55,8 @@ export const queueLimits = {
   slotWaitMs: 5_000,
   /** The most jobs that one operation adds, changes, starts, wakes or removes. A timer continues with the rest. */
   batchJobs: 256,
+  /** Once an operation has read this many bytes of the originals of duplicates, it leaves the rest to their producer. */
+  originalBytes: (256 * KiB) as number,
   /** One operation stops starting jobs once it has handed out this many bytes of values. */
   startedBytes: (1_024 * KiB) as number,
   /** After this many bytes of values, a worker gets no more jobs until it has confirmed that they have arrived. */

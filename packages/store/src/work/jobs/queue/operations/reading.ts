@@ -8,13 +8,14 @@ import {
 import type { Key, ReadonlyTable } from "../../../../engine/table.ts";
 import { type JobAttempt, jobAttemptLayout, readAttempts } from "./attempts.ts";
 import { type FailureGroup, failureGroupLayout, readFailureGroups } from "./failure-groups.ts";
-import { counterLayout, jobValueLayout } from "./fields.ts";
+import { counterLayout, jobValueLayout, runFields } from "./fields.ts";
 import { type QueueMinute, queueMinuteLayout, readHistory } from "./history.ts";
 import { type JobLog, jobLogLayout, readLog } from "./job-log.ts";
 import { readOutput } from "./job-output.ts";
 import {
   decodeJob,
   findJob,
+  type JobRecord,
   type JobWithOutput,
   jobWithOutputLayout,
   readJobRecord,
@@ -24,7 +25,7 @@ import { queueLimits } from "./limits.ts";
 import { readLink } from "./parent-link.ts";
 import { type QueueStatus, queueStatusLayout, readQueueStatus } from "./queue-head.ts";
 import { profileFields } from "./worker-profiles.ts";
-import { readWorkers, type WorkerInfo } from "./workers.ts";
+import { heldJob, readWorkers, type WorkerInfo } from "./workers.ts";
 
 /** A job as it travels to a client. */
 export interface StoredJob {
@@ -54,6 +55,16 @@ export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead({
   output: layout.optional(storedJobLayout),
   run: readJob,
 });
+
+/** Reads the value that the delivery of a run has omitted. It fails with `LEASE_LOST` unless the run still holds its job. */
+export const getRunValue: ReadOperation<{ readonly id: Key; readonly token: number }, Uint8Array> =
+  defineRead({
+    name: "queue.run-value",
+    needs: "work",
+    input: layout.struct(runFields),
+    output: jobValueLayout,
+    run: (table, run, { peer }) => readJobValue(table, heldJob(table, run, peer)),
+  });
 
 /** Reads the attempts of a job, oldest first. A job that does not exist has none. */
 export const getJobAttempts: ReadOperation<Key, readonly JobAttempt[]> = defineRead({
@@ -126,7 +137,11 @@ export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
   const job = decodeJob(entry.value);
   const value = readJobValue(table, job);
   const record = { ...job, output: readOutput(table, id, job), value: null };
+  return { id, record, version: entry.version, value, parent: readParent(table, job) };
+}
+
+/** Reads the parent of a job, if it has one. */
+export function readParent(table: ReadonlyTable, job: JobRecord): StoredJob["parent"] {
   const link = readLink(table, job);
-  const parent = link && { queue: link.parent.queue.name, id: link.parent.id };
-  return { id, record, version: entry.version, value, parent };
+  return link && { queue: link.parent.queue.name, id: link.parent.id };
 }
