@@ -18,12 +18,12 @@ import { z } from "zod";
 import { groupIdentity } from "../../../groups/src/group-key.ts";
 import { dataNodeOffer, spaceOffer } from "../../../store/src/client/offers.ts";
 import { peerLimits } from "../../../store/src/config.ts";
-import { joinParts } from "../../../store/src/engine/commands.ts";
 import {
   createCollection,
   dropCollection,
   inventoryCollection,
 } from "../../../store/src/engine/common-operations.ts";
+import { joinParts } from "../../../store/src/engine/frames.ts";
 import {
   abandonLease,
   holderOf,

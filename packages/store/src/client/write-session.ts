@@ -10,7 +10,7 @@ import {
   retryBackoff,
   writesInFlightMax,
 } from "../config.ts";
-import { type FrameFailure, joinParts, splitParts } from "../engine/commands.ts";
+import { type FrameFailure, joinParts, splitParts } from "../engine/frames.ts";
 import { decodeFailure, isRefusedOutcome } from "../engine/requests.ts";
 import { type MoveNotice, moveNoticeOf } from "../engine/spaces/whereabouts.ts";
 import type { KeyspaceLink } from "../engine/wire.ts";

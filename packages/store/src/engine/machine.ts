@@ -22,19 +22,16 @@ import {
 } from "../config.ts";
 import { Budget, costOfBytes } from "./budget.ts";
 import { type LoggedChange, outdated } from "./change-log.ts";
-import {
-  type AppliedCommand,
-  type CheckedFrame,
-  type CommandResult,
-  type FrameFailure,
-  joinParts,
-  type KeyspaceCommand,
-  type ReplacedState,
-  splitParts,
-  type WriteFrame,
+import type {
+  AppliedCommand,
+  CheckedFrame,
+  CommandResult,
+  KeyspaceCommand,
+  ReplacedState,
 } from "./commands.ts";
 import { type Engine, isEngineFailure } from "./engine.ts";
 import { putEntry } from "./entry-operations.ts";
+import { type FrameFailure, joinParts, splitParts, type WriteFrame } from "./frames.ts";
 import type { Head, Reservation } from "./head.ts";
 import { withholdLock } from "./lock/operations.ts";
 import {

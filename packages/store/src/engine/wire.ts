@@ -8,7 +8,7 @@ import {
   frameLayout,
   partsLayout,
   type WriteFrame,
-} from "./commands.ts";
+} from "./frames.ts";
 import { type CollectionRef, collectionLayout, entryLayout, keyLayout } from "./operation.ts";
 import type { Entry, Key } from "./table.ts";
 

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/collections/map/map.ts";
 import { turnLimits } from "../../src/config.ts";
-import { joinParts, type WriteFrame } from "../../src/engine/commands.ts";
+import { joinParts, type WriteFrame } from "../../src/engine/frames.ts";
 import { PeerLoad } from "../../src/server/data-node/peer-loads.ts";
 import { Turns } from "../../src/server/data-node/turns.ts";
 import type { FrameSource } from "../../src/server/data-node/write-queue.ts";

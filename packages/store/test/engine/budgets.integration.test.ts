@@ -30,11 +30,11 @@ import {
   writeBytesMax,
 } from "../../src/config.ts";
 import { boundOf } from "../../src/engine/bounds.ts";
-import { joinParts, splitParts } from "../../src/engine/commands.ts";
 import { commonOperations, createCollection } from "../../src/engine/common-operations.ts";
 import { encodeKey } from "../../src/engine/encoding/key-format.ts";
 import { type Engine, memoryEngine } from "../../src/engine/engine.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
+import { joinParts, splitParts } from "../../src/engine/frames.ts";
 import {
   grantLease,
   leasePrefix,

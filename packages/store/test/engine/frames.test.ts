@@ -5,18 +5,14 @@ import fc from "fast-check";
 import { expect, inject, test } from "vitest";
 import { insertListItems } from "../../src/collections/list/operations.ts";
 import { getValues, incrementEntry, setEntries } from "../../src/collections/map/operations.ts";
-import {
-  commandLayout,
-  joinParts,
-  splitParts,
-  type WriteFrame,
-} from "../../src/engine/commands.ts";
+import { commandLayout } from "../../src/engine/commands.ts";
 import {
   commonOperations,
   inventoryCollection,
   readPage,
 } from "../../src/engine/common-operations.ts";
 import { memoryEngine } from "../../src/engine/engine.ts";
+import { joinParts, splitParts, type WriteFrame } from "../../src/engine/frames.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import { call } from "../../src/engine/operation.ts";
 import { Registry } from "../../src/engine/registry.ts";

@@ -3,8 +3,6 @@ import { ByteReader, layout, randomInteger } from "@mosaik/primitives/internal";
 import { describe, expect, test } from "vitest";
 import { expireEntry } from "../../src/collections/map/operations.ts";
 import { cachedCollectionsMax } from "../../src/config.ts";
-import type { WriteFrame } from "../../src/engine/commands.ts";
-import { joinParts, splitParts } from "../../src/engine/commands.ts";
 import {
   countEntries,
   dropCollection,
@@ -18,6 +16,8 @@ import {
   plainWrites,
   putEntry,
 } from "../../src/engine/entry-operations.ts";
+import type { WriteFrame } from "../../src/engine/frames.ts";
+import { joinParts, splitParts } from "../../src/engine/frames.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import { type Call, call, defineWrite, noInput } from "../../src/engine/operation.ts";
 import { Registry } from "../../src/engine/registry.ts";

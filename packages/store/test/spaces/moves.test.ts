@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { moveLimits, scheduleBatch } from "../../src/config.ts";
-import { joinParts, splitParts } from "../../src/engine/commands.ts";
 import { createCollection, exists } from "../../src/engine/common-operations.ts";
 import { memoryEngine } from "../../src/engine/engine.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
+import { joinParts, splitParts } from "../../src/engine/frames.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import {
   type Call,

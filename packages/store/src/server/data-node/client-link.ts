@@ -9,8 +9,9 @@ import {
   readBytesMax,
   turnLimits,
 } from "../../config.ts";
-import type { CommandResult, FrameFailure, Stamp, WriteFrame } from "../../engine/commands.ts";
+import type { CommandResult, Stamp } from "../../engine/commands.ts";
 import { unlessEngineFails } from "../../engine/engine.ts";
+import type { FrameFailure, WriteFrame } from "../../engine/frames.ts";
 import type { Reservation } from "../../engine/head.ts";
 import type { Requirement } from "../../engine/operation.ts";
 import type { Registry } from "../../engine/registry.ts";

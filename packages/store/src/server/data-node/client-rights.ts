@@ -1,12 +1,8 @@
 import { isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
 import { ByteReader } from "@mosaik/primitives/internal";
 import { type Gate, missingGrant, type TicketLimits } from "@mosaik/transport";
-import {
-  type CheckedFrame,
-  joinParts,
-  splitParts,
-  type WriteFrame,
-} from "../../engine/commands.ts";
+import type { CheckedFrame } from "../../engine/commands.ts";
+import { joinParts, splitParts, type WriteFrame } from "../../engine/frames.ts";
 import type { Reader } from "../../engine/machine.ts";
 import {
   type CollectionRef,

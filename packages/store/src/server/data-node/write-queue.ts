@@ -1,7 +1,8 @@
 import type { Clock } from "@mosaik/primitives";
 import { ByteReader, equalBytes, TokenBucket } from "@mosaik/primitives/internal";
 import { peerLimits } from "../../config.ts";
-import type { CommandResult, FrameFailure, WriteFrame } from "../../engine/commands.ts";
+import type { CommandResult } from "../../engine/commands.ts";
+import type { FrameFailure, WriteFrame } from "../../engine/frames.ts";
 import { renewLeases } from "../../engine/lock/lease-operations.ts";
 import { readCallCount, readTarget } from "../../engine/requests.ts";
 import { RequestRate } from "./request-rate.ts";
