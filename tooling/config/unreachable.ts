@@ -52,6 +52,8 @@ const inPages: Unreachable = {
     names: ["ConnectionMonitor"],
     why: "the control link pings peers, so the monitor of libp2p is switched off",
   },
+  "it-merge": { names: ["default"], why: "libp2p is given no routers" },
+  "it-parallel": { names: ["default"], why: "libp2p is given no routers" },
   "@libp2p/peer-record": {
     names: ["PeerRecord", "RecordEnvelope"],
     why: "addresses of peers come from discovery, not from records of libp2p",
