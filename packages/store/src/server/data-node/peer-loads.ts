@@ -17,7 +17,7 @@ export class PeerLoad implements Standing {
   busyUntilMs: number = Number.NEGATIVE_INFINITY;
   politeUntilMs: number = Number.NEGATIVE_INFINITY;
   activeSinceMs: number = Number.NEGATIVE_INFINITY;
-  arrivedAtMs: number = Number.NEGATIVE_INFINITY;
+  activeAtMs: number = Number.NEGATIVE_INFINITY;
   asksLittle = true;
   readonly writes: PeerWriteQueue;
   readonly readRate: RequestRate;

@@ -5,9 +5,9 @@ import { turnLimits } from "../../config.ts";
 export interface Standing {
   busyUntilMs: number;
   politeUntilMs: number;
-  /** The first and the latest of the polite requests that it has made without a long pause. */
+  /** Since when it has been making polite requests without a long pause, and when it last asked or was answered. */
   activeSinceMs: number;
-  arrivedAtMs: number;
+  activeAtMs: number;
   /** Whether its latest requests were small. */
   asksLittle: boolean;
 }
@@ -56,8 +56,8 @@ export class Turns {
     const nowMs = this.#clock.monotonic();
     if (nowMs < peer.busyUntilMs) return;
     const { pauseMsMax, politeMsMin, politeMsMax } = turnLimits;
-    if (nowMs - peer.arrivedAtMs > pauseMsMax) peer.activeSinceMs = nowMs;
-    peer.arrivedAtMs = nowMs;
+    if (nowMs - peer.activeAtMs > pauseMsMax) peer.activeSinceMs = nowMs;
+    peer.activeAtMs = nowMs;
     const politeMs = Math.min(politeMsMin + nowMs - peer.activeSinceMs, politeMsMax);
     peer.politeUntilMs = Math.max(peer.politeUntilMs, nowMs + politeMs);
     peer.asksLittle = true;
@@ -66,6 +66,8 @@ export class Turns {
 
   /** Notes the cost of all that a peer has asked for at one time. */
   demanded(peer: Standing, cost: number): void {
+    // The wait for an answer is not a pause, or a peer that the busy ones hold up would never count as steady.
+    peer.activeAtMs = this.#clock.monotonic();
     if (cost > turnLimits.smallCost) peer.asksLittle = false;
     if (cost <= turnLimits.politeCost) return;
     PLANTED: if (globalThis.plantedBug === "no-turns") return;
