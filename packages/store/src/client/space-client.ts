@@ -205,6 +205,11 @@ export class SpaceClient {
     });
   }
 
+  /** The latest version that this client has heard of; 0 before the first contact. */
+  get version(): number {
+    return this.#known?.version ?? 0;
+  }
+
   /** The version at which the key space was last started, restored or recovered; 0 before the first contact. */
   get epoch(): Watch<number> {
     return this.#epoch;

@@ -52,6 +52,17 @@ it("a draining queue recognizes a duplicate beside a new job, and adds neither a
     expect(await queue.counts()).toMatchObject({ waiting: 1 });
   }));
 
+it("a job that was refused is not the duplicate of a later one", () =>
+  withQueue({}, async (queue) => {
+    await queue.drain();
+    const calls = [queue.add(1, { id: "a" }), queue.resume(), queue.add(2, { id: "a" })];
+    expect(await Promise.allSettled(calls)).toMatchObject([
+      { reason: { code: "REJECTED", data: { reason: "draining" } } },
+      { status: "fulfilled" },
+      { value: { value: 2, isNew: true } },
+    ]);
+  }));
+
 it("an id that belongs to a schedule fails alone", () =>
   withQueue({}, async (queue) => {
     await queue.schedule("daily", "0 0 * * *", 0);

@@ -18,19 +18,22 @@ export async function addOne(
   signal: AbortSignal | undefined,
 ): Promise<AddReceipt | StoredJob> {
   const isShared = signal === undefined && canShare(job);
+  const hasName = job.opensWindow === true || job.unique !== undefined;
+  const knownVersion = hasName ? client.at(queue).version : 0;
   let output: AddReceipt | Original;
   try {
     output = await (isShared
       ? client.runGathered(queue, addEach, job, sizeOf(job))
       : addAlone(client, queue, job, signal));
   } catch (error) {
-    const hasName = job.opensWindow === true || job.unique !== undefined;
     const lacksRoom = isMosaikError(error, "REJECTED") || isMosaikError(error, "QUOTA_EXCEEDED");
     if (!isShared || !hasName || !lacksRoom) throw error;
     // A duplicate needs no room, so it may have been refused only for the other jobs of its write. Without any
     // capacity, this write can find its original, but cannot add it behind later jobs.
     const finding = addAlone(client, queue, { ...job, capacity: 0 }, undefined);
     output = await finding.catch(() => Promise.reject(error));
+    // A later call may have added the job that was found, and must not overtake this one.
+    if ("existing" in output && output.existing.record.addedIn > knownVersion) throw error;
   }
   if (!("existing" in output)) return output;
   const { existing, omits } = output;
