@@ -229,6 +229,21 @@ describe("a move", () => {
     expect(first?.version).toBeLessThan(second?.version ?? 0);
   });
 
+  test("fails an update at its own timeout, although it shares a commit with others", async () => {
+    const spaces = await twoSpaces();
+    const orders = await spaces.node.open(Orders);
+    await orders.set("a", "");
+    await interrupt(spaces, { to, collections: ["orders"] }, "switching");
+    const append = (letter: string, timeoutMs: number) =>
+      orders.update("a", (text) => text + letter, { timeoutMs });
+    const hasty = Promise.allSettled([append("1", 100), append("2", 500)]);
+    const patient = append("3", 60_000);
+    const startMs = spaces.node.now();
+    expect(await hasty).toMatchObject([{ status: "rejected" }, { status: "rejected" }]);
+    expect(spaces.node.now() - startMs).toBeLessThan(600);
+    expect(await patient).toBe("3");
+  });
+
   test("fails a write after ten seconds without progress, and does not apply it", async () => {
     const spaces = await twoSpaces();
     const { cluster, node, home } = spaces;

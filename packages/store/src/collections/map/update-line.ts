@@ -47,6 +47,8 @@ interface Batch {
   readonly members: Set<Waiting>;
   /** The outcomes of the present attempt. They rest on each other and on its read, so they count only if it commits. */
   readonly outcomes: Map<Waiting, Outcome>;
+  /** The earliest deadline of its members. A commit that a move holds back must not be applied after that. */
+  readonly endMs: number;
   /** Aborts the transaction when its last member has given up. */
   readonly abandoned: AbortController;
 }
@@ -103,7 +105,9 @@ export class UpdateLine {
         if (members.size === this.#callsMax || waiting.update.collection !== collection) break;
         members.add(waiting);
       }
-      const batch: Batch = { members, outcomes: new Map(), abandoned: new AbortController() };
+      const endMs = Math.min(...Array.from(members, (waiting) => waiting.endMs));
+      const abandoned = new AbortController();
+      const batch: Batch = { members, outcomes: new Map(), endMs, abandoned };
       this.#batch = batch;
       try {
         await this.#transact(batch, collection);
@@ -124,9 +128,8 @@ export class UpdateLine {
       createTransactionHandle: (attempt: Executor) => () =>
         this.#attempt(batch, collection, attempt),
     };
-    const endMs = Math.max(...Array.from(batch.members, (waiting) => waiting.endMs));
     // Each member has a deadline of its own, whose error should come first.
-    const timeoutMs = Math.max(0, endMs - this.#client.context.clock.monotonic()) + 1;
+    const timeoutMs = Math.max(0, batch.endMs - this.#client.context.clock.monotonic()) + 1;
     const options = { signal: batch.abandoned.signal, timeoutMs };
     const callback = (tx: Transaction) => tx.open(definition)();
     return runAttempts(this.#client, callback, options, [], {
@@ -175,6 +178,13 @@ export class UpdateLine {
       // The value of a single update may be to blame. Ever smaller batches find it, and let the others through.
       this.#callsMax = Math.ceil(carried.length / 2);
       this.#discardOutcomes(batch);
+      return;
+    }
+    const nowMs = this.#client.context.clock.monotonic();
+    if (nowMs >= batch.endMs && isMosaikError(error) && error.code !== "UNKNOWN_OUTCOME") {
+      // Nothing was written, so the members that have time left go on in the next batch.
+      for (const waiting of batch.members)
+        if (waiting.endMs <= nowMs) this.#end(waiting, fail(error));
       return;
     }
     // These errors say nothing about the members that the commit has left for the next batch.
