@@ -94,8 +94,7 @@ export async function restore(
       path,
       replacements,
     );
-    // A restored default space waits for the names of all others by itself.
-    if (!spaces.includes(defaultSpace)) await recordNames(environment, options, session, spaces);
+    await recordNames(environment, options, session, spaces);
     const results = restored.map(({ peer, behind }, at) => ({ space: spaces[at], peer, behind }));
     const former = saved && { saved: saved.file };
     const facts = isNamed
@@ -119,7 +118,8 @@ async function recordNames(
   spaces: readonly string[],
 ): Promise<void> {
   try {
-    for (const space of spaces) await addRecords(node.data.client, space);
+    for (const space of spaces)
+      if (space !== defaultSpace) await addRecords(node.data.client, space);
   } catch (error) {
     const message = `the data was restored, but the default space has not recorded its names yet (${messageOf(error)}); the data nodes keep trying, and mosaik doctor reports a name that is created twice meanwhile`;
     notice(environment, options, message);

@@ -90,6 +90,9 @@ export class LeaderDuties {
     const { machine, leases, schedules, hasBegun, predecessor, group } = this.#member;
     if (!hasBegun) {
       const { instance } = group.overview.value;
+      // Spaces in memory found themselves, and a new network must not wait for one whose founders have not all started.
+      const isNewInMemory =
+        !this.#member.isDurable && machine.head.epoch === 0 && predecessor.version === 0;
       await group.propose({
         kind: "begin",
         ...stamp,
@@ -100,7 +103,7 @@ export class LeaderDuties {
         capacity: this.#member.capacity,
         overheadBytes: recordOverheadBytes[this.#member.isDurable ? "disk" : "memory"],
         isNamedSpace: this.#member.space !== defaultSpace,
-        spaces: this.#member.otherSpaces(),
+        spaces: isNewInMemory ? [] : this.#member.otherSpaces(),
       });
       return;
     }
