@@ -135,7 +135,7 @@ test("new machines found no second default space while one machine without a cop
       ({ dataNode }) => dataNode.spaces.get("default")?.group.status.value.instance,
     );
     expect(instances).toEqual([undefined, "", "", ""]);
-    await expect(nodes[1]?.data.list()).rejects.toThrow("mosaik data refound default");
+    await expect(nodes[1]?.data.list()).rejects.toThrow("has not been given a copy");
   }));
 
 test("a default space that is founded again creates nothing until it has read the names of the others", () =>

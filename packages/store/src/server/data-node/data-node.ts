@@ -546,7 +546,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     if (!status.online) {
       const remedy = this.#remedy ?? this.#whyNotJoined();
       const isWaiting = this.#exists.value && status.lastIndex === 0 && status.leader === undefined;
-      const why = isWaiting ? whyBlank(this.space, this.#name) : whyOffline(status, remedy);
+      const why = isWaiting ? whyBlank(this.#name) : whyOffline(status, remedy);
       return this.#others.refusal ?? this.context.names.inText(why);
     }
     // A client that only watches has no request by which it could notice that. A leader commits without its disk.

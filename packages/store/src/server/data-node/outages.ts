@@ -26,9 +26,9 @@ export function whyFailed(
   );
 }
 
-/** The cause and the remedy for a data node that knows of a space, and has nothing of it. */
-export function whyBlank(space: string, name: string): string {
-  return `the data node ${name} has not been given a copy of the key space yet: start the data nodes that hold it. If all of them are lost, run \`mosaik data refound ${space}\` and restore a backup`;
+/** The cause for a data node that knows of a space, and has nothing of it. It cannot tell slow holders from lost ones. */
+export function whyBlank(name: string): string {
+  return `the data node ${name} has not been given a copy of the key space yet, and the data nodes that hold it do not answer; \`mosaik status\` says why`;
 }
 
 /** The cause and the remedy for a data node that has no leader, or has not caught up with it. */
