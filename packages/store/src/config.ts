@@ -282,6 +282,8 @@ export const quotaCalmShare = { "nearly-full": 0.75, full: 0.95 } as const;
 /** The size of each of the two reserves above the quota: a share of the quota, but at least this many bytes. */
 export const quotaReserveShare = 0.1;
 export const quotaReserveBytesMin: number = 256 * KiB;
+/** The share of the reserve for jobs that the retries and dead letters of consumer groups may use. Queues need the rest. */
+export const groupReserveShare = 0.5;
 /** The room that the logs of jobs and the histories of queues leave free in the key space, in bytes. */
 export const spareBytes: number = 64 * KiB;
 /** The share of the quota in a ticket beyond which its holder stores neither of them. */

@@ -3,6 +3,8 @@ import type { DiagnosticsClient } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/internal";
 import { expect, test } from "vitest";
 import { z } from "zod";
+import { logLimits } from "../../../store/src/work/event-log/operations/limits.ts";
+import { lowerLimits } from "../../../store/test/lower-limits.ts";
 import { defineEventLog, type EventLog, PermanentError } from "../../src/index.ts";
 import { assessNetwork } from "../../src/operations/health/verdict.ts";
 import { createTestNode, type TestNode } from "../../src/testing.ts";
@@ -108,7 +110,7 @@ test("a slow group is warned of the retention by bytes before it misses an event
   expect(await orders.group("billing").status()).toMatchObject({ missed: 0 });
 });
 
-test("a group that a failing event has stopped in a full key space is reported", {
+test("a group whose failing events have used up its reserve in a full key space is reported", {
   tags: "slow",
 }, async () => {
   await using node = await createTestNode({ quotaBytes: 200_000 });
@@ -117,7 +119,7 @@ test("a group that a failing event has stopped in a full key space is reported",
   while (await orders.append("x".repeat(2_000)).catch(() => false));
   let isDown = true;
   const handle = (_: string, { offset }: { offset: number }) => {
-    if (offset === 5 && isDown) throw new Error("not yet");
+    if (offset >= 5 && isDown) throw new Error("not yet");
   };
   orders.work("billing", handle, { retry: { attempts: 2, backoffMs: 10 * minute } });
   await untilMeasured(node);
@@ -128,6 +130,36 @@ test("a group that a failing event has stopped in a full key space is reported",
   await node.advance(20 * minute);
   expect(await orders.group("billing").status()).toMatchObject({ lag: 0 });
   expect(await problemsOf(tool)).not.toContainEqual(stopped);
+});
+
+test("a key with more waiting events than its group can save is warned of the retention, and reported as overtaken", async () => {
+  lowerLimits(logLimits, { savedBytes: 10_000 });
+  await using node = await createTestNode();
+  await using tool = await node.diagnostics.inspect(node.peer);
+  const orders = await openLog(node, { forMs: 20 * minute });
+  const retry = { attempts: 2, backoffMs: 100 * minute };
+  orders.work("billing", () => Promise.reject(new Error("down")), { retry });
+  await orders.appendMany(Array.from({ length: 10 }, () => ({ value: "lamp", key: "ada" })));
+  await node.advance(11 * minute);
+  expect(await problemsOf(tool)).toMatchObject([{ title: title("will soon miss events") }]);
+  await node.advance(10 * minute);
+  expect(await problemsOf(tool)).toMatchObject([
+    { title: title("has missed events"), evidence: expect.stringContaining("removed 6 events") },
+  ]);
+});
+
+test("a handler that hangs while events wait for its key is reported", async () => {
+  await using node = await createTestNode();
+  const orders = await openLog(node);
+
+  orders.work("billing", () => node.sleep(60 * minute), { concurrency: 2 });
+  await orders.appendMany([
+    { value: "lamp", key: "ada" },
+    { value: "desk", key: "ada" },
+  ]);
+  for (let step = 0; step < 70; step++) await node.advance(5_000);
+  expect(JSON.stringify(node.status.value)).toContain("worker.stalled");
+  await node.advance(120 * minute);
 });
 
 test("the gauges count events, and a group is not counted as a queue too", async () => {

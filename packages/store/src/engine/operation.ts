@@ -153,6 +153,8 @@ export interface WriteContext extends ReadContext {
   isOverdrawn(payer: Payer): boolean;
   /** Whether this many more bytes would fit into the quota. */
   hasRoom(bytes: number): boolean;
+  /** Whether this many more bytes would fit into the quota and the share of its reserve that consumer groups may use. */
+  hasGroupReserve(bytes: number): boolean;
   /** Whether the key space and the payer can afford data that is merely informative, without missing the room later. */
   hasSpareRoom(): boolean;
   /** Whether the data has outgrown the quota and its reserve, so that nothing may start that would add to it. */

@@ -1,6 +1,11 @@
 import { MosaikError } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
-import { quotaReserveBytesMin, quotaReserveShare, quotaWarningShare } from "../config.ts";
+import {
+  groupReserveShare,
+  quotaReserveBytesMin,
+  quotaReserveShare,
+  quotaWarningShare,
+} from "../config.ts";
 import type { Capacity, QuotaState } from "./head.ts";
 import { holdersCollection, leasesCollection, noticesCollection } from "./lock/lease-operations.ts";
 import { electionsCollection, locksCollection, schedulersCollection } from "./lock/operations.ts";
@@ -101,14 +106,27 @@ export class Quota {
     return recordBytes + records * this.#head.quota.overheadBytes;
   }
 
+  /** Whether this many more bytes would fit into the quota. */
+  hasRoom(bytes: number): boolean {
+    return this.usedBytes + bytes <= this.limitBytes;
+  }
+
+  /** Whether they would fit into the quota and the share of the reserve for jobs that consumer groups may use. */
+  hasGroupReserve(bytes: number): boolean {
+    return this.usedBytes + bytes <= this.#reserveFromBytes + groupReserveShare * this.reserveBytes;
+  }
+
+  /** After the quota was lowered, the reserve begins where the data ends, so that jobs can still drain their queues. */
+  get #reserveFromBytes(): number {
+    return Math.max(this.limitBytes, this.#head.quota.inheritedBytes);
+  }
+
   /** Whether the data is larger than the quota and a share of its reserve. */
   exceeds(reserveShare: number): boolean {
     const { limitBytes } = this;
     if (this.storedBytes <= limitBytes) return false;
     if (reserveShare === 0) return this.usedBytes > limitBytes;
-    // After the quota was lowered, the reserve begins where the data ends, so that jobs can still drain their queues.
-    const fromBytes = Math.max(limitBytes, this.#head.quota.inheritedBytes);
-    return this.usedBytes > fromBytes + reserveShare * this.reserveBytes;
+    return this.usedBytes > this.#reserveFromBytes + reserveShare * this.reserveBytes;
   }
 
   /** Replaces the capacities of the data nodes. */

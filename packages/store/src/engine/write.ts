@@ -139,8 +139,11 @@ export class Write implements WriteContext, WithMoves {
   }
 
   hasRoom(bytes: number): boolean {
-    const { usedBytes, limitBytes } = this.#target.quota;
-    return usedBytes + bytes <= limitBytes;
+    return this.#target.quota.hasRoom(bytes);
+  }
+
+  hasGroupReserve(bytes: number): boolean {
+    return this.#target.quota.hasGroupReserve(bytes);
   }
 
   hasSpareRoom(): boolean {

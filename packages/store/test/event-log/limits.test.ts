@@ -4,7 +4,7 @@ import { encodeKey } from "../../src/engine/encoding/key-format.ts";
 import { Values } from "../../src/engine/encoding/values.ts";
 import { call } from "../../src/engine/operation.ts";
 import { groupRef } from "../../src/work/event-log/group-names.ts";
-import { defineEventLog, type EventLog } from "../../src/work/event-log/index.ts";
+import { defineEventLog, type EventLog, type EventRun } from "../../src/work/event-log/index.ts";
 import { logLimits } from "../../src/work/event-log/operations/limits.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { defineQueue, PermanentError } from "../../src/work/jobs/index.ts";
@@ -50,6 +50,20 @@ describe("a group in a small key space", () => {
     }),
   );
 
+  it("works off a log that has filled it, although an event fails for good", { tags: "slow" }, () =>
+    inSmallSpace(async (log, cluster) => {
+      let appended = 0;
+      while (await log.append("x".repeat(3_000)).catch(() => false)) appended++;
+      let handled = 0;
+      log.work("g", (_, { offset }) => {
+        if (offset === 5) throw new PermanentError("no such customer");
+        handled++;
+      });
+      await cluster.within(10_000, untilDone(log, cluster));
+      expect(handled).toBe(appended - 1);
+    }),
+  );
+
   it("outlasts an outage of its handler, and holds up no queue meanwhile", { tags: "slow" }, () =>
     inSmallSpace(async (log, cluster, node) => {
       const untilJobRan = await addLaterJob(node);
@@ -88,10 +102,28 @@ describe("the limits of a group", () => {
     return inCluster(async (cluster) => {
       await cluster.dataNodes(1);
       const log = await (await cluster.client()).open(Texts);
-      await log.appendMany(texts(30, 50_000, "k"));
-      log.work("g", hang, { concurrency: 2 });
+      await log.appendMany(texts(30, 50_000));
+      log.work("g", hang, { concurrency: 30 });
       await cluster.sleep(5_000);
       expect(await log.group("g").status()).toMatchObject({ lag: 30, nextOffset: 19 });
+    });
+  });
+
+  it("let the other keys pass a failing key that has more events than the group may hold", () => {
+    lowerLimits(logLimits, { heldBytes: 1_000_000 });
+    return inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const log = await (await cluster.client()).open(Texts);
+      await log.appendMany(texts(20, 100_000, "broken"));
+      for (const at of range(0, 10)) await log.append("hello", { key: `customer ${at}` });
+      let delivered = 0;
+      const handler = (_: string, { key }: EventRun) => {
+        if (key === "broken") throw new Error("connection refused");
+        delivered++;
+      };
+      log.work("g", handler, { concurrency: 10 });
+      await cluster.sleep(5_000);
+      expect(delivered).toBe(10);
     });
   });
 

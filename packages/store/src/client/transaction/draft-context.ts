@@ -21,6 +21,7 @@ export class DraftContext implements WriteContext {
   readonly setBounds: () => never = unsupported;
   readonly isOverdrawn: () => never = unsupported;
   readonly hasRoom: () => never = unsupported;
+  readonly hasGroupReserve: () => never = unsupported;
   readonly hasSpareRoom: () => never = unsupported;
   readonly isReserveSpent: () => never = unsupported;
   readonly isBudgetLow: () => never = unsupported;

@@ -11,7 +11,7 @@ import { Budget } from "../../engine/budget.ts";
 import { isEngineFailure, unlessEngineFails } from "../../engine/engine.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
-import { hasEventsToTake, needsRoom } from "../../work/event-log/operations/feed.ts";
+import { hasEventsToTake, waitsForRoom } from "../../work/event-log/operations/feed.ts";
 import { queueMetrics } from "../../work/jobs/metrics.ts";
 import { readDeclinedAge } from "../../work/jobs/queue/operations/declining.ts";
 import { jobStates } from "../../work/jobs/queue/operations/job-record.ts";
@@ -136,15 +136,10 @@ export class QueueSurvey implements Disposable {
     const isDeclining = readDeclinedAge(table, this.#node.status().now) >= queueDeclinedMs;
     const declined = isDeclining ? queue.counts.declined : 0;
     const isAtRisk = (group?.retentionUsed ?? 0) >= retentionUsedWarning;
-    const { usedBytes, limitBytes } = this.#node.machine.quota;
-    const isOutOfRoom =
-      group !== undefined &&
-      group.running === 0 &&
-      group.lag > group.pending &&
-      needsRoom(head) &&
-      usedBytes + (head.feed?.heldBytes ?? 0) > limitBytes;
-    const hasSupply =
-      !isOutOfRoom && hasEventsToTake(head, { table: (ref) => this.#node.machine.view(ref) });
+    const { machine } = this.#node;
+    const context = { table: (ref: CollectionRef) => machine.view(ref) };
+    const isOutOfRoom = group?.running === 0 && waitsForRoom(head, machine.quota, context);
+    const hasSupply = !isOutOfRoom && hasEventsToTake(head, context);
     const stall = readStall(table, this.#node.status().now, { waitedMs, hasSupply });
     const trouble = {
       name,

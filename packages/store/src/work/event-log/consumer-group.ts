@@ -21,7 +21,7 @@ import type {
   DeadLetter,
   EventStart,
 } from "./event-api.ts";
-import { decodeName, type EventFormat, readStart } from "./event-format.ts";
+import { decodeName, type EventFormat, gapOf, readStart } from "./event-format.ts";
 import { groupRef } from "./group-names.ts";
 import { jobIdOf } from "./operations/feed.ts";
 import {
@@ -204,7 +204,7 @@ export class ConsumerGroup<Value> {
       id: decodeName(id),
       key: decodeName(key),
       value,
-      gap: gapEnd === undefined ? undefined : { from: offset, to: gapEnd },
+      gap: gapOf(offset, { key, gapEnd }),
       attempts: record.attempt,
       error: record.error,
     };

@@ -91,6 +91,11 @@ export type EventStart =
 export interface EventGap {
   readonly from: number;
   readonly to: number;
+  /**
+   * If it is set, only the events with this key are missing from that range. A consumer group gets
+   * such a gap if more events were waiting for their keys than it can save from the retention.
+   */
+  readonly key?: string | undefined;
 }
 
 /** Options of {@link EventLog.read}. */
@@ -105,7 +110,7 @@ export interface ReadEventsOptions extends WaitOptions {
 
 /** One attempt to handle an event. It is the second argument of the handler. */
 export interface EventRun extends EventInfo {
-  /** The number of this attempt, starting at 1. An attempt that was lost in a crash counts too. */
+  /** The number of this attempt, starting at 1. An attempt that was lost in a crash counts too, even if it had not begun. */
   readonly attempt: number;
   /**
    * A string that is the same whenever this consumer group handles this event, even after a restore,
@@ -121,7 +126,8 @@ export interface EventRun extends EventInfo {
   /**
    * Runs a transaction like `node.transaction`, and acknowledges the event in its commit. So its
    * writes take effect exactly once: if it commits, the event never runs again, whatever the handler
-   * does afterwards. The next event with the same key still waits until the handler has returned.
+   * does afterwards. The same commit acknowledges the earlier events with its key. The next event
+   * with that key still waits until the handler has returned.
    *
    * If the handler does not await the call, the run waits for it, and fails if it fails.
    *
@@ -152,6 +158,13 @@ export type EventHandler<Value> = (event: Value, run: EventRun) => unknown;
 export interface WorkEventsOptions extends Pick<WorkOptions, "leaseMs"> {
   /** The maximum number of handlers that this worker runs at the same time, from 1 to 1,000. Default: 1. */
   readonly concurrency?: number | undefined;
+  /**
+   * The most events of one key that this worker takes together, from 1 to 256. It handles them one
+   * after the other without waiting for the data nodes, so a crash may repeat several of them, as in
+   * 1, 2, 3, 1, 2, 3. With 1, an event starts only when the one before it is stored as completed,
+   * which limits a key to a few hundred events a second. Default: 256.
+   */
+  readonly keyBatchSize?: number | undefined;
   /** Where the group begins if it does not exist yet. Default: `"first"`. */
   readonly start?: EventStart | undefined;
   /**

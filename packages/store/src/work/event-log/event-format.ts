@@ -21,7 +21,7 @@ import { decodeValue } from "../../engine/encoding/value-format.ts";
 import { Values } from "../../engine/encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
 import { encodeName } from "../jobs/queue/job-format.ts";
-import type { Start } from "../jobs/queue/operations/feed-record.ts";
+import type { EventFacts, Start } from "../jobs/queue/operations/feed-record.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
 import type { EventGap, EventOptions, EventStart } from "./event-api.ts";
 import { logLimits } from "./operations/limits.ts";
@@ -125,10 +125,20 @@ export function readStart(start: EventStart): Start {
   );
 }
 
+/** The gap for which the job at an offset stands, or `undefined` if it stands for an event. */
+export function gapOf(
+  from: number,
+  { gapEnd, key }: Pick<EventFacts, "gapEnd" | "key">,
+): EventGap | undefined {
+  if (gapEnd === undefined) return undefined;
+  return { from, to: gapEnd, ...(key !== undefined && { key: decodeName(key) }) };
+}
+
 /** The error for a gap that nobody has asked to be told about. */
-export function eventsMissed(log: string, { from, to }: EventGap): MosaikError {
+export function eventsMissed(log: string, { from, to, key }: EventGap): MosaikError {
+  const events = key === undefined ? "the events" : `the events with the key "${key}"`;
   const message =
-    `the retention of "${log}" has removed the events from offset ${from} to ${to - 1} before they were reached; ` +
+    `the retention of "${log}" has removed ${events} from offset ${from} to ${to - 1} before they were reached; ` +
     "keep events longer, or pass onGap if you can do without them";
   return new MosaikError("EVENTS_MISSED", message, { data: { collection: log, from, to } });
 }

@@ -1,5 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import {
+  checkInteger,
   checkOptions,
   checkType,
   inspectable,
@@ -23,8 +24,9 @@ import { lateWrite, RunWrites } from "../jobs/worker/run-writes.ts";
 import { readWorkOptions, Worker } from "../jobs/worker/worker.ts";
 import type { JobRun, JobWorker } from "../jobs/worker/worker-api.ts";
 import type { EventHandler, EventRun, WorkEventsOptions } from "./event-api.ts";
-import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
+import { decodeName, type EventFormat, eventsMissed, gapOf, readStart } from "./event-format.ts";
 import { acknowledgeEvent, createGroup, findBlockingEvent } from "./operations/group-operations.ts";
+import { logLimits } from "./operations/limits.ts";
 
 /** The names of a log and of one of its groups, and the queue of that group. */
 interface GroupNames {
@@ -41,6 +43,7 @@ interface EventJob<Value> {
 
 const workOptions: OptionNames<WorkEventsOptions> = {
   concurrency: true,
+  keyBatchSize: true,
   leaseMs: true,
   start: true,
   retry: true,
@@ -59,7 +62,8 @@ export function startEventWorker<Value>(
   checkType("the handler of work()", "a function", handler, typeof handler === "function");
   checkOptions("work()", options, workOptions);
   const { concurrency, leaseMs } = readWorkOptions(options);
-  const { onGap } = options;
+  const { onGap, keyBatchSize = logLimits.keyBatchEvents } = options;
+  checkInteger("keyBatchSize", keyBatchSize, 1, logLimits.keyBatchEvents);
   checkType("onGap", "a function", onGap, onGap === undefined || typeof onGap === "function");
   const settings = readSettings(options) ?? {};
   const start = readStart(options.start ?? "first");
@@ -71,9 +75,8 @@ export function startEventWorker<Value>(
     queue: names.queue,
     format: runFormat(names, format),
     handler: (job, run) => {
-      const { gapEnd } = job.facts;
-      if (gapEnd === undefined) return handle(client, names, handler, job, run);
-      const gap = { from: Number(run.id), to: gapEnd };
+      const gap = gapOf(Number(run.id), job.facts);
+      if (gap === undefined) return handle(client, names, handler, job, run);
       if (onGap !== undefined) return onGap(gap);
       throw new PermanentError(eventsMissed(names.log, gap).message);
     },
@@ -82,6 +85,7 @@ export function startEventWorker<Value>(
     concurrency,
     leaseMs,
     start,
+    keyBatchSize,
     onEnd: () => ended.abort(),
     replaysEveryStep: false,
     findBlocking: findBlockingEvent,

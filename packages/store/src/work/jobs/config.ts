@@ -37,6 +37,8 @@ export const turnMs = 20;
 export const prefetchMax = 512;
 /** If no handler returns for this long, the worker gives those events back, in milliseconds. */
 export const prefetchStallMs = 250;
+/** An event that has waited behind others in a batch of its key for this long, or at most twice as long, is given back, in milliseconds. */
+export const keyBatchMs = 250;
 /** The weight of the latest handler in the average duration from which a worker computes its turn. */
 export const latestRunWeight = 1 / 16;
 /** The shortest time between two warnings of a worker about the jobs that it declines, in milliseconds. */

@@ -1,16 +1,23 @@
 import { MosaikError } from "@mosaik/primitives";
 import type { CollectionRef } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
 import type {
   FreeSlots,
   QueueExtension,
   RunSelection,
   Supply,
 } from "../../jobs/queue/operations/extension.ts";
-import type { Start } from "../../jobs/queue/operations/feed-record.ts";
+import type { FeedRecord, Start } from "../../jobs/queue/operations/feed-record.ts";
 import { hasEnded, type JobRecord, withoutRun } from "../../jobs/queue/operations/job-record.ts";
 import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import { jobsInTurn } from "../../jobs/queue/operations/workers.ts";
-import { attachGroup, feedOf, type GroupFeed } from "./feed.ts";
+import { attachGroup, GroupFeed } from "./feed.ts";
+import { logLimits } from "./limits.ts";
+
+/** Returns the feed of a queue during a write, or `undefined` if the queue is not a consumer group. */
+export function feedOf(queue: QueueWrite): GroupFeed | undefined {
+  return queue.extension(GroupExtension).feed;
+}
 
 /** What turns a queue into a consumer group. `feed.ts` has the rules. */
 export class GroupExtension implements QueueExtension {
@@ -21,26 +28,42 @@ export class GroupExtension implements QueueExtension {
     this.#queue = queue;
   }
 
-  /** The reports of a write share one feed, and so the block of the log that it has read. */
-  get #feed(): GroupFeed | undefined {
-    this.#openedFeed ??= feedOf(this.#queue);
+  /** A write has one feed, which keeps its cursors and the blocks that it has read. */
+  get feed(): GroupFeed | undefined {
+    const record = this.#queue.head.feed;
+    if (record !== null) this.#openedFeed ??= new GroupFeed(this.#queue, record);
     return this.#openedFeed;
   }
 
-  /** An event that a transaction has acknowledged is completed, however its run ends. */
   redirect(job: JobRecord): JobRecord {
-    if (!job.settings?.event?.isAcknowledged || job.state === "completed") return job;
-    return { ...job, ...withoutRun, state: "completed", atMs: this.#queue.context.now };
+    const event = job.settings?.event;
+    if (event === undefined || job.state === "completed") return job;
+    // An event that a transaction has acknowledged is completed, however its run ends.
+    if (event.isAcknowledged)
+      return { ...job, ...withoutRun, state: "completed", atMs: this.#queue.context.now };
+    return event.batch === undefined || job.state === "running" ? job : leaveBatch(job);
   }
 
   moved(before: JobRecord | undefined, after: JobRecord): void {
     const { feed } = this.#queue.head;
-    if (feed !== null) feed.heldBytes += heldBytesOf(after) - heldBytesOf(before);
+    if (feed === null) return;
+    if (before !== undefined) count(feed, before, -1);
+    count(feed, after, 1);
+    if (after.key === null || !hasEnded(after.state)) return;
+    this.feed?.cursors.giveTurn(after.key);
+    const gap = this.feed?.cursors.find(after.key)?.gap;
+    if (gap && after.state === "completed") gap.isApproached = true;
   }
 
   removed(job: JobRecord, how: "removed" | "replaced"): void {
     const { feed } = this.#queue.head;
-    if (feed !== null && how === "removed") feed.heldBytes -= heldBytesOf(job);
+    if (feed === null || how !== "removed") return;
+    count(feed, job, -1);
+    if (job.key !== null && !hasEnded(job.state)) this.feed?.cursors.giveTurn(job.key);
+  }
+
+  holdEnded(key: Key): void {
+    this.feed?.cursors.giveTurn(key);
   }
 
   retrying({ key }: JobRecord): void {
@@ -50,7 +73,7 @@ export class GroupExtension implements QueueExtension {
         "the consumer group is being moved, so nothing was retried; try again in a moment";
       throw new MosaikError("REJECTED", message, { data: { reason: "moving" } });
     }
-    if (key !== null) feedOf(this.#queue)?.recallKey(key);
+    if (key !== null) this.feed?.recallKey(key);
   }
 
   registering(group: CollectionRef, start: Start): void {
@@ -58,29 +81,59 @@ export class GroupExtension implements QueueExtension {
   }
 
   supply(slots: FreeSlots): Supply | undefined {
-    const feed = feedOf(this.#queue);
-    if (feed === undefined) return undefined;
+    const { feed } = this;
+    const record = this.#queue.head.feed;
+    if (feed === undefined || record === null) return undefined;
     return {
       beforeWaitingJobs: () => skipGap(feed, slots),
-      afterWaitingJobs: () => dealEvents(this.#queue, feed, slots),
+      afterWaitingJobs: () => dealEvents(this.#queue, record, feed, slots),
     };
   }
 
   complete(worker: number, token: number): boolean {
-    return this.#feed?.complete(worker, token) ?? false;
+    return this.feed?.complete(worker, token) ?? false;
   }
 
   recall(runs: RunSelection): void {
-    if ("ids" in runs) return this.#feed?.recallJobs(runs.ids);
-    const { worker, token } = runs;
-    this.#feed?.recall(
-      (loan) => loan.worker === worker && (token === undefined || loan.token === token),
-    );
+    if ("ids" in runs) this.feed?.recallJobs(runs.ids);
+    else if (runs.token === undefined) this.feed?.recall(({ worker }) => worker === runs.worker);
+    else this.feed?.interrupt(runs.worker, runs.token);
+  }
+
+  ending(ids: readonly Key[]): void {
+    this.feed?.giveUpWaiting(ids);
+  }
+
+  store(): void {
+    this.#openedFeed?.cursors.store();
   }
 }
 
-function heldBytesOf(job: JobRecord | undefined): number {
-  return job === undefined || hasEnded(job.state) ? 0 : (job.settings?.event?.bytes ?? 0);
+/** The record of an event whose run in a batch has ended without success. From now on, it runs alone. */
+function leaveBatch(job: JobRecord): JobRecord {
+  const event = job.settings?.event;
+  const alone = {
+    ...job,
+    // A late report must not complete it, because an earlier event of the batch may have run again by then.
+    ...withoutRun,
+    settings: { event: event && { ...event, batch: undefined } },
+    // Waiting jobs that hold a key would all start together.
+    holdsKey: job.holdsKey && job.state !== "waiting",
+  };
+  PLANTED: if (globalThis.plantedBug === "batch-is-blamed") return alone;
+  PLANTED: if (globalThis.plantedBug === "batch-repeats-together")
+    return { ...alone, holdsKey: job.holdsKey, losses: 0 };
+  // Nobody knows which event of a batch was running when its worker was lost.
+  return { ...alone, losses: 0 };
+}
+
+/** Counts a job in or out of what its group holds. */
+function count(feed: FeedRecord, { state, settings }: JobRecord, sign: 1 | -1): void {
+  const event = settings?.event;
+  if (event === undefined || hasEnded(state)) return;
+  if (event.isSaved) feed.savedBytes += sign * event.bytes;
+  else feed.heldBytes += sign * event.bytes;
+  if (event.isSaved && event.gapEnd !== undefined && state === "waiting") feed.waitingGaps += sign;
 }
 
 /** Turns the events that the retention has removed into a waiting job, once a worker could take it. */
@@ -90,20 +143,53 @@ function skipGap(feed: GroupFeed, slots: FreeSlots): void {
   if (free !== undefined && feed.admitsMore(free)) feed.skipGap();
 }
 
-/** Fills the slots that the jobs of a consumer group have left with the next events of its log. */
-function dealEvents(queue: QueueWrite, feed: GroupFeed, slots: FreeSlots): void {
+/**
+ * Fills the slots that the jobs of a consumer group have left. The cursors whose keys are free and the log take turns, so
+ * that neither a long backlog of one key nor that of the log holds up the other.
+ */
+function dealEvents(
+  queue: QueueWrite,
+  record: FeedRecord,
+  feed: GroupFeed,
+  slots: FreeSlots,
+): void {
   const { workers, context } = queue;
   // An append deals to all groups of its log, so it cannot afford even one event for each of them.
   if (context.isBudgetLow()) return queue.wakeBy(context.now);
   const hasQuota = (worker: number): boolean => !feed.isOutOfQuota(worker);
-  while (feed.hasNext) {
-    const free = slots.nextWorker(hasQuota);
-    if (free === undefined) return;
-    for (let left = jobsInTurn(workers.get(free)); left > 0 && workers.isFree(free); ) {
-      if (!feed.hasNext || !feed.admitsMore(free) || !slots.mayStartAnother()) return;
-      const assignment = feed.takeNext(free);
-      slots.handOut(free, assignment);
-      if (assignment !== undefined) left--;
+  let passesLeft: number = logLimits.passedEvents;
+
+  /** Returns false if this write can take nothing more from the log. */
+  function dealFromLog(worker: number): boolean {
+    if (record.cursors.turns > 0) record.logTurn = context.nextToken();
+    for (let left = jobsInTurn(workers.get(worker)); left > 0 && workers.isFree(worker); ) {
+      if (!feed.hasNext) return true;
+      if (!feed.admitsMore(worker) || !slots.mayStartAnother()) return false;
+      const assignment = feed.takeNext(worker);
+      if (assignment !== undefined) {
+        slots.handOut(worker, assignment);
+        left--;
+      } else if (--passesLeft === 0 || context.isBudgetLow()) {
+        queue.wakeBy(context.now);
+        return false;
+      }
     }
+    return true;
+  }
+
+  for (let isLogOpen = true; ; ) {
+    const cursor = feed.cursors.nextInTurn();
+    const hasNext = isLogOpen && feed.hasNext;
+    const free = hasNext || cursor !== undefined ? slots.nextWorker(hasQuota) : undefined;
+    if (free === undefined) return;
+    if (cursor === undefined || (hasNext && record.logTurn < cursor.turn)) {
+      isLogOpen = dealFromLog(free);
+      continue;
+    }
+    if (!slots.mayStartAnother()) return;
+    if (context.isBudgetLow() || !feed.cursors.mayStep()) return queue.wakeBy(context.now);
+    const batch = feed.takeBatch(cursor, free);
+    if (batch === undefined) return;
+    for (const assignment of batch) slots.handOut(free, assignment);
   }
 }

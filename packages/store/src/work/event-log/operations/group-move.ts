@@ -8,6 +8,7 @@
  * 4. The offsets of the removed jobs are noted. If the retention comes to such an event before the group does, the group
  *    copies it again. A log without a retention needs the notes too, because it can be given one at any time. A note is
  *    deleted once the group has passed its event.
+ * 5. The events that wait in the cursors of keys are treated like unfinished jobs.
  *
  * @module
  */
@@ -15,15 +16,18 @@
 import { MosaikError } from "@mosaik/primitives";
 import { decodeKey } from "../../../engine/encoding/key-format.ts";
 import type { WriteContext } from "../../../engine/operation.ts";
-import { counterKey, prefixRange, type Table, take } from "../../../engine/table.ts";
+import { counterKey, type Key, prefixRange, type Table, take } from "../../../engine/table.ts";
 import { change } from "../../jobs/queue/operations/change.ts";
 import type { Start } from "../../jobs/queue/operations/feed-record.ts";
 import { hasEnded } from "../../jobs/queue/operations/job-record.ts";
 import { queueLimits } from "../../jobs/queue/operations/limits.ts";
-import { noValue, queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
+import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import type { ConsumerGroupMove } from "../event-api.ts";
-import { amendGroup, feedOf } from "./feed.ts";
+import { amendGroup, givenBackNotes } from "./feed.ts";
+import { feedOf } from "./group-extension.ts";
+import { endOf, type KeyCursors, sizeOf } from "./key-cursors.ts";
+import { logLimits } from "./limits.ts";
 import { offsetOf, readLogHead } from "./log-layout.ts";
 
 /** Moves the cursor of a group, and begins to remove jobs. @throws `NOT_FOUND` if there is no such group or offset. */
@@ -39,7 +43,8 @@ export function beginMove(table: Table, context: WriteContext, start: Start): Co
     const [from, to] = [feed.cursor, offsetOf(log, head, start)];
     // "first" lies ahead of a group that the retention has overtaken, but does not ask to give up what the group has.
     const skips = start.kind === "latest" || to > Math.max(from, head.first);
-    const unfinished = counts.waiting + counts.delayed + counts.declined + counts.running;
+    const unfinished =
+      counts.waiting + counts.delayed + counts.declined + counts.running + feed.cursors.events;
     // A job has the only copy of an event that the log no longer has.
     const fromOffset = Math.max(to, head.first);
     feed.cursor = to;
@@ -48,6 +53,7 @@ export function beginMove(table: Table, context: WriteContext, start: Start): Co
     feed.sweep = {
       fromOffset: Math.min(fromOffset, feed.sweep?.fromOffset ?? fromOffset),
       skips: skips || feed.sweep?.skips === true,
+      nextKey: "",
       next: "",
     };
     PLANTED: if (globalThis.plantedBug === "rewind-drops-pending")
@@ -60,14 +66,21 @@ export function beginMove(table: Table, context: WriteContext, start: Start): Co
 /** Removes the next batch of jobs, if the queue is a group that is being moved. */
 export function continueMove(queue: QueueWrite): void {
   const { feed } = queue.head;
-  if (!feed?.sweep) return;
+  const cursors = feed?.sweep ? feedOf(queue)?.cursors : undefined;
+  if (!feed?.sweep || cursors === undefined) return;
   const { fromOffset, skips, next } = feed.sweep;
+  const nextKey =
+    feed.sweep.nextKey === null
+      ? null
+      : shortenCursors(queue, cursors, feed.sweep.nextKey, feed.sweep);
+  feed.sweep = { fromOffset, skips, nextKey, next };
+  if (nextKey !== null) return queue.wakeBy(queue.context.now);
   const range = { ...prefixRange(queueKeys.job), start: queueKeys.job + next };
   const found = take(queue.table, range, queueLimits.batchJobs + 1);
   for (const [at, [key]] of found.entries()) {
     const id = key.slice(queueKeys.job.length);
     if (at === queueLimits.batchJobs || (at > 0 && queue.context.isBudgetLow())) {
-      feed.sweep = { fromOffset, skips, next: id };
+      feed.sweep = { fromOffset, skips, nextKey, next: id };
       return queue.wakeBy(queue.context.now);
     }
     // A large result has an entry among the records.
@@ -75,7 +88,30 @@ export function continueMove(queue: QueueWrite): void {
     if (job === undefined) continue;
     const offset = Number(decodeKey(id));
     if (offset >= fromOffset || (skips && !hasEnded(job.state))) queue.remove(id, job);
-    if (offset >= fromOffset) queue.table.put(queueKeys.givenBack + counterKey(offset), noValue);
+    if (offset >= fromOffset)
+      queue.table.put(queueKeys.givenBack + counterKey(offset), givenBackNotes.job);
   }
   feed.sweep = null;
+}
+
+/** Removes waiting events from the cursors from a key on. Returns the key at which to go on, or `null` if none is left. */
+function shortenCursors(
+  { table }: QueueWrite,
+  cursors: KeyCursors,
+  fromKey: Key,
+  { fromOffset, skips }: { readonly fromOffset: number; readonly skips: boolean },
+): Key | null {
+  const keys = cursors.listFrom(fromKey, queueLimits.batchJobs + 1);
+  for (const key of keys.slice(0, queueLimits.batchJobs)) {
+    const cursor = cursors.get(key);
+    while (endOf(cursor) > (skips ? 0 : fromOffset)) {
+      if (!cursors.mayStep()) return key;
+      const offset = cursors.stepBack(cursor);
+      // The group could not save more events than these from the retention anyway.
+      const isWorthNoting = sizeOf(cursor) * logLimits.overheadBytes < logLimits.savedBytes;
+      if (offset !== undefined && offset >= fromOffset && isWorthNoting)
+        table.put(queueKeys.givenBack + counterKey(offset), givenBackNotes.waiting);
+    }
+  }
+  return keys[queueLimits.batchJobs] ?? null;
 }

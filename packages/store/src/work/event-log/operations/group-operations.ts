@@ -12,16 +12,20 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../../../engine/operation.ts";
-import type { Key, ReadonlyTable } from "../../../engine/table.ts";
+import { counterKey, type Key, prefixRange, type ReadonlyTable } from "../../../engine/table.ts";
 import { change } from "../../jobs/queue/operations/change.ts";
 import { type Start, startLayout } from "../../jobs/queue/operations/feed-record.ts";
 import { counterLayout, runFields } from "../../jobs/queue/operations/fields.ts";
+import { idInIndex, runningPrefix } from "../../jobs/queue/operations/job-index.ts";
+import type { JobRecord } from "../../jobs/queue/operations/job-record.ts";
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
+import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import { type BlockingRead, defineBlockingRead } from "../../jobs/queue/operations/stalls.ts";
 import { heldJob } from "../../jobs/queue/operations/workers.ts";
 import type { ConsumerGroupMove, ConsumerGroupStatus } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
-import { amendGroup, attachGroup, feedOf, hasEventsToTake } from "./feed.ts";
+import { amendGroup, attachGroup, hasEventsToTake, holdsUpCursor } from "./feed.ts";
+import { feedOf } from "./group-extension.ts";
 import { beginMove } from "./group-move.ts";
 import { type LogHead, logKeys, readLogHead, storeLogHead } from "./log-layout.ts";
 
@@ -61,7 +65,7 @@ export function readProgress(table: ReadonlyTable): GroupProgress | undefined {
   if (feed === null) return undefined;
   const { waiting, delayed, declined, running, failed } = counts;
   const { cursor, missed } = feed;
-  const pending = waiting + delayed + declined;
+  const pending = waiting + delayed + declined + feed.cursors.events;
   return { cursor, missed, running, pending, deadLetters: failed, workers };
 }
 
@@ -91,6 +95,7 @@ export function consumerGroupStatus(
 export const findBlockingEvent: BlockingRead = defineBlockingRead(
   "queue.blocking-event",
   hasEventsToTake,
+  holdsUpCursor,
 );
 
 /** Reads the progress of a group. */
@@ -150,7 +155,8 @@ export function lastStatus(
 }
 
 /**
- * Notes that a run has done its work, so that its event never runs again. As a part of a write, it fences that write.
+ * Notes that a run has done its work, so that neither its event nor an earlier event of its batch ever runs again. As a
+ * part of a write, it fences that write.
  *
  * @throws `LEASE_LOST` if the run no longer holds its event, and `ALREADY_EXISTS` if it has acknowledged it before.
  */
@@ -171,10 +177,32 @@ export const acknowledgeEvent: WriteOperation<{ readonly id: Key; readonly token
         const message = "this run has acknowledged its event already, so nothing was written";
         throw new MosaikError("ALREADY_EXISTS", message);
       }
-      const settings = { event: { ...event, isAcknowledged: true } };
-      amendGroup(table, context, (queue) => queue.change(run.id, { ...job, settings }));
+      amendGroup(table, context, (queue) => {
+        for (const id of earlierInBatch(queue, job)) acknowledge(queue, id, queue.indexedJob(id));
+        acknowledge(queue, run.id, job);
+      });
     },
   });
+
+function acknowledge(queue: QueueWrite, id: Key, job: JobRecord): void {
+  const event = job.settings?.event;
+  if (event === undefined || event.isAcknowledged) return;
+  queue.change(id, { ...job, settings: { event: { ...event, isAcknowledged: true } } });
+}
+
+/** The ids of the events before a running job in its batch. They have completed, but their reports are still on their way. */
+function earlierInBatch(queue: QueueWrite, { worker, token, settings }: JobRecord): Key[] {
+  const batch = settings?.event?.batch ?? token;
+  if (batch === token) return [];
+  const prefix = runningPrefix(worker);
+  // A range must not end within a page of the index.
+  const range = { ...prefixRange(prefix), start: prefix + counterKey(batch) };
+  const end = prefix + counterKey(token);
+  return queue.index
+    .read(range, token - batch)
+    .filter((key) => key < end)
+    .map(idInIndex);
+}
 
 /** The operations that a queue has for being a consumer group. */
 export const groupOperations: readonly AnyOperation[] = [

@@ -8,6 +8,8 @@ import type { ConsumerGroupStatus } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
 import { jobIdOf } from "./feed.ts";
 import { consumerGroupStatus, readProgress } from "./group-operations.ts";
+import { readFirstWaiting } from "./key-cursors.ts";
+import { logLimits } from "./limits.ts";
 import { findBlock, readLogHead, timeOfBlock } from "./log-layout.ts";
 
 /** The status of a consumer group, with what tools and health checks need in addition. */
@@ -19,11 +21,11 @@ export interface ConsumerGroupReport extends ConsumerGroupStatus {
    */
   readonly oldestMs: number;
   /**
-   * The share of the retention, by age or by bytes, that the events from `nextOffset` on take up. At
-   * 1, the group begins to miss events. The bytes are estimated from the average size of an event.
+   * The share of the retention, by age or by bytes, that the events take up which the group would miss.
+   * At 1, it begins to miss them. The bytes are estimated from the average size of an event.
    */
   readonly retentionUsed: number;
-  /** True if the retention has removed its next events, and no worker has been told yet. */
+  /** True if the retention has removed events that it needs, and no worker has been told yet. */
   readonly isOvertaken: boolean;
 }
 
@@ -48,16 +50,22 @@ export function describeGroup(
   const { nextOffset } = status;
   const ageOf = (offset: number): number =>
     offset < head.next ? now - timeOfBlock(findBlock(log, offset)) : 0;
-  // Only the events from the cursor on are at risk, because the group gets a copy of those that it has taken.
   const [forMs, bytes] = [log.bound("retain.forMs"), log.bound("retain.bytes")];
-  const backlogBytes = (head.bytes * (head.next - nextOffset)) / (head.next - head.first || 1);
-  const oldestMs = Math.max(ageOf(feed.loans[0]?.offset ?? nextOffset), ageOfJobs(table, now));
+  const eventBytes = head.bytes / (head.next - head.first || 1);
+  const firstWaiting = Math.min(nextOffset, readFirstWaiting(table));
+  // The group gets a copy of the events that it has taken, unless too many of them wait for their keys.
+  const toSaveBytes =
+    feed.savedBytes + feed.cursors.events * (eventBytes + logLimits.overheadBytes);
+  const atRisk = toSaveBytes > logLimits.savedBytes ? firstWaiting : nextOffset;
+  const backlogBytes = eventBytes * (head.next - atRisk);
+  const oldest = Math.min(firstWaiting, ...feed.loans.map(({ offset }) => offset));
+  const oldestMs = Math.max(ageOf(oldest), ageOfJobs(table, now));
   return {
     log: names.log,
     ...status,
     oldestMs: Math.max(0, Math.round(oldestMs)),
-    retentionUsed: Math.max(0, ageOf(nextOffset) / forMs, backlogBytes / bytes),
-    isOvertaken: feed.cursor < head.first,
+    retentionUsed: Math.max(0, ageOf(atRisk) / forMs, backlogBytes / bytes),
+    isOvertaken: feed.cursor < head.first || feed.waitingGaps > 0,
   };
 }
 

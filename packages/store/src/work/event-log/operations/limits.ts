@@ -12,11 +12,26 @@ export const logLimits = {
   sourceMs: (90 * 86_400_000) as number,
   /** How often the retention by age runs at most, in milliseconds. */
   trimMs: 1_000,
-  /** How far a loan may fall behind the cursor of its group, in events, and the largest value of a loan, in bytes. */
-  loanSpan: 2_048,
+  /** The most loans of a group, and the largest value of a loan, in bytes. One write may have to recall them all. */
+  loans: 2_048,
   loanBytes: (4 * KiB) as number,
-  /** A group takes no further event while those that it has not finished count this much, in bytes. */
+  /** The most events of one key that are lent together, and the bytes of values at which such a batch is full. */
+  keyBatchEvents: 256,
+  keyBatchBytes: (256 * KiB) as number,
+  /** The most offsets that the cursor of a key lists. Its further events have to be found by a scan. */
+  cursorOffsets: 512,
+  /** A group takes no further event while this many keys have a cursor, or this many of those need a scan. */
+  cursors: 16_384,
+  cursorRests: 64,
+  /** The most events that one write passes because their keys are taken, and the most that it scans for the cursors. */
+  passedEvents: 1_024,
+  scannedEvents: 4_096,
+  /** The number of decoded blocks that one write keeps for a group. */
+  cachedBlocks: 32,
+  /** A group takes no further event while those that it has started and not finished count this much, in bytes. */
   heldBytes: (64 * KiB * KiB) as number,
-  /** What each of them counts beside its value, for its record, its indexes and an error. */
+  /** A group saves waiting events from the retention until its copies count this much, in bytes. The others become gaps. */
+  savedBytes: (64 * KiB * KiB) as number,
+  /** What an event counts beside its value, for its record, its indexes and an error. A cursor counts the same. */
   overheadBytes: (4 * KiB) as number,
 } as const;

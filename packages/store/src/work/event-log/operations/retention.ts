@@ -4,7 +4,9 @@ import { type Entry, type Key, type Table, take, valueLength } from "../../../en
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { noValue } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
-import { amendGroup, feedOf, givenBackBefore } from "./feed.ts";
+import { amendGroup, givenBackBefore } from "./feed.ts";
+import { feedOf } from "./group-extension.ts";
+import { readFirstWaiting } from "./key-cursors.ts";
 import { logLimits } from "./limits.ts";
 import {
   blocksFrom,
@@ -33,8 +35,7 @@ export function applyRetention(
   log: CollectionRef,
 ): void {
   const { due, nextAt } = findDueBlocks(table, head, context.now);
-  const last = due.at(-1);
-  const mayRemove = last === undefined || letGroupsCopy(table, context, log, endOfBlock(last[0]));
+  const mayRemove = letGroupsCopy(table, context, log, due);
   if (mayRemove) for (const block of due) removeBlock(table, head, block);
   const wakeAt = mayRemove ? nextAt : context.now + 1;
   if (wakeAt !== undefined && (head.wakeAt === 0 || wakeAt < head.wakeAt)) {
@@ -65,27 +66,33 @@ function findDueBlocks(
   return { due, nextAt: undefined };
 }
 
-/** Lets all groups copy the events before an offset that they have lent or given back. Returns false if this write could not finish that. */
+/** Lets all groups copy the events in some blocks that they have lent, passed or given back. Returns false if this write could not finish that. */
 function letGroupsCopy(
   table: Table,
   context: WriteContext,
   log: CollectionRef,
-  end: number,
+  blocks: readonly (readonly [Key, Entry])[],
 ): boolean {
+  const last = blocks.at(-1);
+  if (last === undefined) return true;
+  const end = endOfBlock(last[0]);
+  const freedBytes = blocks.reduce((sum, [, block]) => sum + valueLength(block), 0);
   let hasRecalled = false;
   for (const name of readGroupNames(table)) {
     const group = context.table(groupRef(log, name));
     const { feed } = readQueueHead(group);
     // A move that is under way still gives events back.
     if (feed?.sweep) return false;
-    const hasLent = (feed?.loans[0]?.offset ?? end) < end;
-    if (!hasLent && take(group, givenBackBefore(end), 1).length === 0) continue;
+    const hasLent = feed?.loans.some(({ offset }) => offset < end) === true;
+    const hasWaiting = Boolean(feed?.cursors.events) && readFirstWaiting(group) < end;
+    // The waiting events may be many, so the timer copies them. A quota could refuse an append for that.
+    if (hasWaiting && context.peer !== "") return false;
+    if (!hasLent && !hasWaiting && take(group, givenBackBefore(end), 1).length === 0) continue;
     if (hasRecalled && context.isBudgetLow()) return false;
     // Dealing would lend more of the events that are about to go.
     let isDone = true;
     amendGroup(group, context, (queue) => {
-      feedOf(queue)?.recall(({ offset }) => offset < end);
-      isDone = feedOf(queue)?.takeBack(end) ?? true;
+      isDone = feedOf(queue)?.copyBefore(end, freedBytes) ?? true;
     });
     if (!isDone) return false;
     hasRecalled = true;

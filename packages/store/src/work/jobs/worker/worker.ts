@@ -47,6 +47,7 @@ import type { StepChange, StepReceipt, StepReport } from "../workflow/operations
 import { logLeftovers } from "../workflow/signals.ts";
 import { answeredEvent, type PendingReport, unconfirmedEvent } from "./completion-events.ts";
 import { DeclineLog } from "./decline-log.ts";
+import { KeyBatches } from "./key-batches.ts";
 import { deferredRuns, reportRuns } from "./operations.ts";
 import { Prefetch } from "./prefetch.ts";
 import { Registration } from "./registration.ts";
@@ -66,6 +67,8 @@ export interface WorkerInit<Value> extends RunInit<Value> {
   readonly threads: ThreadPool | undefined;
   /** Set if the queue is a consumer group: where that begins if it is new. Such a worker prefetches events. */
   readonly start?: Start;
+  /** Set if the queue is a consumer group: the most events of one key that the worker takes together. */
+  readonly keyBatchSize?: number;
   /** Set if the queue has a backlog beside its jobs, as a consumer group has. */
   readonly findBlocking?: BlockingRead;
   /** Is called when the worker has closed. */
@@ -158,6 +161,7 @@ export class Worker<Value> implements JobWorker {
   /** The starts that have not been reported to the rate limiter yet. */
   readonly #started: StartedRun[] = [];
   readonly #prefetch: Prefetch | undefined;
+  readonly #keyBatches: KeyBatches;
   readonly #startDeadline: StartDeadline;
   readonly #declineLog: DeclineLog;
   readonly #stallWatch: StallWatch;
@@ -201,6 +205,10 @@ export class Worker<Value> implements JobWorker {
           this.#averageRunMs = turnMs;
         },
       });
+    this.#keyBatches = new KeyBatches(clock, {
+      holds: (token) => this.#held.has(token),
+      giveBack: (token) => this.#giveBack(token),
+    });
     this.#declineLog = new DeclineLog(init.client.context, init.queue.name);
     this.#stallWatch = new StallWatch(
       init.client,
@@ -383,6 +391,7 @@ export class Worker<Value> implements JobWorker {
       longStuck,
       startWithinMs: this.#startDeadline.withinMs,
       turnJobs,
+      keyBatchSize: this.#init.keyBatchSize,
       receivedToken: this.#receivedToken,
     };
   }
@@ -533,6 +542,7 @@ export class Worker<Value> implements JobWorker {
     for (const { timer } of this.#woken) timer.cancel();
     this.#woken.clear();
     this.#prefetch?.clear();
+    this.#keyBatches.clear();
     for (const { run, parked } of held) (run ?? parked)?.abort(reason);
     for (const run of parked) run.abort(reason);
     return held.length;
@@ -653,7 +663,9 @@ export class Worker<Value> implements JobWorker {
         const { token, leaseMs } = assignment;
         const start = (): void => this.#start(assignment, delivery, listener);
         const startInTurn = (): void => (this.#prefetch ? this.#prefetch.add(start) : start());
-        if (leaseMs <= this.#init.leaseMs) startInTurn();
+        const followsInBatch = (assignment.settings?.event?.batch ?? token) < token;
+        if (followsInBatch) this.#keyBatches.add(token, startInTurn);
+        else if (leaseMs <= this.#init.leaseMs) startInTurn();
         else if (this.#held.has(token))
           void registration.lease.extend(token, leaseMs).then(startInTurn);
       }
@@ -840,6 +852,8 @@ export class Worker<Value> implements JobWorker {
     this.#reports.delete(report.token);
     const { registration, attempt } = held;
     this.#reports.set(report.token, { worker: registration.number, report, attempt, sends: 0 });
+    if (report.kind !== "progress")
+      this.#keyBatches.ended(report.token, report.kind === "completed");
     this.#changed();
   }
 }

@@ -57,10 +57,7 @@ function suppliesOf(queue: QueueWrite, handedOut: HandedOut): Supply[] {
   const slots: FreeSlots = {
     nextWorker: (suits) => nextWorker(queue, suits),
     mayStartAnother: () => mayStartAnother(queue, handedOut),
-    handOut: (worker, assignment) => {
-      if (assignment === undefined) handedOut.jobs++;
-      else handOut(handedOut, worker, assignment);
-    },
+    handOut: (worker, assignment) => handOut(handedOut, worker, assignment),
   };
   return queue.extensions.flatMap((extension) => extension.supply?.(slots) ?? []);
 }

@@ -46,9 +46,15 @@ export interface QueueExtension {
   complete?(worker: number, token: number): boolean;
   /** Gives these runs their records, because the queue is about to look for their jobs. */
   recall?(runs: RunSelection): void;
+  /** Gives records to the waiting work with these ids, because the queue is about to end those jobs. */
+  ending?(ids: readonly Key[]): void;
+  /** An aborted run no longer holds its key. */
+  holdEnded?(key: Key): void;
+  /** Stores what the extension has kept in memory during the write. */
+  store?(): void;
 }
 
-/** The runs of some jobs, all runs of a worker, or one run of a worker. */
+/** The runs of some jobs, all runs of a worker, or one run that a worker reports as unsuccessful. */
 export type RunSelection =
   | { readonly ids: readonly Key[] }
   | { readonly worker: number; readonly token?: number };
@@ -65,8 +71,8 @@ export interface FreeSlots {
   nextWorker(suits: (worker: number) => boolean): number | undefined;
   /** Whether the limits allow another run. If only time stands in its way, the timer is set. */
   mayStartAnother(): boolean;
-  /** Sends a run to a worker. Work that could not start has no assignment, and only counts against the batch. */
-  handOut(worker: number, assignment: JobAssignment | undefined): void;
+  /** Sends a run to a worker. */
+  handOut(worker: number, assignment: JobAssignment): void;
 }
 
 /** How a run has left its job. */

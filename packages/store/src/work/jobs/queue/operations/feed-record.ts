@@ -8,23 +8,42 @@ export interface FeedRecord {
   readonly log: CollectionRef;
   /** The offset of the next event that the group takes. */
   cursor: number;
-  /** The number of events that the retention has removed before the cursor came to them. */
+  /** The number of events that the retention has removed before the group could handle them. */
   missed: number;
-  /** What the loans and the unfinished jobs count together. */
+  /** What the loans and the unfinished jobs count together, apart from the saved jobs, and what those count. */
   heldBytes: number;
-  /** In the order of their offsets. */
+  savedBytes: number;
+  /** The number of gaps that wait for their keys. Those that begin before `closedBefore` must not be extended. */
+  waitingGaps: number;
+  closedBefore: number;
+  /** In the order of their tokens. */
   loans: Loan[];
+  readonly cursors: CursorCounts;
+  /** The place of the log among the turns of the cursors. */
+  logTurn: number;
   /** It is set while a move is still removing jobs; see event-log/operations/group-move.ts. */
   sweep: MoveSweep | null;
 }
 
-/** The jobs that a move of a group has yet to remove. */
+/** What a group knows about the events that wait for their keys; see event-log/operations/key-cursors.ts. */
+export interface CursorCounts {
+  /** The number of those events. */
+  events: number;
+  /** The number of cursors, of those with a rest, and of those with a turn. */
+  keys: number;
+  rests: number;
+  turns: number;
+}
+
+/** The jobs and the waiting events that a move of a group has yet to remove. */
 interface MoveSweep {
   /** The jobs from this offset on go, because the group will take their events from the log again. */
   readonly fromOffset: number;
   /** Whether all other unfinished jobs go too, because the group has skipped forward. */
   readonly skips: boolean;
-  /** The id at which the search goes on. */
+  /** The key at which the search for cursors goes on; `null` once it is done. */
+  readonly nextKey: Key | null;
+  /** The id at which the search for jobs goes on. */
   readonly next: Key;
 }
 
@@ -37,6 +56,10 @@ export interface Loan {
   readonly keyHash: number;
   /** What the event counts while the group holds it. */
   readonly bytes: number;
+  /** The first token of the batch in which it was lent; 0 if it was lent alone. */
+  readonly batch: number;
+  /** Whether the cursor of its key gets a turn when it completes. */
+  isAwaited: boolean;
 }
 
 /** What the job of an event knows about that event, apart from its offset, which is its id. */
@@ -46,8 +69,15 @@ export interface EventFacts {
   readonly bytes: number;
   readonly id?: Key | undefined;
   readonly key?: Key | undefined;
-  /** If it is set, the job stands for the missed events from its id up to this offset, which is excluded. */
+  /**
+   * If it is set, the job stands for the missed events from its id up to this offset, which is excluded. With a `key`, it
+   * stands only for the events of that key.
+   */
   readonly gapEnd?: number | undefined;
+  /** Set while the event runs in a batch of its key: the first of the consecutive tokens of that batch. */
+  readonly batch?: number | undefined;
+  /** Whether the job was made because the retention came to an event that was waiting for its key. */
+  readonly isSaved?: boolean | undefined;
   /** Whether a transaction of its run has committed, so that the job completes however the run ends. */
   readonly isAcknowledged?: boolean | undefined;
 }
@@ -58,23 +88,46 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
   cursor: counterLayout,
   missed: counterLayout,
   heldBytes: counterLayout,
+  savedBytes: counterLayout,
+  waitingGaps: counterLayout,
+  closedBefore: counterLayout,
+  cursors: layout.struct({
+    events: counterLayout,
+    keys: counterLayout,
+    rests: counterLayout,
+    turns: counterLayout,
+  }),
+  logTurn: counterLayout,
   sweep: layout.nullable(
-    layout.struct({ fromOffset: counterLayout, skips: layout.flag, next: keyLayout }),
+    layout.struct({
+      fromOffset: counterLayout,
+      skips: layout.flag,
+      nextKey: layout.nullable(keyLayout),
+      next: keyLayout,
+    }),
   ),
   loans: {
     write(writer, loans: Loan[]) {
       writer.u16(loans.length);
-      for (const { offset, token, worker, keyHash, bytes } of loans)
+      for (const { offset, token, worker, keyHash, bytes, batch, isAwaited } of loans) {
         writer.position(offset).position(token).position(worker).u32(keyHash).u16(bytes);
+        // Every write stores all loans, so the place in the batch and the flag share two bytes.
+        const place = batch === 0 ? 0 : token - batch + 1;
+        writer.u16(2 * place + Number(isAwaited));
+      }
     },
     read: (reader) =>
-      Array.from({ length: reader.u16() }, () => ({
-        offset: reader.position(),
-        token: reader.position(),
-        worker: reader.position(),
-        keyHash: reader.u32(),
-        bytes: reader.u16(),
-      })),
+      Array.from({ length: reader.u16() }, () => {
+        const offset = reader.position();
+        const token = reader.position();
+        const worker = reader.position();
+        const keyHash = reader.u32();
+        const bytes = reader.u16();
+        const bits = reader.u16();
+        const place = bits >> 1;
+        const batch = place === 0 ? 0 : token - place + 1;
+        return { offset, token, worker, keyHash, bytes, batch, isAwaited: bits % 2 === 1 };
+      }),
   },
 });
 
@@ -85,6 +138,8 @@ export const eventFactsLayout: Layout<EventFacts> = layout.struct({
   id: layout.optional(keyLayout),
   key: layout.optional(keyLayout),
   gapEnd: layout.optional(counterLayout),
+  batch: layout.optional(counterLayout),
+  isSaved: layout.optional(layout.flag),
   isAcknowledged: layout.optional(layout.flag),
 });
 

@@ -19,6 +19,7 @@ import {
   readCounter,
   type Table,
 } from "../../../../engine/table.ts";
+import type { QueueExtension } from "./extension.ts";
 import { counterLayout } from "./fields.ts";
 import type { JobRecord } from "./job-record.ts";
 import type { KeyLines } from "./key-lines.ts";
@@ -33,6 +34,7 @@ interface HoldsHost {
   readonly head: QueueHead;
   readonly keys: KeyLines;
   readonly workers: QueueWorkers;
+  readonly extensions: readonly QueueExtension[];
 }
 
 /** What is known about the handler of an aborted run. `unaware`: its worker may not have heard of the abort. */
@@ -77,8 +79,10 @@ export function reviewHolds(
 }
 
 /** Frees the key of a hold whose entry has expired, or is being deleted. */
-export function endHold({ keys }: HoldsHost, { value }: Entry): void {
-  keys.countHold(layout.decode(holdLayout, value).key, -1);
+export function endHold({ keys, extensions }: HoldsHost, { value }: Entry): void {
+  const { key } = layout.decode(holdLayout, value);
+  keys.countHold(key, -1);
+  for (const extension of extensions) extension.holdEnded?.(key);
 }
 
 function holdsOf(worker: number): Key {

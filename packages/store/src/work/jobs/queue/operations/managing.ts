@@ -235,6 +235,9 @@ function remove(queue: QueueWrite, id: Key): RemovedJob | undefined {
 function idsToEnd(queue: QueueWrite, selection: JobSelection): readonly Key[] {
   const { state, sparesBlocking } = selection;
   queue.recall({ ids: selection.ids });
+  // Work without a record cannot have been listed in a state.
+  if (state === undefined)
+    for (const extension of queue.extensions) extension.ending?.(selection.ids);
   const ids = selection.ids.filter((id) => isStillIn(queue, id, state));
   return sparesBlocking ? ids.filter((id) => !blocksOthers(queue, id)) : ids;
 }

@@ -333,6 +333,7 @@ export class QueueWrite {
   /** Stores the records. It is the last call of a write. */
   store(): void {
     const { table, head } = this;
+    for (const extension of this.extensions) extension.store?.();
     this.backlog.store();
     this.keys.store();
     this.index.store();

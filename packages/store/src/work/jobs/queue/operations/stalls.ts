@@ -28,12 +28,20 @@ interface Blocking {
 export type BlockingRead = ReadOperation<readonly Key[], Blocking>;
 
 /** The {@link BlockingRead} of an ordinary queue. */
-export const findBlockingJob: BlockingRead = defineBlockingRead("queue.blocking", () => false);
+export const findBlockingJob: BlockingRead = defineBlockingRead(
+  "queue.blocking",
+  () => false,
+  () => false,
+);
 
-/** @param hasSupply - whether the queue has a backlog beside its jobs. */
+/**
+ * @param hasSupply - whether the queue has a backlog beside its jobs that could start.
+ * @param holdsUpSupply - whether a part of that backlog waits for the key of a run.
+ */
 export function defineBlockingRead(
   name: string,
   hasSupply: (head: QueueHead, context: ReadContext) => boolean,
+  holdsUpSupply: (table: ReadonlyTable, head: QueueHead, id: Key) => boolean,
 ): BlockingRead {
   return defineRead({
     name,
@@ -49,7 +57,9 @@ export function defineBlockingRead(
         return { job: ids[0], isIdle: head.counts.running + head.stuck === 0 };
       // If several jobs may hold a key, its line can move past a job that hangs.
       const canBlockKey = isStill || head.rules?.keyConcurrency === 1;
-      const job = canBlockKey ? ids.find((id) => isKeyAwaited(table, id)) : undefined;
+      const job = canBlockKey
+        ? ids.find((id) => isKeyAwaited(table, id) || holdsUpSupply(table, head, id))
+        : undefined;
       return { job, isIdle: false };
     },
   });

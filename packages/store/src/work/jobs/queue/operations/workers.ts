@@ -33,6 +33,8 @@ export interface WorkerState {
   readonly startWithinMs: number;
   /** The most jobs that it is given in a row before the next worker has its turn. */
   readonly turnJobs: number;
+  /** In a consumer group, the most events of one key that it is given together. Default: 1. */
+  readonly keyBatchSize?: number | undefined;
   /** The token of the latest assignment that has asked it for a receipt; 0 if there was none. */
   readonly receivedToken: number;
 }
@@ -75,6 +77,7 @@ export interface WorkerRecord {
   longStuck: number;
   startWithinMs: number;
   turnJobs: number;
+  keyBatchSize?: number | undefined;
 }
 
 /** A worker of a queue, as {@link Queue.workers} lists it. */
@@ -92,6 +95,7 @@ export const workerStateLayout: Layout<WorkerState> = layout.struct({
   longStuck: layout.uint(0, queueLimits.concurrency),
   startWithinMs: durationLayout,
   turnJobs: layout.uint(1, queueLimits.concurrency),
+  keyBatchSize: layout.optional(layout.uint(1, queueLimits.batchJobs)),
   receivedToken: counterLayout,
 });
 
@@ -112,6 +116,7 @@ const workerLayout: Layout<WorkerRecord> = layout.struct({
   longStuck: counterLayout,
   startWithinMs: counterLayout,
   turnJobs: counterLayout,
+  keyBatchSize: layout.optional(counterLayout),
 });
 
 /** The changes of one write to the workers of a queue. Each record is changed in place, and stored once. */

@@ -1,0 +1,285 @@
+/**
+ * The events that wait for their keys. They stay in the log, and each such key has a cursor of bounded size.
+ *
+ * 1. A cursor lists the offsets of its first events. The others are its rest: all events of its key in a range of the
+ *    log, which a scan finds again. Only a few cursors may have a rest, so no event is scanned more than a few times.
+ * 2. A cursor gets a turn when its key may have become free. Keys that must wait are never searched.
+ * 3. The log has all events of a cursor. The retention finds the cursors that it reaches in the index of their starts.
+ *
+ * | key | value |
+ * |---|---|
+ * | `p` key | the {@link CursorRecord} |
+ * | `q` offset, key | nothing: the index of the offsets at which the cursors start |
+ * | `O` turn, key | nothing: the index of the cursors that have a turn |
+ * | `N` offset | nothing: an event in a rest that was discarded |
+ *
+ * @module
+ */
+
+import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
+import type { WriteContext } from "../../../engine/operation.ts";
+import {
+  counterKey,
+  counterKeyBytes,
+  type Key,
+  prefixRange,
+  type ReadonlyTable,
+  readCounter,
+  type Table,
+  take,
+} from "../../../engine/table.ts";
+import type { CursorCounts } from "../../jobs/queue/operations/feed-record.ts";
+import { counterLayout } from "../../jobs/queue/operations/fields.ts";
+import { noValue, queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
+import { logLimits } from "./limits.ts";
+import type { LogEvents } from "./log-events.ts";
+
+/** The events of a key from the offset `from` up to `to`, which is excluded. `count` includes those that were discarded. */
+interface Rest {
+  from: number;
+  to: number;
+  count: number;
+}
+
+interface CursorRecord {
+  /** In rising order. */
+  offsets: readonly number[];
+  rest: Rest | null;
+  /** Its place in the index of turns; 0 if it has none. */
+  turn: number;
+  /**
+   * The gap that ends just before its events, and that the retention may extend. It is approached once a job before it
+   * has completed.
+   */
+  gap: { readonly from: number; isApproached: boolean } | null;
+}
+
+/** A cursor that a write has used. Only `gap` may be changed outside this file. */
+export interface KeyCursor extends CursorRecord {
+  readonly key: Key;
+  offsets: number[];
+  /** Its key in the index of starts, as the table has it. */
+  readonly storedStart: Key | undefined;
+}
+
+const cursorLayout: Layout<CursorRecord> = layout.struct({
+  offsets: layout.list(counterLayout),
+  rest: layout.nullable(
+    layout.struct({ from: counterLayout, to: counterLayout, count: counterLayout }),
+  ),
+  turn: counterLayout,
+  gap: layout.nullable(layout.struct({ from: counterLayout, isApproached: layout.flag })),
+});
+
+/** No event of a cursor lies before this offset. It is `Infinity` if the cursor is empty. */
+export function startOf({ offsets, rest }: CursorRecord): number {
+  return offsets[0] ?? rest?.from ?? Number.POSITIVE_INFINITY;
+}
+
+/** No event of a cursor lies at or after this offset. It is 0 if the cursor is empty. */
+export function endOf({ offsets, rest }: CursorRecord): number {
+  return rest?.to ?? (offsets.at(-1) ?? -1) + 1;
+}
+
+/** The number of events in a cursor. */
+export function sizeOf({ offsets, rest }: CursorRecord): number {
+  return offsets.length + (rest?.count ?? 0);
+}
+
+/** No event that waits for its key lies before this offset. It is `Infinity` if there is none. */
+export function readFirstWaiting(group: ReadonlyTable): number {
+  const [first] = take(group, prefixRange(queueKeys.cursorStart), 1);
+  return first === undefined ? Number.POSITIVE_INFINITY : readCounter(first[0], 1);
+}
+
+/** Whether a group has as many cursors as it may, so that it takes no further event from its log. */
+export function isAtCursorLimit({ keys, rests }: CursorCounts): boolean {
+  return keys >= logLimits.cursors || rests >= logLimits.cursorRests;
+}
+
+/** The changes of one write to the cursors of a group. Each record is changed in place, and stored once. */
+export class KeyCursors {
+  readonly #table: Table;
+  readonly #context: WriteContext;
+  readonly #counts: CursorCounts;
+  readonly #events: LogEvents;
+  readonly #used = new Map<Key, KeyCursor>();
+  #steps = 0;
+
+  constructor(table: Table, context: WriteContext, counts: CursorCounts, events: LogEvents) {
+    this.#table = table;
+    this.#context = context;
+    this.#counts = counts;
+    this.#events = events;
+  }
+
+  /** Counts a step of a scan, or returns false if the scan has to go on in a later write. The first step is never refused. */
+  mayStep(): boolean {
+    if (this.#steps++ === 0) return true;
+    return this.#steps <= logLimits.scannedEvents && !this.#context.isBudgetLow();
+  }
+
+  find(key: Key): KeyCursor | undefined {
+    if (this.#counts.keys === 0) return undefined;
+    const known = this.#used.get(key);
+    if (known !== undefined) return known;
+    const entry = this.#table.get(queueKeys.cursor + key);
+    if (entry === undefined) return undefined;
+    const record = layout.decode(cursorLayout, entry.value);
+    const storedStart = startKey(key, record);
+    const cursor = { ...record, offsets: [...record.offsets], key, storedStart };
+    this.#used.set(key, cursor);
+    return cursor;
+  }
+
+  /** A cursor that an index lists. */
+  get(key: Key): KeyCursor {
+    const cursor = this.find(key);
+    invariant(cursor !== undefined, "the indexes of a group list only cursors that it has");
+    return cursor;
+  }
+
+  /** The keys of the first stored cursors from a key on. */
+  listFrom(key: Key, limit: number): Key[] {
+    const range = { ...prefixRange(queueKeys.cursor), start: queueKeys.cursor + key };
+    return take(this.#table, range, limit).map(([entry]) => entry.slice(1));
+  }
+
+  /** The keys of the first stored cursors that start before an offset. */
+  listBefore(end: number, limit: number): Key[] {
+    const range = { start: queueKeys.cursorStart, end: queueKeys.cursorStart + counterKey(end) };
+    return take(this.#table, range, limit).map(([entry]) => entry.slice(1 + counterKeyBytes));
+  }
+
+  /** Lets an event wait behind all others of its key. */
+  push(key: Key, offset: number): void {
+    const cursor = this.#open(key);
+    this.#counts.events++;
+    if (cursor.rest !== null) {
+      cursor.rest.to = offset + 1;
+      cursor.rest.count++;
+    } else if (cursor.offsets.length < logLimits.cursorOffsets) cursor.offsets.push(offset);
+    else {
+      cursor.rest = { from: offset, to: offset + 1, count: 1 };
+      this.#counts.rests++;
+    }
+  }
+
+  /** Lets events that were lent wait again, before all others of their key. */
+  unshift(key: Key, offsets: readonly number[]): void {
+    this.#open(key).offsets.unshift(...offsets);
+    this.#counts.events += offsets.length;
+  }
+
+  /** The offset of the first event of a cursor, or `undefined` if there is none, or this write cannot scan far enough. */
+  peek(cursor: KeyCursor): number | undefined {
+    while (cursor.offsets.length === 0 && cursor.rest !== null && this.mayStep()) {
+      const offset = cursor.rest.from++;
+      if (this.#leaveRest(cursor, cursor.rest, offset)) cursor.offsets.push(offset);
+    }
+    return cursor.offsets[0];
+  }
+
+  /** Removes the event that {@link peek} has found. */
+  shift(cursor: KeyCursor): void {
+    cursor.offsets.shift();
+    this.#counts.events--;
+  }
+
+  /** Moves the end of a cursor back by one step, and returns the offset of the event that this has removed, if any. */
+  stepBack(cursor: KeyCursor): number | undefined {
+    const { rest } = cursor;
+    const offset = rest === null ? cursor.offsets.pop() : --rest.to;
+    invariant(offset !== undefined, "an empty cursor has no end to move");
+    if (rest !== null && !this.#leaveRest(cursor, rest, offset)) return undefined;
+    this.#counts.events--;
+    return offset;
+  }
+
+  /** Removes an event with a key from its cursor, and returns false if it is not there. */
+  remove(key: Key, offset: number): boolean {
+    const cursor = this.find(key);
+    if (cursor === undefined) return false;
+    const { offsets, rest } = cursor;
+    const isInRest = rest !== null && rest.from <= offset && offset < rest.to;
+    if (offsets.includes(offset)) offsets.splice(offsets.indexOf(offset), 1);
+    else if (isInRest && this.#table.get(discardedKey(offset)) === undefined)
+      this.#table.put(discardedKey(offset), noValue);
+    else return false;
+    this.#counts.events--;
+    return true;
+  }
+
+  /** Gives the cursor of a key a turn after all others, unless there is no such cursor or it has a turn. */
+  giveTurn(key: Key): void {
+    const cursor = this.find(key);
+    if (cursor === undefined || cursor.turn !== 0) return;
+    cursor.turn = this.#context.nextToken();
+    this.#table.put(turnKey(cursor), noValue);
+    this.#counts.turns++;
+  }
+
+  /** The cursor whose turn is the first. */
+  nextInTurn(): KeyCursor | undefined {
+    if (this.#counts.turns === 0) return undefined;
+    const [first] = take(this.#table, prefixRange(queueKeys.cursorTurn), 1);
+    return first && this.get(first[0].slice(1 + counterKeyBytes));
+  }
+
+  endTurn(cursor: KeyCursor): void {
+    if (cursor.turn === 0) return;
+    this.#table.delete(turnKey(cursor));
+    cursor.turn = 0;
+    this.#counts.turns--;
+  }
+
+  store(): void {
+    const table = this.#table;
+    for (const cursor of this.#used.values()) {
+      const { key, storedStart } = cursor;
+      const start = startKey(key, cursor);
+      if (storedStart !== undefined && storedStart !== start) table.delete(storedStart);
+      if (start !== undefined && start !== storedStart) table.put(start, noValue);
+      // An empty cursor stays with its gap, or a key that fails for long would get a gap for each event.
+      if (start !== undefined || cursor.gap !== null) {
+        table.put(queueKeys.cursor + key, layout.encode(cursorLayout, cursor));
+        continue;
+      }
+      this.endTurn(cursor);
+      table.delete(queueKeys.cursor + key);
+      this.#counts.keys--;
+    }
+  }
+
+  #open(key: Key): KeyCursor {
+    const found = this.find(key);
+    if (found !== undefined) return found;
+    const cursor = { key, offsets: [], rest: null, turn: 0, gap: null, storedStart: undefined };
+    this.#used.set(key, cursor);
+    this.#counts.keys++;
+    return cursor;
+  }
+
+  /** Notes that an offset is no longer in the range of a rest, and returns whether its event is waiting for that key. */
+  #leaveRest(cursor: KeyCursor, rest: Rest, offset: number): boolean {
+    if (this.#events.at(offset).event.key !== cursor.key) return false;
+    if (--rest.count === 0) {
+      cursor.rest = null;
+      this.#counts.rests--;
+    }
+    return !this.#table.delete(discardedKey(offset));
+  }
+}
+
+function startKey(key: Key, cursor: CursorRecord): Key | undefined {
+  if (sizeOf(cursor) === 0) return undefined;
+  return queueKeys.cursorStart + counterKey(startOf(cursor)) + key;
+}
+
+function turnKey({ turn, key }: KeyCursor): Key {
+  return queueKeys.cursorTurn + counterKey(turn) + key;
+}
+
+function discardedKey(offset: number): Key {
+  return queueKeys.discardedEvent + counterKey(offset);
+}

@@ -1,0 +1,42 @@
+import { invariant, layout } from "@mosaik/primitives/internal";
+import type { ReadonlyTable } from "../../../engine/table.ts";
+import type { EventFacts } from "../../jobs/queue/operations/feed-record.ts";
+import { logLimits } from "./limits.ts";
+import { type Block, blockLayout, findBlock, type StoredEvent } from "./log-layout.ts";
+
+/** An event, with what its run or its job has to know about it. */
+export interface FoundEvent {
+  readonly offset: number;
+  readonly event: StoredEvent;
+  readonly facts: EventFacts;
+}
+
+/** The events of a log, as one write reads them by their offsets. */
+export class LogEvents {
+  readonly #log: ReadonlyTable;
+  /** The blocks that were read last, newest first. The cursors of several keys often go through the same blocks. */
+  readonly #blocks: Block[] = [];
+
+  constructor(log: ReadonlyTable) {
+    this.#log = log;
+  }
+
+  /** The event at an offset that the log has. */
+  at(offset: number): FoundEvent {
+    const block = this.#blockOf(offset);
+    const event = block.events[offset - block.firstOffset];
+    invariant(event !== undefined, "a log keeps the events of all loans and cursors");
+    const bytes = event.value.length + logLimits.overheadBytes;
+    return { offset, event, facts: { atMs: block.atMs, bytes, id: event.id, key: event.key } };
+  }
+
+  #blockOf(offset: number): Block {
+    for (const block of this.#blocks) {
+      if (offset >= block.firstOffset && offset < block.firstOffset + block.events.length)
+        return block;
+    }
+    const block = layout.decode(blockLayout, findBlock(this.#log, offset).value);
+    if (this.#blocks.unshift(block) > logLimits.cachedBlocks) this.#blocks.pop();
+    return block;
+  }
+}
