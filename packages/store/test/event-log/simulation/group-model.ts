@@ -1,10 +1,13 @@
 // What a consumer group promises, stated over the journal of a seed.
 import { overlaps } from "@mosaik/simulator";
 import type { EventGap } from "../../../src/work/event-log/index.ts";
+import { queueLimits } from "../../../src/work/jobs/queue/operations/limits.ts";
+import { range } from "../setup.ts";
 import {
   type EventFacts,
   type GroupFacts,
   isOldFormat,
+  type Journal,
   type RunFacts,
   type Stage,
 } from "./journal.ts";
@@ -36,11 +39,17 @@ export function* checkGroup(stage: Stage, name: GroupName, ending: Ending): Gene
   ];
   for (const [era, isInEra] of eras.entries()) {
     const runs = group.runs.filter(({ startedAt }) => isInEra(startedAt));
-    yield* checkRuns(runs);
+    yield* checkRuns(runs, name !== "audit");
     const gaps = distinct(group.gaps.filter(({ reportedAt }) => isInEra(reportedAt)));
-    yield* checkGaps(gaps, runs, (offset) => era === 0 || !mayBeCarriedOver(offset, group));
+    yield* checkGaps(
+      journal,
+      gaps,
+      runs,
+      (offset) => era === 0 || !mayBeCarriedOver(offset, group),
+    );
   }
   yield* checkHandlers(group.runs);
+  if (move === undefined) yield* checkRepeats(group);
   yield* checkOutcomes(stage, name, ending);
   if (!ending.isCalm) return;
   for (const [offset, error] of group.errors) {
@@ -63,13 +72,22 @@ export function* checkRestoredGroup(
   }
 }
 
-/** The runs of one key start in order and do not overlap, and none follows the acknowledgement of its event. */
-function* checkRuns(runs: readonly RunFacts[]): Generator<string> {
+/**
+ * The runs of one key start in order and do not overlap, and none follows the acknowledgement of its event. They go back
+ * only over a batch whose worker was cut off, and only once, because the events of that batch then run alone.
+ */
+function* checkRuns(runs: readonly RunFacts[], hasBatches: boolean): Generator<string> {
   for (const line of Map.groupBy(runs, ({ event, offset }) => event.key ?? offset).values()) {
     for (const [at, { offset, startedAt, isRetried }] of line.entries()) {
       for (const earlier of line.slice(0, at)) {
         const { endedAt = Number.POSITIVE_INFINITY, isAcknowledged, process } = earlier;
-        if (earlier.offset > offset && !isRetried)
+        const mayRepeat =
+          hasBatches &&
+          earlier.isCutOff &&
+          earlier.attempt === 1 &&
+          !isAcknowledged &&
+          line.some((run) => run.offset === offset && run.process === process && run.hasSucceeded);
+        if (earlier.offset > offset && !isRetried && !mayRepeat)
           yield `${offset} has started after ${earlier.offset}, which has the same key`;
         // A paused process cannot abort the runs whose lease has ended.
         if (endedAt > startedAt && !overlaps(process.pauses, startedAt, startedAt))
@@ -78,6 +96,31 @@ function* checkRuns(runs: readonly RunFacts[]): Generator<string> {
           yield `${offset} has run again at ${startedAt}, although it was acknowledged`;
       }
     }
+  }
+}
+
+/** Whether an earlier event of its key has started again after a run, which shows that both were in one batch. */
+export function isRepeatedInBatch(run: RunFacts, runs: readonly RunFacts[]): boolean {
+  const { key } = run.event;
+  if (key === undefined || !run.isCutOff) return false;
+  return runs
+    .slice(runs.indexOf(run))
+    .some(
+      ({ event, offset, attempt, isRetried }) =>
+        event.key === key && offset < run.offset && attempt > 1 && !isRetried,
+    );
+}
+
+/** A batch is repeated to its end, so that its last event has the last word. The crash counts against none of its events. */
+function* checkRepeats({ runs, errors, attempts, discarded }: GroupFacts): Generator<string> {
+  for (const run of runs.filter((run) => isRepeatedInBatch(run, runs))) {
+    const { offset } = run;
+    const error = errors.get(offset);
+    const runsAgain = runs.findLast((other) => other.offset === offset) !== run;
+    if (!runsAgain && error === undefined && !discarded.has(offset))
+      yield `${offset} was not repeated, although an earlier event of its batch was`;
+    if (error?.includes("has lost its worker") && (attempts.get(offset) ?? 0) <= queueLimits.losses)
+      yield `${offset} was blamed for the crash of its batch`;
   }
 }
 
@@ -98,10 +141,16 @@ function* checkHandlers(runs: readonly RunFacts[]): Generator<string> {
 
 /** A gap is reported again if its run is lost. */
 function distinct(gaps: readonly EventGap[]): EventGap[] {
-  return [...new Map(gaps.map((gap) => [`${gap.from} ${gap.to}`, gap])).values()];
+  return [...new Map(gaps.map((gap) => [`${gap.from} ${gap.to} ${gap.key}`, gap])).values()];
 }
 
-const isInGap = (offset: number, { from, to }: EventGap) => from <= offset && offset < to;
+/** An event that nobody has seen may have any key. */
+function isInGap(offset: number, { from, to, key }: EventGap, { log }: Journal): boolean {
+  const event = log.get(offset);
+  return (
+    from <= offset && offset < to && (key === undefined || event === undefined || event.key === key)
+  );
+}
 
 /** Whether a move has gone back over an event that the log no longer had, so that the group has kept its copy, if any. */
 function mayBeCarriedOver(offset: number, { move }: GroupFacts): boolean {
@@ -110,15 +159,18 @@ function mayBeCarriedOver(offset: number, { move }: GroupFacts): boolean {
 }
 
 function* checkGaps(
+  journal: Journal,
   gaps: readonly EventGap[],
   runs: readonly RunFacts[],
   isExact: (offset: number) => boolean,
 ): Generator<string> {
   for (const gap of gaps) {
     const what = `the gap from ${gap.from} to ${gap.to}`;
-    const has = (offset: number): boolean => isInGap(offset, gap) && isExact(offset);
+    const has = (offset: number): boolean => isInGap(offset, gap, journal) && isExact(offset);
     if (runs.some(({ offset }) => has(offset))) yield `${what} has an event that has run`;
-    if (gaps.some((other) => other !== gap && has(other.from)))
+    const mayOverlap = ({ key }: EventGap): boolean =>
+      key === undefined || gap.key === undefined || key === gap.key;
+    if (gaps.some((other) => other !== gap && mayOverlap(other) && has(other.from)))
       yield `${what} overlaps with another`;
   }
 }
@@ -150,13 +202,19 @@ function* checkOutcomes({ journal }: Stage, name: GroupName, ending: Ending): Ge
       yield `${offset} was acknowledged, but is a dead letter`;
     const isHandled = acknowledges ? effects > 0 : succeeded.has(offset);
     if (isHandled || end?.deadLetters.has(offset) || discarded.has(offset)) continue;
-    if (gaps.some((gap) => isInGap(offset, gap))) continue;
+    if (gaps.some((gap) => isInGap(offset, gap, journal))) continue;
     if (offset < position) skipped.push(offset);
     else yield `${offset} was not handled, is no dead letter, lies in no gap and was not discarded`;
   }
-  const missed = gaps.reduce((sum, { from, to }) => sum + to - from, 0);
-  if (move === undefined && end?.status.missed !== missed)
-    yield `its gaps have ${missed} events, but its status says ${end?.status.missed}`;
+  const missed = gaps.flatMap((gap) =>
+    range(gap.from, gap.to)
+      .filter((offset) => isInGap(offset, gap, journal))
+      .map((offset) => gap.key === undefined || journal.log.has(offset)),
+  );
+  const [least, most] = [missed.filter((isCertain) => isCertain).length, missed.length];
+  const reported = end?.status.missed ?? -1;
+  if (move === undefined && (reported < least || reported > most))
+    yield `its gaps have ${least} to ${most} events, but its status says ${reported}`;
   if (move === undefined || result === undefined) return;
   // A pending gap that a move discards counts as one event, however many it stands for.
   const counted = skipped.filter((offset) => result.discarded === 0 || offset >= removedBefore);

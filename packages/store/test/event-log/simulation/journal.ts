@@ -69,6 +69,7 @@ export interface RunFacts {
   readonly offset: number;
   readonly process: Process;
   readonly startedAt: number;
+  readonly attempt: number;
   /** Whether an operator had retried the dead letter of its event. */
   readonly isRetried: boolean;
   /** When it returned or threw, its signal aborted or its process ended. */
@@ -80,6 +81,8 @@ export interface RunFacts {
   hasSucceeded?: boolean;
   /** Whether `run.acknowledge` has resolved, or its worker has emitted `completed`. */
   isAcknowledged?: boolean;
+  /** Whether its worker has lost its lease or its process before it knew that the outcome was stored. */
+  isCutOff?: boolean;
 }
 
 /** What has happened in a consumer group. */
@@ -90,6 +93,8 @@ export class GroupFacts {
   readonly gaps: (EventGap & { readonly reportedAt: number })[] = [];
   /** The errors of all events that were ever seen as dead letters, by their offsets. */
   readonly errors = new Map<number, string>();
+  /** How many attempts each of them had then. */
+  readonly attempts = new Map<number, number>();
   readonly retried = new Set<number>();
   /** The offsets that `discard` has reported, or was given in a call whose answer was lost. */
   readonly discarded = new Set<number>();
@@ -162,7 +167,7 @@ export class Journal {
   }
 
   seeGap(group: GroupName, gap: EventGap): void {
-    this.#sim.trace(`${group} is told of the gap from ${gap.from} to ${gap.to}`);
+    this.#sim.trace(`${group} is told of the gap from ${gap.from} to ${gap.to}, key ${gap.key}`);
     this.groups[group].gaps.push({ ...gap, reportedAt: this.#sim.now });
     this.seeRemoval(gap.to);
   }

@@ -28,7 +28,7 @@ const behaviours = [
 /** One of {@link behaviours}. */
 export type Behaviour = (typeof behaviours)[number];
 
-/** The consumer groups. `audit` has no `onGap`, and `replay` is moved. The others have events discarded. */
+/** The consumer groups. `audit` has no `onGap`, and `replay` is moved. The others have events discarded. The workers of `audit` take no batches. */
 export const groupNames = ["billing", "audit", "replay"] as const;
 export type GroupName = (typeof groupNames)[number];
 
@@ -40,6 +40,10 @@ export interface Plan {
   readonly conditions: Partial<Conditions>;
   readonly retain: LogRetention;
   readonly workers: number;
+  /** Whether the cursors of keys have such low limits that a few events reach them. */
+  readonly hasLowLimits: boolean;
+  /** The share of the longer lists of events that have only one key, which workers get in batches. */
+  readonly burstShare: number;
   /** What the few events do that are not quick. */
   readonly behaviours: readonly Behaviour[];
   /** The workers begin with the first release, and the others are rolled out one after the other. */
@@ -61,6 +65,14 @@ export const settings = {
   closeMs: 500,
   /** The most events that kill their processes. Three could cost a neighbour all five runs that it may lose. */
   killers: 2,
+} as const;
+
+/** The limits of a seed with {@link Plan.hasLowLimits}. */
+export const lowLimits = {
+  cursorOffsets: 3,
+  passedEvents: 8,
+  scannedEvents: 16,
+  savedBytes: 10_000,
 } as const;
 
 /** The plan of a seed. Every third seed has no faults, because some promises hold only then. */
@@ -92,5 +104,7 @@ export function planOf(dice: Dice, seed: number): Plan {
       ["old", "new"],
       ["new", "old", "new"],
     ]),
+    hasLowLimits: dice.chance(0.5),
+    burstShare: dice.pick([0, 0.5, 0.9]),
   };
 }

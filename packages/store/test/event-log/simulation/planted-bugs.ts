@@ -26,6 +26,30 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 2,
   },
   {
+    name: "batch-passes-failure",
+    bug: "a worker goes on with a batch after one of its events has failed",
+    needs: ({ burstShare }) => burstShare > 0,
+    seed: 1,
+  },
+  {
+    name: "batch-repeats-together",
+    bug: "the events of an interrupted batch all start again at once",
+    needs: ({ burstShare }) => burstShare > 0,
+    seed: 1,
+  },
+  {
+    name: "batch-is-blamed",
+    bug: "the crash of a batch counts against its events",
+    needs: ({ burstShare, behaviours }) => burstShare > 0 && behaviours.includes("kills"),
+    seed: 1,
+  },
+  {
+    name: "key-gap-too-short",
+    bug: "the gap of a key names only the first event that it has missed",
+    needs: (plan) => hasRetention(plan) && plan.hasLowLimits,
+    seed: 2,
+  },
+  {
     name: "view-ignores-gap",
     bug: "a view that accepts no partial answers goes on after it has missed events",
     needs: hasRetention,

@@ -29,7 +29,7 @@ export class Producer {
 
   /** Produces until the faults stop beginning, and resolves when all its calls have ended. */
   async run(): Promise<void> {
-    const { sim, journal } = this.#stage;
+    const { sim, plan, journal } = this.#stage;
     const { dice, clock, machine } = this.#process;
     const calls: Promise<void>[] = [];
     const send = (events: EventFacts[], hasOtherValue = false) =>
@@ -44,7 +44,9 @@ export class Producer {
         const count = dice.chance(0.8) ? 1 : dice.between(2, isInTransaction ? 3 : 30);
         // These need more than one write.
         const isBulky = !isInTransaction && count > 8 && count < 12 && dice.chance(0.3);
-        send(Array.from({ length: count }, () => this.#invent(isInTransaction, isBulky)));
+        const isBurst = count > 3 && dice.chance(plan.burstShare);
+        const key = isBurst ? `hot ${dice.between(1, 3)}` : undefined;
+        send(Array.from({ length: count }, () => this.#invent(isInTransaction, isBulky, key)));
       }
       // An event that is certainly there may be repeated with another value.
       if (dice.chance(0.2))
@@ -60,7 +62,7 @@ export class Producer {
     return this.#insist([this.#invent(false, false)]);
   }
 
-  #invent(isInTransaction: boolean, isBulky: boolean): EventFacts {
+  #invent(isInTransaction: boolean, isBulky: boolean, key?: string): EventFacts {
     const { sim, journal } = this.#stage;
     const { dice } = this.#process;
     const serial = journal.events.length;
@@ -69,9 +71,10 @@ export class Producer {
     const event: EventFacts = {
       serial,
       id: dice.chance(0.6) ? `event ${serial}` : undefined,
-      key: dice.pick([undefined, `hot ${dice.between(1, 3)}`, `cold ${dice.between(1, 100)}`]),
+      key:
+        key ?? dice.pick([undefined, `hot ${dice.between(1, 3)}`, `cold ${dice.between(1, 100)}`]),
       paddingLength: isBulky ? 34_000 : paddingLength,
-      behaviour: this.#drawBehaviour(),
+      behaviour: this.#drawBehaviour(key !== undefined),
       isInTransaction,
       process: this.#process,
       beganAt: sim.now,
@@ -82,11 +85,13 @@ export class Producer {
     return event;
   }
 
-  #drawBehaviour(): Behaviour {
+  #drawBehaviour(isInBurst: boolean): Behaviour {
     const { plan, journal } = this.#stage;
     const { dice } = this.#process;
     const [behaviour = "quick"] = dice.chance(0.08) ? dice.sample(plan.behaviours, 1) : [];
     if (!behaviour.endsWith("kills")) return behaviour;
+    // The few killers are kept for the bursts that come once the workers are quick enough to get batches.
+    if (plan.burstShare > 0 && !(isInBurst && journal.events.length > 60)) return "quick";
     const killers = journal.events.filter((event) => event.behaviour.endsWith("kills"));
     return killers.length < settings.killers ? behaviour : "quick";
   }

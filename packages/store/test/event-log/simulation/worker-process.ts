@@ -29,6 +29,7 @@ export class WorkerProcess implements Program {
     for (const run of this.#runs) {
       run.endedAt ??= this.#stage.sim.now;
       run.goneAt ??= this.#stage.sim.now;
+      run.isCutOff ??= !run.isAcknowledged;
     }
   }
 
@@ -39,6 +40,7 @@ export class WorkerProcess implements Program {
     for (const group of groupNames) {
       const worker = log.work(group, (value, run) => this.#handle(group, value, run), {
         concurrency: dice.pick([1, 1, 2, 6]),
+        keyBatchSize: group === "audit" ? 1 : undefined,
         start: { offset: 0 },
         leaseMs: settings.leaseMs,
         timeoutMs: settings.timeoutMs,
@@ -54,6 +56,10 @@ export class WorkerProcess implements Program {
     const { sim, journal } = this.#stage;
     for await (const event of worker.events()) {
       if (event.kind === "declined") sim.count("declinedEvents");
+      if (event.kind === "lease-lost") {
+        for (const run of journal.groups[group].runs)
+          if (run.process === this.#process) run.isCutOff ??= !run.isAcknowledged;
+      }
       if (event.kind !== "completed") continue;
       const run = journal.groups[group].runs.findLast(
         ({ process, offset, hasSucceeded }) =>
@@ -72,7 +78,7 @@ export class WorkerProcess implements Program {
     const { runs, retried } = journal.groups[group];
     const event = journal.see(value, run);
     const isRetried = retried.has(offset);
-    const facts: RunFacts = { event, offset, process, startedAt: sim.now, isRetried };
+    const facts: RunFacts = { event, offset, process, startedAt: sim.now, attempt, isRetried };
     runs.push(facts);
     this.#runs.push(facts);
     this.#trace(

@@ -1,9 +1,10 @@
 import { isMosaikError } from "@mosaik/primitives";
 import type { Dice, Machine, Process, Workload, WorkloadRun } from "@mosaik/simulator";
 import type { EventLog } from "../../../src/work/event-log/index.ts";
+import { logLimits } from "../../../src/work/event-log/operations/limits.ts";
 import { collect } from "../../jobs/setup.ts";
 import { affects, insist } from "../../jobs/simulation/expectations.ts";
-import { checkGroup, checkRestoredGroup } from "./group-model.ts";
+import { checkGroup, checkRestoredGroup, isRepeatedInBatch } from "./group-model.ts";
 import {
   Commits,
   defineLog,
@@ -15,7 +16,16 @@ import {
   type Value,
 } from "./journal.ts";
 import { checkLog, checkRestoredLog } from "./log-model.ts";
-import { type GroupName, groupNames, type Plan, planOf, type Release, settings } from "./plan.ts";
+import {
+  type GroupName,
+  groupNames,
+  hasRetention,
+  lowLimits,
+  type Plan,
+  planOf,
+  type Release,
+  settings,
+} from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { Producer } from "./producer.ts";
 import { Bookmark, Reader } from "./reader.ts";
@@ -51,11 +61,13 @@ class Story implements WorkloadRun {
   readonly #acting = Promise.withResolvers<void>();
   /** What the models have found. Other workloads may cause more faults after that. */
   readonly #verdict: string[] = [];
+  readonly #usualLimits = { ...logLimits };
 
   constructor(stage: Stage, dice: Dice) {
     const { sim, plan } = stage;
     this.#stage = stage;
     this.#dice = dice;
+    if (plan.hasLowLimits) Object.assign(logLimits, lowLimits);
     sim.sets.push(
       // The last is where the view keeps its checkpoints.
       { collections: [defineLog(plan).name, Commits.name, Effects.name, "view.folded.v1"] },
@@ -135,12 +147,18 @@ class Story implements WorkloadRun {
       sim.count("retriedEvents", group.retried.size);
       sim.count("discardedEvents", group.discarded.size + (group.move?.result?.discarded ?? 0));
       sim.count("gapsOfGroups", group.gaps.length);
+      sim.count("gapsOfKeys", group.gaps.filter(({ key }) => key !== undefined).length);
+      sim.count(
+        "repeatedBatches",
+        group.runs.filter((run) => isRepeatedInBatch(run, group.runs)).length,
+      );
     }
     sim.count("events", end.nextOffset);
     sim.count("acknowledgedTransactions", ending.effects.size);
   }
 
   check(): string[] {
+    Object.assign(logLimits, this.#usualLimits);
     return this.#verdict;
   }
 
@@ -241,12 +259,17 @@ class Story implements WorkloadRun {
     }
   }
 
-  /** Gives up a few events that are running or have failed. */
+  /** Gives up a few events that are running, have failed or wait for their key. */
   async #discard(log: EventLog<Value>, name: GroupName): Promise<void> {
-    const { sim, journal } = this.#stage;
+    const { sim, plan, journal } = this.#stage;
     const { runs, discarded } = journal.groups[name];
     const unfinished = runs.slice(-30).filter(({ hasSucceeded }) => !hasSucceeded);
     const offsets = this.#dice.sample(unfinished, 2).map(({ offset }) => offset);
+    // Such an event may wait in the cursor of its key. The offset of a gap would discard all of that gap.
+    const { key } = journal.log.get(offsets[0] ?? -1) ?? {};
+    const sameKey = [...journal.log].filter(([, event]) => key !== undefined && event.key === key);
+    if (!hasRetention(plan))
+      offsets.push(...this.#dice.sample(sameKey.slice(-20), 1).map(([offset]) => offset));
     // After a restore, such an offset may have become that of a gap.
     if (offsets.length === 0 || journal.isRestored) return;
     sim.trace(`discard ${offsets} in ${name}`);
@@ -267,6 +290,7 @@ class Story implements WorkloadRun {
       if (gap !== undefined) journal.seeGap(name, gap);
       else if (value === undefined) sim.violation(`the dead letter ${offset} has no value`);
       else journal.groups[name].errors.set(offset, error);
+      journal.groups[name].attempts.set(offset, letter.attempts);
       if (value !== undefined) journal.see(value, letter);
     }
     return letters.map(({ offset }) => offset);
