@@ -60,7 +60,13 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
   ],
   "Event logs and topics": [
     ["Consumer groups of an event log", count(logLimits.groups)],
-    ["Unfinished events of a consumer group", size(logLimits.heldBytes)],
+    ["Started and unfinished events of a consumer group", size(logLimits.heldBytes)],
+    ["Waiting events that a consumer group saves from the retention", size(logLimits.savedBytes)],
+    [
+      "Events of one key that a worker takes together",
+      count(logLimits.keyBatchEvents),
+      "keyBatchSize",
+    ],
     ["Characters in a subject", count(topics.subjectLengthMax)],
     ["Tokens in a subject", count(topics.subjectTokensMax)],
     ["Buffer of a subscription", size(topics.bufferBytesDefault), "bufferBytes"],
