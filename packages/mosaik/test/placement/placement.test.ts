@@ -147,7 +147,11 @@ test.for(["default", "events"])(
 
     // The copy cannot end while the new machine is paused.
     cluster.pause(newcomer);
-    const backup = await cluster.advanceUntil(Array.fromAsync(downloadSnapshot(inspection, id)));
+    const backup: Uint8Array[] = [];
+    const save = async () => {
+      for await (const part of downloadSnapshot(inspection, id)) backup.push(part);
+    };
+    await cluster.advanceUntil(save());
     await map.set("a", "discarded");
     await cluster.advanceUntil(uploadSnapshot(inspection, id, backup));
     cluster.resume(newcomer);
