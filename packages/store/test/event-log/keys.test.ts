@@ -1,11 +1,16 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
-import type { EventGap, EventLog, EventRun } from "../../src/work/event-log/index.ts";
+import {
+  defineEventLog,
+  type EventGap,
+  type EventLog,
+  type EventRun,
+} from "../../src/work/event-log/index.ts";
 import { logLimits } from "../../src/work/event-log/operations/limits.ts";
 import { PermanentError } from "../../src/work/jobs/index.ts";
 import { reportRuns } from "../../src/work/jobs/worker/operations.ts";
-import type { Client, Cluster } from "../cluster.ts";
+import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { collect, hang } from "../jobs/setup.ts";
 import { lowerLimits } from "../lower-limits.ts";
 import { append, numbers, range, untilDone, withLog } from "./setup.ts";
@@ -261,6 +266,35 @@ describe("a blocked key that the retention overtakes", () => {
       mend();
       await untilDone(log, cluster);
       expect(seen).toEqual(range(0, 601));
+    }));
+
+  it("goes on after all of its waiting events were discarded", () => {
+    lowerLimits(logLimits, { cursorOffsets: 4 });
+    return withLog({ retain }, async (log, cluster) => {
+      const seen: number[] = [];
+      const mend = failAtFirst(log, seen);
+      await append(log, range(0, 10), oneKey);
+      await cluster.sleep(1_000);
+      await log.group("g").discard(range(1, 10));
+      await cluster.sleep(10_000);
+      mend();
+      await log.append(10, { key: "k" });
+      await untilDone(log, cluster);
+      expect(seen).toEqual([0, 10]);
+    });
+  });
+
+  it("does not fill the key space with its copies", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNode({ founders: 1, quotaBytes: 1_000_000 });
+      const Texts = defineEventLog("texts", { schema: z.string(), retain });
+      const log = await (await cluster.client()).open(Texts);
+      log.work("g", () => Promise.reject(new Error("the bank is down")), steadily);
+      for (const _ of range(0, 40)) {
+        await log.append("x".repeat(50_000), { key: "k" });
+        await cluster.sleep(2_000);
+      }
+      expect((await log.group("g").status())?.missed).toBeGreaterThan(20);
     }));
 
   it("gets one exact gap for those beyond the limit, while the other keys go on", () => {

@@ -46,7 +46,14 @@ import { noValue, queueKeys, valueKey } from "../../jobs/queue/operations/queue-
 import { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import { jobsInTurn } from "../../jobs/queue/operations/workers.ts";
 import { parseGroupName } from "../group-names.ts";
-import { isAtCursorLimit, type KeyCursor, KeyCursors, sizeOf, startOf } from "./key-cursors.ts";
+import {
+  isAtCursorLimit,
+  type KeyCursor,
+  KeyCursors,
+  readFirstWaiting,
+  sizeOf,
+  startOf,
+} from "./key-cursors.ts";
 import { logLimits } from "./limits.ts";
 import { type FoundEvent, LogEvents } from "./log-events.ts";
 import { type LogHead, logKeys, offsetOf, readLogHead, storeLogHead } from "./log-layout.ts";
@@ -325,10 +332,10 @@ export class GroupFeed {
    */
   giveUpWaiting(ids: readonly Key[]): void {
     if (this.#record.cursors.events === 0) return;
-    const { first, next } = this.#head;
+    const first = Math.max(this.#head.first, readFirstWaiting(this.#queue.table));
     for (const id of ids) {
       const offset = offsetInId(id);
-      if (offset === undefined || offset < first || offset >= next) continue;
+      if (offset === undefined || offset < first || offset >= this.#head.next) continue;
       if (this.#queue.job(id) !== undefined) continue;
       const { event, facts } = this.#events.at(offset);
       if (event.key !== undefined && this.cursors.remove(event.key, offset))
@@ -402,6 +409,8 @@ export class GroupFeed {
     this.#record.loans.push(loan);
     this.#keyHashes?.add(keyHash);
     this.#count(loan, 1);
+    // Such a large event becomes a job in this write, from which the worker reads it.
+    const isMailed = event.value.length <= queueLimits.mailedValueBytes;
     const assignment: JobAssignment = {
       id: jobIdOf(offset),
       token,
@@ -416,7 +425,8 @@ export class GroupFeed {
       hasRecords: false,
       loggedLines: 0,
       continues: 0,
-      value: event.value,
+      value: isMailed ? event.value : noValue,
+      omittedBytes: isMailed ? undefined : event.value.length,
       trace: event.trace ?? null,
     };
     queue.workers.takeSlot(worker, assignment, ranks.firstPriority);
@@ -474,8 +484,10 @@ export class GroupFeed {
   }
 
   #maySave({ event }: FoundEvent, freedBytes: number): boolean {
-    if (this.#record.savedBytes >= logLimits.savedBytes) return false;
-    return this.#queue.context.hasGroupReserve(event.value.length - freedBytes);
+    const { savedBytes } = this.#record;
+    if (savedBytes >= logLimits.savedBytes) return false;
+    // The copies leave as much room as they take, or one failing key could fill the key space and stop every writer.
+    return this.#queue.context.hasRoom(savedBytes + event.value.length - freedBytes);
   }
 
   /** The job of the gap that ends just before the events of a cursor, unless a worker may have heard of it. */

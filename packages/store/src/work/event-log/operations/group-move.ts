@@ -26,7 +26,7 @@ import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import type { ConsumerGroupMove } from "../event-api.ts";
 import { amendGroup, givenBackNotes } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
-import { endOf, type KeyCursors, sizeOf } from "./key-cursors.ts";
+import { endOf, type KeyCursors } from "./key-cursors.ts";
 import { logLimits } from "./limits.ts";
 import { offsetOf, readLogHead } from "./log-layout.ts";
 
@@ -96,7 +96,7 @@ export function continueMove(queue: QueueWrite): void {
 
 /** Removes waiting events from the cursors from a key on. Returns the key at which to go on, or `null` if none is left. */
 function shortenCursors(
-  { table }: QueueWrite,
+  { table, head }: QueueWrite,
   cursors: KeyCursors,
   fromKey: Key,
   { fromOffset, skips }: { readonly fromOffset: number; readonly skips: boolean },
@@ -108,7 +108,8 @@ function shortenCursors(
       if (!cursors.mayStep()) return key;
       const offset = cursors.stepBack(cursor);
       // The group could not save more events than these from the retention anyway.
-      const isWorthNoting = sizeOf(cursor) * logLimits.overheadBytes < logLimits.savedBytes;
+      const eventsLeft = head.feed?.cursors.events ?? 0;
+      const isWorthNoting = eventsLeft * logLimits.overheadBytes < logLimits.savedBytes;
       if (offset !== undefined && offset >= fromOffset && isWorthNoting)
         table.put(queueKeys.givenBack + counterKey(offset), givenBackNotes.waiting);
     }

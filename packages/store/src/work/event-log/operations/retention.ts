@@ -84,7 +84,8 @@ function letGroupsCopy(
     // A move that is under way still gives events back.
     if (feed?.sweep) return false;
     const hasLent = feed?.loans.some(({ offset }) => offset < end) === true;
-    const hasWaiting = Boolean(feed?.cursors.events) && readFirstWaiting(group) < end;
+    // A cursor still has to scan its range of the log if all of its events were discarded.
+    const hasWaiting = Boolean(feed?.cursors.keys) && readFirstWaiting(group) < end;
     // The waiting events may be many, so the timer copies them. A quota could refuse an append for that.
     if (hasWaiting && context.peer !== "") return false;
     if (!hasLent && !hasWaiting && take(group, givenBackBefore(end), 1).length === 0) continue;
