@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { queueLimits } from "../../../src/internal.ts";
+import { defineEventLog } from "../../../src/work/event-log/index.ts";
 import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import { hang } from "../setup.ts";
@@ -65,4 +66,42 @@ it("the cancellation of a job does not overtake its delivery, which waits behind
     await own.cancelMany([(await own.add("cancelled")).id]);
     await own.waitFor(job);
     expect(seen).toEqual(["first".length, large.length]);
+  }));
+
+it("the cancellation of a running job does not wait for the large value of another", () =>
+  inCluster(async (cluster) => {
+    const [server = expect.unreachable()] = await cluster.dataNodes(1);
+    const own = await server.open(Texts);
+    const seen: string[] = [];
+    const texts = await (await cluster.client()).open(Texts);
+    const handler = (value: string, { signal }: { signal: AbortSignal }) => {
+      seen.push(value === large ? "large" : value);
+      signal.addEventListener("abort", () => seen.push("aborted"));
+      return value === large ? undefined : hang();
+    };
+    texts.work(handler, { concurrency: 2 });
+    const first = await own.add("first");
+    await cluster.until(() => seen.length === 1);
+    cluster.memory.change({ latencyMs: [100, 100] });
+    await own.add(large);
+    await own.cancelMany([first.id]);
+    await cluster.sleep(150);
+    expect(seen).toEqual(["first", "aborted"]);
+  }));
+
+it("the large value of a running event is not copied into the mailbox too", () =>
+  inCluster(async (cluster) => {
+    await cluster.dataNodes(1);
+    const node = await cluster.client();
+    const log = await node.open(defineEventLog("log", { schema: z.string() }));
+    const seen: string[] = [];
+    log.work("g", (value) => {
+      seen.push(value);
+      return hang();
+    });
+    await log.append(large);
+    await cluster.until(() => seen.length === 1);
+    expect(seen[0] === large).toBe(true);
+    const stored = (await node.data.list()).find(({ name }) => name === "log#g");
+    expect(stored?.bytes).toBeLessThan(1.1 * large.length);
   }));

@@ -120,13 +120,25 @@ export class Registration {
     }
   }
 
+  /** Whether mail has arrived that waits for its omitted values. */
+  get isReading(): boolean {
+    return this.#batches.length > 0;
+  }
+
   /**
    * Tells the worker of mail that has arrived together, once its omitted values have been read. Later mail waits too, so
    * that jobs start in their order, and no news overtakes the assignment that it is about.
    */
   #receive(entries: readonly Entry[]): void {
-    const mails = entries.map(({ value }) => decodeMail(value));
+    let mails = entries.map(({ value }) => decodeMail(value));
     if (mails.some(({ kind }) => kind === "moving")) this.isMoving = true;
+    if (this.isReading || mails.some(omitsValues)) {
+      // A run that the worker already has is aborted at once.
+      const isUrgent = (mail: Mail): boolean =>
+        (mail.kind === "revoked" || mail.kind === "overdue") && mail.token <= this.#lastToken;
+      for (const mail of mails.filter(isUrgent)) this.#see(mail);
+      mails = mails.filter((mail) => !isUrgent(mail));
+    }
     const batch: { complete: readonly Mail[] | undefined } = { complete: undefined };
     this.#batches.push(batch);
     const finish = (complete: readonly Mail[]): void => {

@@ -303,7 +303,8 @@ export class Worker<Value> implements JobWorker {
     // An assignment that is still on its way counts against the rate limit, unless the worker stays to return it.
     const hasHeardAll = (): boolean =>
       this.#init.rules.rateJobs + this.#init.rules.keyRateJobs === 0 ||
-      (!this.#isBusy && (this.#registration === undefined || !this.#hasNews()));
+      (!this.#isBusy &&
+        (this.#registration === undefined || !(this.#hasNews() || this.#registration.isReading)));
     await until(
       reportsMs,
       () =>
