@@ -67,6 +67,8 @@ export const growthCase: BenchCase = {
     const grownFromMs = performance.now();
     const newcomers = await startMachines(few + 1, many);
     const grownAtMs = await whenSettled(client, [...founders, ...newcomers]);
+    // The new machines must be as warm as the first three were, and each gets only half as many writes.
+    await sleep(2 * windowMs);
     const grown = await measureBusiest([...founders, ...newcomers]);
 
     const drainedFromMs = performance.now();
