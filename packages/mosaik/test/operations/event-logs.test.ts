@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { logLimits } from "../../../store/src/work/event-log/operations/limits.ts";
 import { lowerLimits } from "../../../store/test/lower-limits.ts";
-import { defineEventLog, type EventLog, PermanentError } from "../../src/index.ts";
+import { defineEventLog, type EventLog, PermanentError, RetryLaterError } from "../../src/index.ts";
 import { assessNetwork } from "../../src/operations/health/verdict.ts";
 import { createTestNode, type TestNode } from "../../src/testing.ts";
 
@@ -146,6 +146,23 @@ test("a key with more waiting events than its group can save is warned of the re
   expect(await problemsOf(tool)).toMatchObject([
     { title: title("has missed events"), evidence: expect.stringContaining("removed 6 events") },
   ]);
+});
+
+test("a group whose postponed keys hold up all others is reported", async () => {
+  lowerLimits(logLimits, { cursors: 2 });
+  await using node = await createTestNode();
+  await using tool = await node.diagnostics.inspect(node.peer);
+  const orders = await openLog(node);
+  orders.work("billing", (_, { key }) => {
+    if (key !== "eve") throw new RetryLaterError("not yet", { delayMs: 20 * minute });
+  });
+  const keys = ["ada", "ada", "bob", "bob", "eve"];
+  await orders.appendMany(keys.map((key) => ({ value: "lamp", key })));
+  await node.advance(11 * minute);
+  expect(await problemsOf(tool)).toMatchObject([{ title: title("is held up by waiting events") }]);
+  await orders.group("billing").discard([0, 1]);
+  await node.advance(minute);
+  expect(await problemsOf(tool)).toEqual([]);
 });
 
 test("a handler that hangs while events wait for its key is reported", async () => {

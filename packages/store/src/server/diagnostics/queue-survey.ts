@@ -11,7 +11,11 @@ import { Budget } from "../../engine/budget.ts";
 import { isEngineFailure, unlessEngineFails } from "../../engine/engine.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
-import { hasEventsToTake, waitsForRoom } from "../../work/event-log/operations/feed.ts";
+import {
+  hasEventsToTake,
+  isHeldAtLimit,
+  waitsForRoom,
+} from "../../work/event-log/operations/feed.ts";
 import { queueMetrics } from "../../work/jobs/metrics.ts";
 import { readDeclinedAge } from "../../work/jobs/queue/operations/declining.ts";
 import { jobStates } from "../../work/jobs/queue/operations/job-record.ts";
@@ -139,6 +143,8 @@ export class QueueSurvey implements Disposable {
     const { machine } = this.#node;
     const context = { table: (ref: CollectionRef) => machine.view(ref) };
     const isOutOfRoom = group?.running === 0 && waitsForRoom(head, machine.quota, context);
+    const isIdle = group?.running === 0 && queue.workers > 0 && queue.mode !== "paused";
+    const isAtLimit = isIdle && waitedMs >= queueUnservedMs && isHeldAtLimit(head, context);
     const hasSupply = !isOutOfRoom && hasEventsToTake(head, context);
     const stall = readStall(table, this.#node.status().now, { waitedMs, hasSupply });
     const trouble = {
@@ -148,7 +154,7 @@ export class QueueSurvey implements Disposable {
       unserved,
       declined,
       ...(stall && { stall }),
-      ...(group && { isAtRisk, isOutOfRoom, group }),
+      ...(group && { isAtRisk, isOutOfRoom, isAtLimit, group }),
     };
     return deadLetters > 0 || isUrgent(trouble) ? trouble : undefined;
   }
@@ -184,9 +190,14 @@ export class QueueSurvey implements Disposable {
 
 /** Whether more is wrong than that there are dead letters. */
 function isUrgent(trouble: Trouble): boolean {
-  const { stuck, unserved, declined, stall, isAtRisk, isOutOfRoom, group } = trouble;
+  const { stuck, unserved, declined, stall, isAtRisk, isOutOfRoom, isAtLimit, group } = trouble;
   return Boolean(
-    stuck + unserved + declined > 0 || stall || isAtRisk || isOutOfRoom || group?.isOvertaken,
+    stuck + unserved + declined > 0 ||
+      stall ||
+      isAtRisk ||
+      isOutOfRoom ||
+      isAtLimit ||
+      group?.isOvertaken,
   );
 }
 

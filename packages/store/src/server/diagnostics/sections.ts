@@ -108,6 +108,8 @@ const dataNode = v.object({
         isAtRisk: v.optional(v.boolean()),
         /** Whether it is a consumer group that takes no further event until the key space has room. */
         isOutOfRoom: v.optional(v.boolean()),
+        /** Whether it is a consumer group that runs nothing, and takes no further event because too many others wait. */
+        isAtLimit: v.optional(v.boolean()),
         group: v.optional(consumerGroup),
       }),
     ),

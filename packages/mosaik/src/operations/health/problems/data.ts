@@ -299,6 +299,14 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
         command: `mosaik queue jobs '${name}'`,
       });
     }
+    if (trouble.isAtLimit) {
+      add("is held up by waiting events", {
+        subject: { kind: "queue", id: name },
+        evidence: `${backlog}; so many events wait for a retry or for their keys that it takes no further event`,
+        remedy: "mend what makes its events fail or wait, or discard them",
+        command: `mosaik queue jobs '${name}'`,
+      });
+    }
     if (deadLetters > 0) {
       add("has dead letters", {
         // One of them may stand for missed events, and nothing else reports that loss any more.

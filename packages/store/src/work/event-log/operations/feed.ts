@@ -107,6 +107,13 @@ export function hasEventsToTake({ feed }: QueueHead, context: Pick<ReadContext, 
   return !isAtCursorLimit(feed.cursors) && feed.cursor < readLogHead(context.table(feed.log)).next;
 }
 
+/** Whether a queue is a consumer group that leaves events in its log because too many others wait, and not for lack of slots. */
+export function isHeldAtLimit({ feed }: QueueHead, context: Pick<ReadContext, "table">): boolean {
+  if (feed === null || feed.cursor >= readLogHead(context.table(feed.log)).next) return false;
+  if (feed.heldBytes >= logLimits.heldBytes) return true;
+  return isAtCursorLimit(feed.cursors) && feed.cursors.turns === 0;
+}
+
 /** Whether a cursor waits for the key of a running event. */
 export function holdsUpCursor(table: ReadonlyTable, { feed }: QueueHead, id: Key): boolean {
   const key = readJobRecord(table, id)?.key ?? null;
@@ -341,6 +348,13 @@ export class GroupFeed {
       if (event.key !== undefined && this.cursors.remove(event.key, offset))
         this.#addJob({ offset, event: { value: noValue }, facts }, undefined);
     }
+  }
+
+  /** Stores the cursors. The empty ones go only now, which may let the group take events from its log again. */
+  store(): void {
+    const wasAtLimit = isAtCursorLimit(this.#record.cursors);
+    this.cursors.store();
+    if (wasAtLimit && this.hasNext) this.#queue.wakeBy(this.#queue.context.now);
   }
 
   /** Whether the group may hold more, if all that it has to find room for counts `bytes`. If only room is lacking, the timer is set. */

@@ -105,7 +105,7 @@ export class GroupExtension implements QueueExtension {
   }
 
   store(): void {
-    this.#openedFeed?.cursors.store();
+    this.#openedFeed?.store();
   }
 }
 
