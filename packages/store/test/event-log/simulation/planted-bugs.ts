@@ -29,7 +29,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "batch-passes-failure",
     bug: "a worker goes on with a batch after one of its events has failed",
     needs: ({ burstShare }) => burstShare > 0,
-    seed: 1,
+    seed: 3,
   },
   {
     name: "batch-repeats-together",
@@ -41,7 +41,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "batch-is-blamed",
     bug: "the crash of a batch counts against its events",
     needs: ({ burstShare, behaviours }) => burstShare > 0 && behaviours.includes("kills"),
-    seed: 1,
+    seed: 28,
   },
   {
     name: "key-gap-too-short",

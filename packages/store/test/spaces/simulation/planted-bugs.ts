@@ -12,7 +12,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "target-keeps-version",
     bug: "the target does not raise its version above that of the source",
-    seed: 2,
+    seed: 24,
   },
   {
     name: "overtakes-detour",
