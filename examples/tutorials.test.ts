@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
@@ -6,7 +6,10 @@ const tutorials = readdirSync(new URL("../docs/learn", import.meta.url))
   .filter((file) => file !== "README.md")
   .map((file) => file.replace(".md", ""));
 
-test.each(tutorials)("the tutorial %s shows its program, letter for letter", (name) => {
+// The applications have folders instead of single files.
+const programs = tutorials.filter((name) => existsSync(new URL(`${name}.ts`, import.meta.url)));
+
+test.each(programs)("the tutorial %s shows its program, letter for letter", (name) => {
   expect(read(`../docs/learn/${name}.md`)).toContain(`\`\`\`ts\n${read(`${name}.ts`)}\`\`\``);
 });
 

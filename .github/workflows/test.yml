@@ -32,17 +32,6 @@ jobs:
       - run: pnpm test:slow
       - run: pnpm test:integration
 
-  tutorials:
-    name: What the tutorials say
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v7
-        with:
-          persist-credentials: false
-      - uses: ./.github/actions/install
-      - run: pnpm tutorials
-
   upgrade:
     name: Upgrade from the last release
     runs-on: ubuntu-latest

@@ -52,9 +52,9 @@ test("every link in the site leads to a page, and to a heading that it has", () 
 });
 
 test("a page can be read without JavaScript, programs included", () => {
-  const text = textOf("/learn/chat.html");
-  expect(text).toContain("A chat in the terminal");
-  expect(text).toContain("defineTopic");
+  const text = textOf("/learn/documents.html");
+  expect(text).toContain("Shared documents with Yjs");
+  expect(text).toContain("defineStream");
   expect(text).toContain("How it works");
 });
 
@@ -126,7 +126,7 @@ describe.skipIf(executablePath === undefined)("in a browser", () => {
     "/index.html",
     "/guides/jobs.html",
     "/coming-from/bullmq.html",
-    "/learn/chat.html",
+    "/learn/documents.html",
     "/reference/index.html",
     "/api/transactions.html",
     "/compare.html",
@@ -201,7 +201,7 @@ test.each([
 });
 
 test("a link to a document leads to its page, and any other link to its file", () => {
-  const from = "docs/learn/chat.md";
+  const from = "docs/learn/documents.md";
   expect(targetOf(from, "../guides/README.md")).toEqual({
     page: "guides/index.md",
     hash: "",
@@ -210,5 +210,5 @@ test("a link to a document leads to its page, and any other link to its file", (
     page: "project/style.md",
     hash: "#names",
   });
-  expect(targetOf(from, "../../examples/chat.ts")).toEqual({ file: "examples/chat.ts", hash: "" });
+  expect(targetOf(from, "../../examples/documents.ts")).toEqual({ file: "examples/documents.ts", hash: "" });
 });
