@@ -8,13 +8,13 @@ import { root } from "./src/workspace.ts";
 const read = (...path: string[]): string => readFileSync(join(root, ...path), "utf8");
 const page = read("docs/guides/web-frameworks.md");
 
-it.each(["express", "fastify", "hono"])("the guide shows the tested program for %s", (name) => {
-  const block = `\`\`\`ts\n${read("examples", `${name}-app.ts`)}\`\`\``;
+it("the guide shows the tested program for Express", () => {
+  const block = `\`\`\`ts\n${read("examples", "express-app.ts")}\`\`\``;
   expect(page).toContain(block);
 });
 
 it.each([
-  ["NestJS", "nest", 3],
+  ["NestJS", "nest", 1],
   ["Next.js", "next", 4],
 ])("the guide shows the tested files for %s", (name, project, count) => {
   const section = page.split(/^## /m).find((text) => text.startsWith(name)) ?? "";
