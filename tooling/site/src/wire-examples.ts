@@ -46,7 +46,7 @@ const network = networkId("weather");
 const secret = "9c41e7a05d3b86f2c0178e5fb6d2a394";
 const value = jsonCodec.encode({ celsius: 21.5 });
 
-/** The frames of examples, by the names that their blocks have on the page. */
+/** The frames of examples, by name. */
 async function wireExamples(): Promise<Map<string, string>> {
   const examples = new Map<string, string>();
   const message = async <Value>(
@@ -302,12 +302,15 @@ async function cbor(payload: Uint8Array): Promise<string[]> {
 /** A page with the examples in its blocks: those that begin with three backticks, `text` and a name. */
 export async function withExamples(page: string): Promise<string> {
   const examples = await wireExamples();
-  const filled = page.replaceAll(/^```text (\S+)\n[^`]*```$/gm, (_, name: string) => {
+  return page.replaceAll(/^```text (\S+)\n[^`]*```$/gm, (_, name: string) => {
     const example = examples.get(name);
     if (example === undefined) throw new Error(`there is no example "${name}"`);
-    examples.delete(name);
     return `\`\`\`text ${name}\n${example}\n\`\`\``;
   });
-  if (examples.size > 0) throw new Error(`not on the page: ${[...examples.keys()].join(", ")}`);
-  return filled;
+}
+
+/** All examples, each below its name. */
+export async function allExamples(): Promise<string> {
+  const examples = await wireExamples();
+  return [...examples].map(([name, example]) => `## ${name}\n${example}\n`).join("\n");
 }
