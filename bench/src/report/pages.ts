@@ -22,9 +22,11 @@ export function writePages(): void {
 function reportOf(name: string, subject: Subject): string {
   const parts = readResults(name).map((measurement) => partOf(name, subject, measurement));
   if (parts.length === 0) return `No run is published yet. Run \`pnpm bench ${name} --quick\`.`;
-  return parts.join(
+  const report = parts.join(
     "\n\n---\n\n**The following cases are from an earlier run. Do not compare their figures with those above.**\n\n",
   );
+  const legend = "A ratio such as **×2** means that mosaik's figure is twice that side's.";
+  return report.includes("**×") ? `${legend}\n\n${report}` : report;
 }
 
 function partOf(name: string, subject: Subject, measurement: Measurement): string {
@@ -42,7 +44,9 @@ function partOf(name: string, subject: Subject, measurement: Measurement): strin
     const runs = cases[one];
     return runs === undefined ? [] : caseSection(subject, one, runs);
   });
-  return [facts.join("\n"), ...sections].join("\n\n");
+  // Only a terminal needs the padding, which would make one changed figure rewrite its whole table.
+  const unpadded = sections.map((text) => text.replaceAll(/ +/g, " ").replaceAll(/-{3,}/g, "---"));
+  return [facts.join("\n"), ...unpadded].join("\n\n");
 }
 
 function replaceGenerated(path: string, text: string): void {

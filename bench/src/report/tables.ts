@@ -13,23 +13,20 @@ export function caseSection(subject: Subject, name: string, runs: Runs): string 
     text: formatSpread(valuesOf(runs, key)),
   }));
   const sides = [...new Set(cells.map(({ side }) => side))];
-  const cellsOf = (figure: string): string[] =>
-    sides.map(
-      (side) => cells.find((one) => one.side === side && one.figure === figure)?.text ?? "",
-    );
+  const textsOf = (side: string, figure: string): string[] =>
+    cells.filter((one) => one.side === side && one.figure === figure).map(({ text }) => text);
 
   const names = new Set(cells.map(({ figure }) => figure));
   const measured = [...names].filter((figure) => figure in labels || !/ratio$/i.test(figure));
-  // A ratio stands below the figure that it compares. `natsRatio` compares the first figure of the sides.
+  // A ratio stands beside the figure that it compares. `natsRatio` compares the first figure of the sides.
   const first = cells.find(({ side }) => side !== "ours")?.figure;
-  const rows = measured.flatMap((figure) => {
+  const rows = measured.map((figure) => {
     const ratios = [`${figure}Ratio`, ...(figure === first ? ["ratio"] : [])];
-    return [
-      [labels[figure] ?? figure, ...cellsOf(figure)],
-      ...ratios
-        .filter((ratio) => names.has(ratio))
-        .map((ratio) => ["↳ mosaik ÷ this side", ...cellsOf(ratio)]),
-    ];
+    const texts = sides.map((side) => {
+      const factors = ratios.flatMap((ratio) => textsOf(side, ratio)).map((text) => `**×${text}**`);
+      return [...textsOf(side, figure), ...factors].join(" ");
+    });
+    return [labels[figure] ?? figure, ...texts];
   });
   const header = ["Figure", ...sides.map((side) => headings[side] ?? side)];
   const failures = runs.filter((run) => run === null).length;
