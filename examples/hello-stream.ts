@@ -2,15 +2,12 @@
 import { createNode, defineStream } from "mosaik";
 import { z } from "zod";
 
-const Hello = defineStream("hello", { schema: z.object({ from: z.string(), n: z.number() }) });
-const node = await createNode({ network: "quickstart" });
+const Hello = defineStream("hello", { schema: z.object({ pid: z.number(), at: z.date() }) });
+const node = await createNode({ network: "quickstart" }); // no address, and no broker
 
-async function greet() {
-  const greetings = node.streams.produce(Hello);
-  await greetings.when.subscribed();
-  for (let n = 1; n <= 5; n++) await greetings.send({ from: node.peer.slice(0, 8), n });
+const greetings = node.streams.produce(Hello);
+setInterval(() => greetings.trySend({ pid: process.pid, at: new Date() }), 1_000);
+
+for await (const { pid, at } of node.streams.consume(Hello, { own: false })) {
+  console.log(`process ${pid} says hello at ${at.toISOString()}`);
 }
-
-void greet();
-const heard = node.streams.consume(Hello, { own: false }); // only the greetings of others
-for await (const { from, n } of heard) console.log(`${from} says ${n}`);

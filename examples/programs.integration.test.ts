@@ -24,62 +24,51 @@ function starterOf(
   };
 }
 
-  test(
-    "hello-stream: started twice, each process hears five greetings of the other",
-    async (context) => {
-      // It has a port of its own, because other tests run the same program.
-      const start = starterOf(context, "hello-stream", { MOSAIK_MDNS: "45353" });
-      const processes = [start(), start()];
-      for (const { said, output } of processes) {
-        await said(/(?:[0-9a-f]{8} says \d\n){5}/);
-        expect(output().match(/\d(?=\n)/g)).toEqual(["1", "2", "3", "4", "5"]);
-      }
-    },
-  );
+test("hello-stream: processes hear each other, and one that replaces a killed process", async (context) => {
+  // It has a port of its own, because other tests run the same program.
+  const start = starterOf(context, "hello-stream", { MOSAIK_MDNS: "45353" });
+  const greeting = /process (\d+) says hello at \S+Z\n/;
+  const [first, second] = [start(), start()];
+  const [, secondPid] = await first.said(greeting);
+  const [, firstPid] = await second.said(greeting);
+  expect(firstPid).not.toBe(secondPid);
 
-  test(
-    "documents: notes that several people write are the same everywhere, also for latecomers",
-    async (context) => {
-      const start = starterOf(context, "documents");
-      const ann = start();
-      const [, invite = ""] = await ann.said(/node notes\.mts (.+)\n/);
-      ann.type("milk");
-      const bob = start(invite);
-      await bob.said(/1 lines, the last one: milk/);
-      bob.type("bread");
-      await ann.said(/2 lines, the last one: bread/);
-    },
-  );
+  first.kill();
+  await start().said(new RegExp(`process ${secondPid} says`));
+  await second.said(new RegExp(`process (?!${firstPid} |${secondPid} )\\d+ says`));
+});
 
-  test(
-    "price-service: one process asks another for prices, and learns what it does not have",
-    async (context) => {
-      const start = starterOf(context, "price-service");
-      const service = start();
-      const [, invite = ""] = await service.said(/now run: node prices\.mts nail (.+)\n/);
-      const answers = ["nail", "hammer"].map(async (sku) => {
-        const client = start(sku, invite);
-        expect(await client.ended, client.output()).toBe(0);
-        return client.output();
-      });
-      expect(await Promise.all(answers)).toEqual([
-        "a nail costs 3 cents\n",
-        "there is no hammer\n",
-      ]);
-    },
-  );
+test("documents: notes that several people write are the same everywhere, also for latecomers", async (context) => {
+  const start = starterOf(context, "documents");
+  const ann = start();
+  const [, invite = ""] = await ann.said(/node notes\.mts (.+)\n/);
+  ann.type("milk");
+  const bob = start(invite);
+  await bob.said(/1 lines, the last one: milk/);
+  bob.type("bread");
+  await ann.said(/2 lines, the last one: bread/);
+});
 
-  test(
-    "nearby-service: the server of the own zone answers, and that of another one when it is gone",
-    async (context) => {
-      const start = starterOf(context, "nearby-service");
-      const far = start();
-      const [, invite = ""] = await far.said(/node rates\.mts ask b (.+)\n/);
-      const near = start("serve", "b", invite);
-      const asking = start("ask", "b", invite);
-      await asking.said(/(1\.08 USD, says zone b\n){5}/);
-      near.kill();
-      const [text] = await asking.said(/(.+ zone b\n){5,}.+ zone a\n/);
-      expect(text).toContain("1.08 USD, says zone a");
-    },
-  );
+test("price-service: one process asks another for prices, and learns what it does not have", async (context) => {
+  const start = starterOf(context, "price-service");
+  const service = start();
+  const [, invite = ""] = await service.said(/now run: node prices\.mts nail (.+)\n/);
+  const answers = ["nail", "hammer"].map(async (sku) => {
+    const client = start(sku, invite);
+    expect(await client.ended, client.output()).toBe(0);
+    return client.output();
+  });
+  expect(await Promise.all(answers)).toEqual(["a nail costs 3 cents\n", "there is no hammer\n"]);
+});
+
+test("nearby-service: the server of the own zone answers, and that of another one when it is gone", async (context) => {
+  const start = starterOf(context, "nearby-service");
+  const far = start();
+  const [, invite = ""] = await far.said(/node rates\.mts ask b (.+)\n/);
+  const near = start("serve", "b", invite);
+  const asking = start("ask", "b", invite);
+  await asking.said(/(1\.08 USD, says zone b\n){5}/);
+  near.kill();
+  const [text] = await asking.said(/(.+ zone b\n){5,}.+ zone a\n/);
+  expect(text).toContain("1.08 USD, says zone a");
+});

@@ -5,9 +5,15 @@ import { checkQuickstart } from "./check-quickstart.ts";
 
 const file = join(import.meta.dirname, "quickstart.ts");
 
-test.each(["README.md", "docs/start.md"])("%s shows this program, letter for letter", (page) => {
-  const text = readFileSync(join(import.meta.dirname, "..", page), "utf8");
-  expect(text).toContain(`\`\`\`ts\n${readFileSync(file, "utf8")}\`\`\``);
+test.each([
+  ["README.md", "hello-stream.ts"],
+  ["README.md", "quickstart.ts"],
+  ["docs/README.md", "hello-stream.ts"],
+  ["docs/README.md", "quickstart.ts"],
+  ["docs/start.md", "quickstart.ts"],
+])("%s shows %s, letter for letter", (page, program) => {
+  const read = (...path: string[]) => readFileSync(join(import.meta.dirname, ...path), "utf8");
+  expect(read("..", page)).toContain(`\n${read(program)}\`\`\``);
 });
 
 test("no mail is lost when a worker is killed, nor when the data node is", (context) =>

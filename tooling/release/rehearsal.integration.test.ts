@@ -78,10 +78,10 @@ describe("the release", () => {
   );
 });
 
-/** The README's program, whose first line names its file and what to install. */
+/** The README's job queue, whose first line names its file and what to install. */
 const readme = await readFile(join(root, "README.md"), "utf8");
 const [, program = "", programFile = "", readmePackages = ""] =
-  /```ts\n(\/\/ (\S+) — npm install (mosaik[^\n]*)\n.*?)```/s.exec(readme) ?? [];
+  /```ts\n(\/\/ (mails\.mts) — npm install (mosaik[^\n]*)\n.*?)```/s.exec(readme) ?? [];
 
 /** Starts the README's program and its worker, as in two terminals. Returns the first three mails that were sent. */
 async function followReadme(home: string, mdnsPort: string): Promise<string[]> {

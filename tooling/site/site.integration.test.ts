@@ -210,5 +210,8 @@ test("a link to a document leads to its page, and any other link to its file", (
     page: "project/style.md",
     hash: "#names",
   });
-  expect(targetOf(from, "../../examples/documents.ts")).toEqual({ file: "examples/documents.ts", hash: "" });
+  expect(targetOf(from, "../../examples/documents.ts")).toEqual({
+    file: "examples/documents.ts",
+    hash: "",
+  });
 });

@@ -1,6 +1,6 @@
 /**
- * mosaik gives the processes of a backend shared data, job queues, locks, pub/sub, streams and
- * remote functions, with no broker or database server to run.
+ * mosaik is a library for self-organising distributed systems. Its nodes find each other, stream
+ * typed data, elect leaders, and replicate collections, job queues and event logs.
  *
  * Each process starts a node with {@link createNode}, and nodes with the same network name connect
  * to each other. Describe what they share with a function such as {@link defineMap} or

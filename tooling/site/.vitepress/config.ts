@@ -15,9 +15,9 @@ const logo = "/logo.svg";
 
 const hero = {
   name: "mosaik",
-  text: "Queues, pub/sub and shared state.\nNo server to run.",
+  text: "Self-organising distributed systems in TypeScript",
   tagline:
-    "A TypeScript library for backends that have outgrown one process. Your processes find each other and replicate the data among themselves.",
+    "Give each process a secret, a seed and tags. The nodes find each other, stream typed data, elect leaders and replicate state.",
   image: { src: logo, alt: "" },
   actions: [
     { theme: "brand", text: "Get started", link: "/start" },
@@ -29,8 +29,7 @@ const hero = {
 // biome-ignore lint/style/noDefaultExport: VitePress reads it
 export default defineConfig({
   title: "mosaik",
-  description:
-    "Job queues, pub/sub, locks and shared state for TypeScript backends, without a server to run",
+  description: "Self-organising distributed systems in TypeScript",
   srcDir: "../../docs",
   rewrites: (file) => pageOf(`docs/${file}`) ?? file,
   base,

@@ -54,8 +54,7 @@ describe("mosaik inspect on a program with one stream", () => {
   async function startPrograms(count: number): Promise<ChildProcess[]> {
     const programs = Array.from({ length: count }, () => startProgram(program, [], env));
     for (const { child } of programs) killAfterTest(child);
-    // A program greets as soon as it has one listener, so a third program may never hear anything.
-    await Promise.race(programs.map(({ lines }) => once(lines, "line")));
+    await Promise.all(programs.map(({ lines }) => once(lines, "line")));
     return programs.map(({ child }) => child);
   }
 
