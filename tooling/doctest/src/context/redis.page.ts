@@ -2,5 +2,4 @@ import type { Context } from "../context.ts";
 
 export const context = {
   ip: () => "203.0.113.7",
-  sendInvoice: () => async (_id: number) => {},
 } satisfies Context;
