@@ -305,9 +305,6 @@ importers:
       '@mosaik/adapters':
         specifier: workspace:*
         version: link:../packages/adapters
-      '@mosaik/groups':
-        specifier: workspace:*
-        version: link:../packages/groups
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../packages/primitives
