@@ -1,0 +1,95 @@
+import { randomInt, randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { defineView, type Node, type PeerInfo, parseGroupKey } from "mosaik";
+import type { Zone } from "mosaik/zones";
+import { Chain } from "./chain.ts";
+import { Orders, Submit, setting } from "./definitions.ts";
+import { Blocks, publish } from "./publish.ts";
+
+/** Streams made-up orders of eight new accounts. */
+export async function runSource(node: Node, zone: Zone): Promise<void> {
+  const producer = zone.produce(Orders, {
+    onlineWhen: { tags: ["simulator"] },
+    lag: { policy: "wait", itemsMax: 100 },
+  });
+  const prefix = randomUUID();
+  let sent = 0;
+  node.beforeClose(async () => {
+    await producer.flush();
+    console.log(`the builders have all ${sent} orders`);
+  });
+  await producer.when.online();
+  console.log("ready");
+  while (!node.closing.aborted) {
+    const order = { account: `${prefix}/${sent % 8}`, nonce: sent, amount: randomInt(1, 10_000) };
+    await producer.send(order, { signal: node.closing });
+    sent++;
+    await sleep(100);
+  }
+}
+
+/** Prices its share of the orders, and submits them to a builder, in its own region if it can. */
+export async function runSimulator(node: Node, zone: Zone): Promise<void> {
+  const region = [...node.discovery.catalog.value.me.tags].find((tag) => tag.startsWith("region="));
+  const prefer = (peer: PeerInfo) => (region !== undefined && peer.tags.has(region) ? 0 : 1);
+  await node.functions.when.available(zone.function(Submit));
+  // The source keeps an order until this handler has returned, which is after its commit.
+  const worker = node.streams.work(
+    zone.stream(Orders),
+    (order, { signal }) => {
+      const fee = Math.ceil(order.amount / 100); // a real simulator would execute the order here
+      return zone.call(Submit, { ...order, fee }, { prefer, signal });
+    },
+    { group: "simulators", concurrency: 16, peers: (peer) => !peer.tags.has("staging") },
+  );
+  console.log("ready");
+  setInterval(() => {
+    console.log(`priced ${worker.stats.done} orders, ${worker.producers.length} sources connected`);
+  }, 1_000);
+}
+
+/** Commits orders to the group. While it leads, it also seals and publishes the blocks. */
+export async function runBuilder(node: Node, zone: Zone): Promise<void> {
+  const key = parseGroupKey(setting("FLOW_GROUP_KEY"));
+  const chain = await node.groups.join({ key, machine: Chain, founders: 3 });
+  await chain.when.online();
+  zone.serve(Submit, (order) => chain.execute({ kind: "submit", order }));
+  await chain.when.settled();
+  console.log("ready");
+
+  const leading = chain.when.isLeader();
+  while (!node.closing.aborted) {
+    await leading;
+    console.log(`leading in term ${chain.status.value.term}`);
+    while (leading.met && !node.closing.aborted) {
+      try {
+        if ((await chain.query("status")).value.pending > 0) await chain.execute({ kind: "seal" });
+        await publish(node, chain);
+      } catch (error) {
+        if (!node.closing.aborted) console.warn(`will try again after ${error}`);
+      }
+      await sleep(250);
+    }
+  }
+}
+
+const Totals = defineView("totals", {
+  from: Blocks,
+  initial: () => ({ blocks: 0, orders: 0, fees: 0 }),
+  reduce: (totals, { orders }) => ({
+    blocks: totals.blocks + 1,
+    orders: totals.orders + orders.length,
+    fees: orders.reduce((sum, { fee }) => sum + fee, totals.fees),
+  }),
+});
+
+/** Replays all blocks into a view, however late it starts, and then follows the new blocks. */
+export async function runExplorer(node: Node): Promise<void> {
+  const view = node.views.fold(Totals);
+  await view.when.ready();
+  console.log(view.get() ?? "no blocks yet");
+  for await (const _ of view.watch()) {
+    await view.when.ready(); // it begins again after a restore
+    console.log(view.get());
+  }
+}
