@@ -10,6 +10,7 @@ import { liveness } from "../../../packages/store/test/data-node/simulation/live
 import { rollout } from "../../../packages/store/test/data-node/simulation/rollout.ts";
 import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/test/engine/simulation/workload.ts";
+import { groupOutput } from "../../../packages/store/test/event-log/simulation/group-output.ts";
 import { events } from "../../../packages/store/test/event-log/simulation/workload.ts";
 import { queue } from "../../../packages/store/test/jobs/queue/simulation/workload.ts";
 import { shop } from "../../../packages/store/test/jobs/workflow/simulation/shop/workload.ts";
@@ -74,6 +75,7 @@ const solitary: readonly Workload[] = [
   // Their models judge only the faults that they name.
   webClients,
   webStores,
+  groupOutput,
   // It runs for minutes, and takes every problem that it has not caused for a false alarm.
   verdict,
 ];
@@ -86,7 +88,7 @@ export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
   ["many-spaces", [movers({ spaceCount: 30 }), moves]],
   ["all-moved", [movers(), ...sociable]],
   // Alone, a workload runs more seeds in the same time, and each move is one of its own sets.
-  ...[data, queue, workflows, events, definitions, webClients, webStores, outbox].map(
+  ...[data, queue, workflows, events, definitions, webClients, webStores, outbox, groupOutput].map(
     (workload) => [`${workload.name}-moved`, [movers(), workload]] as const,
   ),
 ]);

@@ -2,6 +2,7 @@
 
 import { simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
+import { groupOutput } from "./group-output.ts";
 import { events } from "./workload.ts";
 
 it.each([
@@ -13,4 +14,10 @@ it.each([
   const { violations, errors, counts } = await simulate([events], seed);
   expect([...errors, ...violations]).toEqual([]);
   expect(counts[count]).toBeGreaterThan(0);
+});
+
+it.each([1, 6])("the results of a group reach a log once and in order (seed %i)", async (seed) => {
+  const { violations, errors, counts } = await simulate([groupOutput], seed);
+  expect([...errors, ...violations]).toEqual([]);
+  expect(counts["blocks"]).toBeGreaterThan(0);
 });

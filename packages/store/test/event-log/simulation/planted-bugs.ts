@@ -77,3 +77,12 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 3,
   },
 ];
+
+/** Bugs that the model of a group's output must find. */
+export const groupOutputBugs: readonly PlantedBug[] = [
+  {
+    name: "lost-update",
+    bug: "a member appends a block although another has moved the tip since it was read",
+    seed: 2,
+  },
+];
