@@ -62,10 +62,13 @@ export class Website {
 
     await sim.sleep(dice.between(0, busyMs - 2_000));
     const value = format(order.number);
+    // These are two writes, because the invoices may have been moved to another space than that of a new list.
+    const invoices = Invoices.createHandle(this.#node.data.client);
+    await insist(sim, () => invoices.setIfAbsent(String(order.number), newInvoice));
     await insist(sim, () =>
       this.#node.transaction(async (tx) => {
-        if (await tx.open(Invoices).setIfAbsent(String(order.number), newInvoice))
-          await tx.open(copiesOf(order.number)).push(newInvoice);
+        const copies = tx.open(copiesOf(order.number));
+        if ((await copies.at(0)) === undefined) await copies.push(newInvoice);
       }),
     );
     await insist(sim, () => orders.add(value, { id }));
