@@ -86,7 +86,9 @@ const answers: Answers<GrowthCalls> = {
   async startLoad({ spaces, entries, perSecond }) {
     const prepared = [];
     for (const space of spaces) prepared.push(await prepareLoad(space, entries, perSecond));
-    loads = prepared.map((run) => run());
+    // The writes are spread evenly. If all came in the same millisecond, six data nodes would queue for two cores.
+    const gapMs = 1e3 / perSecond / spaces.length;
+    loads = prepared.map((run, at) => sleep(at * gapMs).then(run));
     return null;
   },
 

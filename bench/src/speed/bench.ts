@@ -53,7 +53,7 @@ const withEverysec: NamedSide = {
 };
 const withEtcd: NamedSide = { name: "etcd", start: etcd, isInstalled: hasEtcd };
 const log = mosaik(3, { isLog: true });
-// A process handles only a few hundred single appends a second, so V8 needs longer to optimise their code.
+// Three data nodes share the cores with their compilers, and make fewer calls, so V8 needs longer to optimise their code.
 const longWarmUp = { fullWarmUpMs: 15_000 };
 const withSyncedJetStream: NamedSide = {
   name: "jetstream",
@@ -100,7 +100,13 @@ export const benchCases: readonly BenchCase[] = [
   compare("job-add-1", inRounds(calls("add", 1, 0)), single, withBullmq),
   compare("jobs-64", inRounds(jobs(64)), single, withBullmq),
   compare("jobs-64-ids", inRounds(jobs(64, { feature: "ids" })), single, withBullmq),
-  compare("jobs-64-replicated", inRounds(jobs(64)), replicated, withThreeBullmq, withEverysec),
+  compare(
+    "jobs-64-replicated",
+    inRounds(jobs(64), longWarmUp),
+    replicated,
+    withThreeBullmq,
+    withEverysec,
+  ),
   compare("jobs-1-replicated", inRounds(jobs(1)), replicated, withThreeBullmq),
   compare("jobs-large", inRounds(jobs(4, large)), single, withBullmq),
   compare("job-drain", inRounds(drain(100_000)), single, withBullmq),
