@@ -244,6 +244,8 @@ export {
   defineQueue,
   defineSignal,
   type FailureGroup,
+  type FailureNotice,
+  failureNoticeSchema,
   type Job,
   type JobAttempt,
   type JobCounts,

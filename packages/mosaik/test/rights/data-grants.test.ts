@@ -52,7 +52,7 @@ import {
   commitStep,
   readSteps,
 } from "../../../store/src/work/jobs/workflow/operations/step-operations.ts";
-import { defineMap, defineQueue } from "../../src/index.ts";
+import { defineMap, defineQueue, failureNoticeSchema } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
@@ -299,6 +299,21 @@ describe("a queue", () => {
       });
       const emails = await db.open(Emails);
       expect(await emails.waitFor(await emails.add("ann"))).toBe("add:queue:emails, texted ann");
+    }));
+
+  test("lets only a manager of both queues route failures, and asks nothing more of workers", () =>
+    withDataNode(async ({ db, client }) => {
+      const Failures = defineQueue("failures", { schema: failureNoticeSchema });
+      const route = async (...grants: Grant[]) =>
+        missing((await (await client(...grants)).open(Emails)).sendFailuresTo(Failures));
+      expect(await route("work:queue:emails", "manage:queue:failures")).toBe("manage:queue:emails");
+      expect(await route("manage:queue:emails", "add:queue:failures")).toBe("manage:queue:failures");
+      expect(await route("manage:queue:emails", "manage:queue:failures")).toBe("allowed");
+      (await (await client("work:queue:emails")).open(Emails)).work(() => Promise.reject("bounced"));
+      const emails = await db.open(Emails);
+      const job = await emails.add("ann", { retry: { attempts: 1 } });
+      await expect(emails.waitFor(job)).rejects.toThrow("bounced");
+      expect(await (await db.open(Failures)).counts()).toMatchObject({ waiting: 1 });
     }));
 
   test("lets a worker read the assignments, and no range that reaches beyond them", () =>

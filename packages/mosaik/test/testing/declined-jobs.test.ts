@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineQueue, defineSignal } from "../../src/index.ts";
+import { defineQueue, failureNoticeSchema, defineSignal } from "../../src/index.ts";
 import { createTestNode, type TestNode } from "../../src/testing.ts";
 
 const dayMs = 86_400_000;
@@ -66,6 +66,15 @@ async function declineOrder(node: TestNode) {
   await node.advance(120_000);
   return { orders, effects, deploy };
 }
+
+test("a job that no worker could read for a week has a failure notice", async () => {
+  await using node = await createTestNode();
+  const { orders } = await declineOrder(node);
+  const Failures = defineQueue("failures", { schema: failureNoticeSchema });
+  await orders.sendFailuresTo(Failures);
+  await node.advance(7 * dayMs);
+  expect(await (await node.open(Failures)).counts()).toMatchObject({ waiting: 1 });
+});
 
 test("a dead letter whose steps are in effect keeps its successor waiting until it has been retried", async () => {
   await using node = await createTestNode();

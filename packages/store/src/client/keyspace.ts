@@ -46,7 +46,8 @@ export interface Keyspace extends Service {
    * next write creates it again.
    *
    * @returns What was discarded, or `undefined` if nothing had this name.
-   * @throws `REJECTED` if the name begins with `mosaik/`. `NOT_ALLOWED` if the network uses tickets
+   * @throws `REJECTED` if the name begins with `mosaik/`, or is that of a queue to which another
+   * queue sends its failures. `NOT_ALLOWED` if the network uses tickets
    * and this node lacks the grant `manage:collection:NAME`, `manage:queue:NAME` or `manage:log:NAME`.
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
    * and `UNKNOWN_OUTCOME` if the write may have been applied.

@@ -14,6 +14,7 @@ import { change } from "./jobs/queue/operations/change.ts";
 import { checkRun } from "./jobs/queue/operations/completing.ts";
 import { expireDeclinedJobs } from "./jobs/queue/operations/declining.ts";
 import { checkOriginals, findOriginal } from "./jobs/queue/operations/duplicates.ts";
+import { dropFailureRoute, routeFailures } from "./jobs/queue/operations/failure-routes.ts";
 import { endHold } from "./jobs/queue/operations/key-holds.ts";
 import { readJobIds, readJobPage } from "./jobs/queue/operations/listing.ts";
 import {
@@ -76,6 +77,7 @@ export const queueKind: QueueKind = {
     cancelJobs,
     removeJobs,
     setQueueMode,
+    routeFailures,
     registerWorker,
     changeWorkerLease,
     reportRuns,
@@ -115,6 +117,7 @@ export const queueKind: QueueKind = {
     return { entries: lastStatus(queue, context)?.lag ?? unfinished, deadLetters: failed };
   },
   dropping: (table, context, queue) => {
+    dropFailureRoute(table, context);
     detachGroup(table, context, queue);
     tellRelatives(table, context, queue);
     dropSchedulesOf(queue, context);

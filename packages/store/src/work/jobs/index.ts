@@ -24,6 +24,7 @@ export type {
   QueueHistoryOptions,
   RetryOptions,
 } from "./queue/base-queue.ts";
+export { type FailureNotice, failureNoticeSchema } from "./queue/failure-notice.ts";
 export type {
   AddedJob,
   AddResult,

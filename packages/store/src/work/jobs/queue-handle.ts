@@ -1,4 +1,4 @@
-import { isMosaikError, type Schema } from "@mosaik/primitives";
+import { isMosaikError, type Schema, superjsonCodec } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
@@ -13,7 +13,10 @@ import type { Key } from "../../engine/table.ts";
 import { threadHeapBytesMin } from "./config.ts";
 import { BaseQueue } from "./queue/base-queue.ts";
 import type { AddResult, JobOptions } from "./queue/job.ts";
-import { commonJobOptions, encodeJobId, encodeName, type JobFormat } from "./queue/job-format.ts";
+import { commonJobOptions, encodeJobId, encodeName, type JobFormat, queueFormats } from "./queue/job-format.ts";
+import type { CollectionDefinition } from "../../client/definition.ts";
+import { type FailureNotice, failureNoticeSchema } from "./queue/failure-notice.ts";
+import { routeFailures } from "./queue/operations/failure-routes.ts";
 import { missingJob } from "./queue/missing-job.ts";
 import type { SentSignal } from "./queue/operations/fields.ts";
 import { queueLimits } from "./queue/operations/limits.ts";
@@ -156,6 +159,44 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
       loadAdapter: () => import("#threads"),
     });
     return new Worker({ ...init, handler: (value, run) => threads.handle(value, run), threads });
+  }
+
+  /**
+   * From now on, adds a {@link FailureNotice} to another queue each time a job becomes a dead letter,
+   * whatever the cause. The same write stores both, even if the target is full or draining.
+   *
+   * The data nodes remember the target until another call replaces it, so it applies to all jobs
+   * and workers, and every process may make this call when it starts. Meanwhile the target cannot be
+   * dropped, and the two queues can only move to another space together. This node needs the grant
+   * `manage:queue:NAME` for both. Workers need no grant for the target.
+   *
+   * @param target - A queue in the same space, defined with {@link failureNoticeSchema} and the
+   * default codec. Several queues may share it. `null` stops the notices.
+   * @throws `TypeError` for any other target. `REJECTED` if the target is in another space, or if a
+   * queue would both send and receive notices.
+   * @example
+   * ```ts
+   * const Failures = defineQueue("failures", { schema: failureNoticeSchema });
+   * await orders.sendFailuresTo(Failures);
+   *
+   * const failures = await node.open(Failures);
+   * failures.work(({ id }, run) => run.transaction((tx) => tx.open(Statuses).set(id, "failed")));
+   * ```
+   */
+  async sendFailuresTo(
+    target: CollectionDefinition<Pick<Queue<FailureNotice>, "get">> | null,
+    options?: WaitOptions,
+  ): Promise<void> {
+    checkOptions("sendFailuresTo()", options, waitOptions);
+    if (target === null) return this.#run(routeFailures, null, options);
+    const format = queueFormats.get(target);
+    if (format?.codecId !== superjsonCodec.id || target.schemas?.value !== failureNoticeSchema) {
+      throw new TypeError(
+        "the target of sendFailuresTo() must be null, or the result of defineQueue(name, { schema: failureNoticeSchema }) with the default codec",
+      );
+    }
+    const routing = call(this.#queue, routeFailures, { target, deadlineMs: format.deadlineMs });
+    await this.#client.run({ ...routing, alongside: target }, { signal: options?.signal });
   }
 
   /**

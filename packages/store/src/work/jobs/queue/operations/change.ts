@@ -2,6 +2,7 @@ import { invariant } from "@mosaik/primitives/internal";
 import type { WriteContext } from "../../../../engine/operation.ts";
 import type { Table } from "../../../../engine/table.ts";
 import { assignJobs } from "./assigning.ts";
+import { sendFailureNotices } from "./failure-notices.ts";
 import { queueLimits } from "./limits.ts";
 import { type NoticeRelay, type QueueNotice, QueueWrite } from "./queue-write.ts";
 import { trimEndedJobs } from "./retention.ts";
@@ -28,6 +29,7 @@ function finish(queue: QueueWrite): void {
   queue.storeResults();
   assignJobs(queue);
   trimEndedJobs(queue);
+  sendFailureNotices(queue);
   queue.store();
 }
 

@@ -33,6 +33,8 @@ export interface QueueStatus {
    * that pause ends, in milliseconds since 1970.
    */
   readonly pausedUntilMs?: number | undefined;
+  /** The name of the queue that gets its failure notices, if {@link Queue.sendFailuresTo} has set one. */
+  readonly sendsFailuresTo?: string | undefined;
   /** The number of workers that hold a lease. */
   readonly workers: number;
   readonly counts: JobCounts;
@@ -182,6 +184,7 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
 /** The layout of a {@link QueueStatus}. */
 export const queueStatusLayout: Layout<QueueStatus> = layout.struct({
   mode: queueModeLayout,
+  sendsFailuresTo: layout.optional(layout.text()),
   pausedUntilMs: layout.optional(counterLayout),
   workers: counterLayout,
   counts: countsLayout,

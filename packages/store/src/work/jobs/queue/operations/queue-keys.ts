@@ -7,6 +7,8 @@
  * | key | value |
  * |---|---|
  * | `h` | the `QueueHead` |
+ * | `ht` | the `FailureRoute`, if the queue sends failure notices |
+ * | `hs` name | nothing: that queue sends its failure notices to this one |
  * | `sm` | the mode, unless it is `running` |
  * | `sj` id | the `JobRecord`; watchers follow the prefix `s` |
  * | `sj` id `o` | a result or a progress that is too large for the record; see job-output.ts |
@@ -53,6 +55,8 @@ import { counterKey, type Key } from "../../../../engine/table.ts";
 /** The keys and key prefixes of a queue. */
 export const queueKeys = {
   head: "h",
+  failureRoute: "ht",
+  failureSource: "hs",
   watched: "s",
   mode: "sm",
   job: "sj",

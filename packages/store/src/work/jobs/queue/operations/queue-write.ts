@@ -98,6 +98,8 @@ export class QueueWrite {
   readonly workers: QueueWorkers;
   readonly relay: NoticeRelay;
   readonly extensions: readonly QueueExtension[];
+  /** The jobs that have failed for good in this write, even if it has removed them since. */
+  readonly deadLetters: { readonly id: Key; readonly job: JobRecord }[] = [];
   mode: QueueMode;
   readonly #changedJobs = new Map<Key, JobRecord>();
   /** The jobs with a successor whose state this write has changed. */
@@ -369,6 +371,7 @@ export class QueueWrite {
     this.#changedJobs.set(id, keepsDecline ? job : { ...job, decline: null });
     this.head.counts[state]++;
     if (state === "completed" || state === "failed") this.head.totals[state]++;
+    if (state === "failed") this.deadLetters.push({ id, job });
     if (state === "completed") this.head.failing = null;
     if (state === "waiting" && isParked(job)) this.head.woken++;
     if (job.successorIn > 0) this.#predecessors.push(id);

@@ -21,6 +21,7 @@ import {
   readJobRecord,
   readJobValue,
 } from "./job-record.ts";
+import { readFailureRoute } from "./failure-routes.ts";
 import { queueLimits } from "./limits.ts";
 import { readLink } from "./parent-link.ts";
 import { type QueueStatus, queueStatusLayout, readQueueStatus } from "./queue-head.ts";
@@ -98,7 +99,8 @@ export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead({
   needs: "read",
   input: noInput,
   output: queueStatusLayout,
-  run: (table, _input, { now }) => readQueueStatus(table, now),
+  run: (table, _input, { now }) => ({
+...readQueueStatus(table, now), sendsFailuresTo: readFailureRoute(table)?.target.name }),
 });
 
 /** Reads the latest minutes of the history. */
