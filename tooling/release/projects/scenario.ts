@@ -76,7 +76,7 @@ export async function runScenario(): Promise<string> {
     await server.transaction((tx) => tx.open(Stock).set("nails", 7));
 
     const doubles = await server.open(Doubles);
-    doubles.work(new URL("data:text/javascript,export default (n) => 2 * n"));
+    doubles.workInThreads(new URL("data:text/javascript,export default (n) => 2 * n"));
     const double = await doubles.waitFor(await doubles.add(4));
     if (double !== 8) throw new Error(`a handler in a thread has returned ${double}`);
 

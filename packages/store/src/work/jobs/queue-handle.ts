@@ -99,7 +99,13 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * });
    * ```
    */
-  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker;
+  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker {
+    const expected = "a function (workInThreads() takes a module)";
+    checkType("the handler of work()", expected, handler, typeof handler === "function");
+    checkOptions("work()", options, { ...workOptions, replayEveryStep: "boolean" });
+    return new Worker({ ...this.#workerInit(options), handler, threads: undefined });
+  }
+
   /**
    * Starts a worker whose handler runs in worker threads, one for each unit of `concurrency`. The
    * handler may block its thread for as long as it likes. A timeout, a cancellation, a lost lease
@@ -114,47 +120,21 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
    * @example
    * ```ts
-   * const worker = reports.work(new URL("./render.ts", import.meta.url), { concurrency: 4 });
+   * reports.workInThreads(new URL("./render.ts", import.meta.url), { concurrency: 4 });
    * ```
    */
-  work(module: URL, options?: ThreadWorkOptions): JobWorker;
-  work(
-    handler: JobHandler<Value, Returned> | URL,
-    options?: ThreadWorkOptions & WorkOptions,
-  ): JobWorker {
-    const isModule = handler instanceof URL;
-    const expected = 'a function, or a module such as new URL("./handler.js", import.meta.url)';
-    checkType(
-      "the handler of work()",
-      expected,
-      handler,
-      isModule || typeof handler === "function",
-    );
-    checkOptions(
-      "work()",
-      options,
-      isModule
-        ? { ...workOptions, heapBytesMax: true }
-        : { ...workOptions, replayEveryStep: "boolean" },
-    );
-    const { concurrency, leaseMs } = readWorkOptions(options ?? {});
+  workInThreads(module: URL, options?: ThreadWorkOptions): JobWorker {
+    const expected = 'a URL, such as new URL("./handler.js", import.meta.url)';
+    checkType("the module of workInThreads()", expected, module, module instanceof URL);
+    checkOptions("workInThreads()", options, { ...workOptions, heapBytesMax: true });
+    const init = this.#workerInit(options);
     const heapBytesMax = options?.heapBytesMax;
     if (heapBytesMax !== undefined) checkInteger("heapBytesMax", heapBytesMax, threadHeapBytesMin);
-    const init = {
-      ...this.#rules,
-      client: this.#client,
-      queue: this.#queue,
-      format: this.#format,
-      concurrency,
-      leaseMs,
-      replaysEveryStep: options?.replayEveryStep ?? false,
-    };
-    if (!isModule) return new Worker({ ...init, handler, threads: undefined });
     const threads = new ThreadPool({
       context: this.#client.context,
       queue: this.name,
-      module: handler,
-      concurrency,
+      module,
+      concurrency: init.concurrency,
       heapBytesMax,
       loadAdapter: () => import("#threads"),
     });
@@ -331,6 +311,17 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     if (!exists) return undefined;
     discarded.sort(([a], [b]) => a - b);
     return { discarded: discarded.map(([, name]) => String(decodeKey(name))) };
+  }
+
+  #workerInit(options: WorkOptions | undefined): Omit<WorkerInit<Value>, "handler" | "threads"> {
+    return {
+      ...this.#rules,
+      ...readWorkOptions(options ?? {}),
+      client: this.#client,
+      queue: this.#queue,
+      format: this.#format,
+      replaysEveryStep: options?.replayEveryStep ?? false,
+    };
   }
 
   #encodeSignal<SignalValue, SignalInput>(

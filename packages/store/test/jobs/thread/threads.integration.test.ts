@@ -70,7 +70,7 @@ function liveThreads(): number {
 
 test("a module runs its jobs in a thread that is reused, and that ends with the worker", async () => {
   const { queue, threadOfJob } = await start();
-  const worker = queue.work(handler);
+  const worker = queue.workInThreads(handler);
   const threadId = await threadOfJob();
   const job = await queue.add("facts", { id: "second" });
   const facts = { id: "second", attempt: 1, token: expect.any(Number), threadId };
@@ -85,7 +85,7 @@ test("a buffer is still a buffer in the thread and on its way back, and a URL is
   const queue = await node.open(
     defineQueue("values", { schema: z.unknown(), retry: { attempts: 1 } }),
   );
-  queue.work(
+  queue.workInThreads(
     new URL(
       "data:text/javascript,export default (bytes) => ({ copy: bytes, text: String(bytes) })",
     ),
@@ -97,7 +97,7 @@ test("a buffer is still a buffer in the thread and on its way back, and a URL is
 
 test("a timeout ends a handler that never yields, and a new thread takes the next job", async () => {
   const { queue, threadOfJob } = await start();
-  const worker = queue.work(handler);
+  const worker = queue.workInThreads(handler);
   const first = await threadOfJob();
   const failure = nextFailure(worker);
   await queue.add("spinOnce", { timeoutMs: 100 });
@@ -108,7 +108,7 @@ test("a timeout ends a handler that never yields, and a new thread takes the nex
 
 test("a cancelled handler can clean up before its thread is terminated", async () => {
   const { queue, threadOfJob, untilProgress } = await start();
-  queue.work(handler);
+  queue.workInThreads(handler);
   const first = await threadOfJob();
   const { id } = await queue.add("cleanUp");
   const channel = new BroadcastChannel(id);
@@ -122,7 +122,7 @@ test("a cancelled handler can clean up before its thread is terminated", async (
 
 test("a lost lease ends the handler, and its job runs again in a new thread", async () => {
   const { queue, threadOfJob, untilProgress } = await start();
-  const worker = queue.work(handler, { leaseMs: 1_000 });
+  const worker = queue.workInThreads(handler, { leaseMs: 1_000 });
   const first = await threadOfJob();
   const { id } = await queue.add("spinOnce");
   await untilProgress(id, "started");
@@ -134,7 +134,7 @@ test("a lost lease ends the handler, and its job runs again in a new thread", as
 
 test("a blocked handler reports its latest progress, and closing ends it at no cost to its job", async () => {
   const { queue, untilProgress } = await start();
-  const worker = queue.work(handler);
+  const worker = queue.workInThreads(handler);
   const { id } = await queue.add("count");
   await untilProgress(id, 1_000);
   await worker.close({ timeoutMs: 0 });
@@ -146,7 +146,7 @@ test("a blocked handler reports its latest progress, and closing ends it at no c
 
 test("each kind of crash costs its own job one attempt, and no other job anything", async () => {
   const { queue, threadOfJob, untilProgress } = await start();
-  const worker = queue.work(handler, { concurrency: 2, heapBytesMax: 64 * 2 ** 20 });
+  const worker = queue.workInThreads(handler, { concurrency: 2, heapBytesMax: 64 * 2 ** 20 });
   const neighbour = await queue.add("cleanUp");
   await untilProgress(neighbour.id, "started");
   for (const [task, text] of [
@@ -167,7 +167,7 @@ test("each kind of crash costs its own job one attempt, and no other job anythin
 
 test("what a handler throws arrives whole, and has the same effect as on the main thread", async () => {
   const { queue } = await start();
-  const worker = queue.work(handler);
+  const worker = queue.workInThreads(handler);
   const failureOf = async (task: Task) =>
     (await Promise.all([nextFailure(worker), queue.add(task)]))[0];
 
@@ -199,7 +199,7 @@ test.each([
   const module = temporaryModule();
   if (source !== undefined) writeFileSync(module, source);
   const job = await queue.add("facts");
-  queue.work(module, { concurrency: 2 });
+  queue.workInThreads(module, { concurrency: 2 });
   await expect.poll(problems).toMatchObject([{ message: expect.stringContaining(text) }]);
   writeFileSync(module, "export default (_, run) => run.attempt;");
   expect(await queue.waitFor(job)).toBe(1);
@@ -210,7 +210,7 @@ test("a module that vanishes under a running worker costs the backlog nothing", 
   const { queue, problems } = await start({ retry: { attempts: 1 } });
   const module = temporaryModule();
   writeFileSync(module, 'export default (task) => task === "exit" && process.exit();');
-  queue.work(module);
+  queue.workInThreads(module);
   await queue.waitFor(await queue.add("facts"));
   rmSync(module);
   await queue.addMany([{ value: "exit" }, { value: "facts" }, { value: "facts" }]);
@@ -225,13 +225,13 @@ test("the time that a module takes to load does not count against the timeout of
     module,
     "await new Promise((go) => setTimeout(go, 1_500)); export default () => 7;",
   );
-  queue.work(module);
+  queue.workInThreads(module);
   expect(await queue.waitFor(await queue.add("facts"))).toBe(7);
 });
 
 test("the last lines of a thread are stored, however many it has logged before it threw", async () => {
   const { queue } = await start();
-  queue.work(handler);
+  queue.workInThreads(handler);
   const job = await queue.add("log");
   await expect(queue.waitFor(job)).rejects.toThrow("PermanentError: no");
   const texts = (await queue.logs(job.id)).lines.map(({ text }) => text);

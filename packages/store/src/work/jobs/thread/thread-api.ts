@@ -12,7 +12,7 @@ import type { JobRun, WorkOptions } from "../worker/worker-api.ts";
  * ```ts
  * import type { ThreadRun } from "mosaik";
  *
- * // The default export of the module that is passed to `queue.work`.
+ * // The default export of the module that is passed to `queue.workInThreads`.
  * function render(month: string, run: ThreadRun): string {
  *   run.progress({ stage: "rendering" });
  *   return `sales in ${month}`;
@@ -24,7 +24,7 @@ export type ThreadRun = Pick<
   "id" | "attempt" | "token" | "scheduledAt" | "signal" | "progress" | "log"
 >;
 
-/** Options of {@link Queue.work} for a handler that runs in worker threads. */
+/** Options of {@link Queue.workInThreads}. */
 export interface ThreadWorkOptions extends Omit<WorkOptions, "replayEveryStep"> {
   /**
    * The limit of each thread's JavaScript heap, in bytes, at least 16 MiB. A handler that exceeds it
