@@ -5,3 +5,26 @@ export function idempotencyKeyOf(identity: readonly unknown[]): string {
   // 128 bits are 32 characters, which even the strictest providers accept.
   return encodeHex(sha256(encodeUtf8(JSON.stringify(identity))).subarray(0, 16));
 }
+
+/** Under this symbol, an object has the function that returns its identity. */
+export const identify: unique symbol = Symbol("identify");
+
+interface Identified {
+  readonly [identify]: () => readonly unknown[];
+}
+
+/** All objects share the getter: with a new one for each, a worker spends several times as long on collecting garbage. */
+const lazyKey: PropertyDescriptor = {
+  enumerable: true,
+  get(this: Identified) {
+    return idempotencyKeyOf(this[identify]());
+  },
+};
+
+/** Gives an object a key that is derived only if it is read. It is an own property, so that `{ ...run }` copies it. */
+export function withIdempotencyKey<Target>(
+  target: Target & Identified,
+): Target & { readonly idempotencyKey: string } {
+  // The type of `defineProperty` does not show the new property.
+  return Object.defineProperty<unknown>(target, "idempotencyKey", lazyKey) as Target & { idempotencyKey: string };
+}

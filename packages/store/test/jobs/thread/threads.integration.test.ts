@@ -73,7 +73,8 @@ test("a module runs its jobs in a thread that is reused, and that ends with the 
   const worker = queue.workInThreads(handler);
   const threadId = await threadOfJob();
   const job = await queue.add("facts", { id: "second" });
-  const facts = { id: "second", attempt: 1, token: expect.any(Number), threadId };
+  const idempotencyKey = expect.stringMatching(/^[\da-f]{32}$/);
+  const facts = { id: "second", idempotencyKey, attempt: 1, token: expect.any(Number), threadId };
   expect(await queue.waitFor(job)).toEqual(facts);
   expect(liveThreads()).toBe(1);
   await worker.close();

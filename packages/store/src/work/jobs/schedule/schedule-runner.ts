@@ -12,6 +12,7 @@ import type { Leadership } from "../../../client/lock/lock.ts";
 import { clockRoundMs, dialBackoff, scheduleAttemptsMax } from "../../../config.ts";
 import { type Call, type CollectionRef, call } from "../../../engine/operation.ts";
 import { stallCheckMs, stallMs } from "../config.ts";
+import { idempotencyKeyOf } from "../idempotency-key.ts";
 import { advanceSchedule, finishRun, type ScheduleUpdate, storeSchedule } from "./operations.ts";
 import {
   type ScheduleProgress,
@@ -26,8 +27,14 @@ import { SchedulePlan, type ScheduleStep } from "./schedule-plan.ts";
  * consecutive runs may have the same token.
  */
 export interface ScheduledRun extends Leadership {
-  /** The scheduled time. It identifies the run, so it can serve as an idempotency key. */
+  /** The scheduled time. */
   readonly at: Date;
+  /**
+   * A string of 32 hexadecimal digits that is the same in every run for this time, and different for
+   * every other time, schedule and network. Pass it to other systems, so that they can ignore a
+   * repeated request.
+   */
+  readonly idempotencyKey: string;
   /** The number of this attempt: 1, or higher if an earlier run for this time was interrupted. */
   readonly attempt: number;
 }
@@ -133,11 +140,14 @@ export class ScheduleRunner {
     if (signal.aborted) return this.#advance(started, before, leadership);
 
     const at = new Date(atMs);
+    const identity = [this.#client.context.network, this.#terms.name, atMs];
+    PLANTED: if (globalThis.plantedBug === "key-per-schedule") identity.pop();
+    const idempotencyKey = idempotencyKeyOf(identity);
     const fromMs = this.#client.at(this.#records).time().wallMs;
     this.#running = Promise.withResolvers();
     try {
       using _ = this.#reportIfOverdue(Math.max(fromMs, started.nextMs) + stallMs, stopped);
-      await detached(() => this.#run({ ...leadership, at, attempt }));
+      await detached(() => this.#run({ ...leadership, at, attempt, idempotencyKey }));
       this.#forgetFailures();
     } catch (error) {
       if (!lease.isHeld || signal.aborted) return null; // it was interrupted, and stays unfinished

@@ -21,7 +21,7 @@ import type { JobRun, WorkOptions } from "../worker/worker-api.ts";
  */
 export type ThreadRun = Pick<
   JobRun,
-  "id" | "attempt" | "token" | "scheduledAt" | "signal" | "progress" | "log"
+  "id" | "idempotencyKey" | "attempt" | "token" | "scheduledAt" | "signal" | "progress" | "log"
 >;
 
 /** Options of {@link Queue.workInThreads}. */

@@ -23,6 +23,7 @@ import {
   postponementsMax,
   requestedPostponement,
 } from "../failure.ts";
+import { identify, withIdempotencyKey } from "../idempotency-key.ts";
 import { queueMetrics } from "../metrics.ts";
 import { decodeJobId, type JobFormat } from "../queue/job-format.ts";
 import { checkRun, type Report } from "../queue/operations/completing.ts";
@@ -425,7 +426,8 @@ export class Run<Value> {
     const id = this.#key;
     const { signal } = this.#controller;
     const scheduledMs = this.#assignment.settings?.scheduledMs;
-    const jobRun: JobRun = {
+    const jobRun = withIdempotencyKey<Omit<JobRun, "idempotencyKey">>({
+      [identify]: () => this.#identity(),
       id: this.#id,
       scheduledAt: scheduledMs === undefined ? undefined : new Date(scheduledMs),
       attempt: this.#assignment.attempt,
@@ -451,9 +453,20 @@ export class Run<Value> {
         this.#writes ??= new RunWrites(client.context.clock);
         return this.#writes.add(this.#transact(callback, options));
       },
-    };
+    });
     this.#jobRun = jobRun;
     return jobRun;
+  }
+
+  #identity(): readonly unknown[] {
+    const { client, queue } = this.#init;
+    const { settings, stepLog } = this.#assignment;
+    PLANTED: if (globalThis.plantedBug === "key-per-id") return [queue.name, this.#id];
+    // After a restore, a schedule may add the job for one time again.
+    const origin = settings?.scheduledMs ?? stepLog;
+    // A job that was restarted has a step log, which is loaded before its handler is called.
+    const generation = this.#workflow?.stepLog.generation ?? 0;
+    return [client.context.network, queue.name, this.#id, origin, generation];
   }
 
   async #transact<Result>(

@@ -7,6 +7,13 @@ export interface JobRun extends JobSteps {
   /** The id of the job. */
   readonly id: string;
   /**
+   * A string of 32 hexadecimal digits that is the same in every run of this job, also after
+   * `queue.retry`. Pass it to other systems, such as a payment provider, so that they can ignore a
+   * repeated request. Unlike `id`, it differs after `queue.restart`, for a replacement, and for a
+   * later job with the same id. Each step of a workflow has a key of its own.
+   */
+  readonly idempotencyKey: string;
+  /**
    * The time for which `queue.schedule` has added the job, however late it runs. It is `undefined`
    * for all other jobs.
    */

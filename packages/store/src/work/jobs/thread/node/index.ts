@@ -87,9 +87,10 @@ class NodeThread implements HandlerThread {
 
   async run(
     value: unknown,
-    { id, attempt, token, scheduledAt, progress, log }: ThreadRun,
+    { id, idempotencyKey, attempt, token, scheduledAt, progress, log }: ThreadRun,
   ): Promise<ThreadOutcome> {
-    this.#send({ kind: "run", value: serialize(value), run: { id, attempt, token, scheduledAt } });
+    const run = { id, idempotencyKey, attempt, token, scheduledAt };
+    this.#send({ kind: "run", value: serialize(value), run });
     this.#job = { ...Promise.withResolvers(), progress, log };
     return this.#job.promise;
   }
