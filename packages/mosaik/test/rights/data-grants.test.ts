@@ -307,9 +307,13 @@ describe("a queue", () => {
       const route = async (...grants: Grant[]) =>
         missing((await (await client(...grants)).open(Emails)).sendFailuresTo(Failures));
       expect(await route("work:queue:emails", "manage:queue:failures")).toBe("manage:queue:emails");
-      expect(await route("manage:queue:emails", "add:queue:failures")).toBe("manage:queue:failures");
+      expect(await route("manage:queue:emails", "add:queue:failures")).toBe(
+        "manage:queue:failures",
+      );
       expect(await route("manage:queue:emails", "manage:queue:failures")).toBe("allowed");
-      (await (await client("work:queue:emails")).open(Emails)).work(() => Promise.reject("bounced"));
+      (await (await client("work:queue:emails")).open(Emails)).work(() =>
+        Promise.reject("bounced"),
+      );
       const emails = await db.open(Emails);
       const job = await emails.add("ann", { retry: { attempts: 1 } });
       await expect(emails.waitFor(job)).rejects.toThrow("bounced");

@@ -14,7 +14,13 @@ import { createCollection } from "../../../store/src/engine/common-operations.ts
 import { call } from "../../../store/src/engine/operation.ts";
 import { readMoveState } from "../../../store/src/server/mover/move-plan.ts";
 import { commitMove, movesCollection } from "../../../store/src/server/mover/operations.ts";
-import { defineEventLog, defineList, defineMap, defineQueue } from "../../src/index.ts";
+import {
+  defineEventLog,
+  defineList,
+  defineMap,
+  defineQueue,
+  failureNoticeSchema,
+} from "../../src/index.ts";
 import { placesIn, type TwoSpaces, twoSpaces } from "./cluster.ts";
 
 const schema = z.string();
@@ -511,6 +517,27 @@ describe("a move refuses", () => {
     await move(spaces, { to, collections: ["parents", "mails"] });
     mails.work(() => "sent");
     expect(await parents.waitFor(id)).toBe("sent");
+  });
+
+  test("to part a queue from the target of its failure notices, even if it is forced", async () => {
+    const spaces = await twoSpaces();
+    const mails = await spaces.node.open(Mails);
+    const Failures = defineQueue("failures", { schema: failureNoticeSchema });
+    const Remote = defineQueue("remote", { schema: failureNoticeSchema, space: to });
+    await expect(mails.sendFailuresTo(Remote)).rejects.toMatchObject({ code: "REJECTED" });
+    await mails.sendFailuresTo(Failures);
+    mails.work(() => Promise.reject("bounced"));
+    for (const name of ["mails", "failures"])
+      await expect(move(spaces, { to, collections: [name] }, { force: true })).rejects.toThrow(
+        "must move together",
+      );
+    await move(spaces, { to, collections: ["mails", "failures"] });
+    for (const target of [Failures, Remote]) {
+      const job = await mails.add("a", { retry: { attempts: 1 } });
+      await expect(mails.waitFor(job)).rejects.toThrow("bounced");
+      expect(await (await spaces.node.open(target)).counts()).toMatchObject({ waiting: 1 });
+      await mails.sendFailuresTo(Remote);
+    }
   });
 
   test("nothing because one process works on two queues, even after a job was lost", {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineQueue, failureNoticeSchema, defineSignal } from "../../src/index.ts";
+import { defineQueue, defineSignal, failureNoticeSchema } from "../../src/index.ts";
 import { createTestNode, type TestNode } from "../../src/testing.ts";
 
 const dayMs = 86_400_000;

@@ -160,7 +160,7 @@ export function* checkExclusion(journal: Journal): Generator<string> {
   }
 }
 
-/** A time of the schedule runs again only if its first run could not be recorded, and never runs early. */
+/** A time of the schedule runs again only if its first run could not be recorded, never runs early, and has a key of its own. */
 export function* checkSchedule(journal: Journal, epochMs: number): Generator<string> {
   const runs = [...journal.holdings.values()].filter(({ name }) => name === "schedule");
   for (const [scheduledFor = 0, [first, ...again]] of Map.groupBy(
@@ -170,6 +170,10 @@ export function* checkSchedule(journal: Journal, epochMs: number): Generator<str
     if (first === undefined) continue;
     if (scheduledFor - epochMs > first.at + timeToleranceMs)
       yield `a scheduled run began early: ${show(first)}`;
+    for (const run of runs) {
+      if ((run.scheduledFor === scheduledFor) !== (run.idempotencyKey === first.idempotencyKey))
+        yield `the idempotency keys do not follow the times: ${show(first)} and ${show(run)}`;
+    }
     let previous = first;
     for (const run of again) {
       const { process, at, isLost } = previous;

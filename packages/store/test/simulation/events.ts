@@ -82,6 +82,7 @@ export type Event = {
       readonly at: number;
       /** The time of the schedule that it runs for. */
       readonly scheduledFor?: number;
+      readonly idempotencyKey?: string;
     }
   /** Its signal has aborted, or its holder has stopped relying on it. */
   | { readonly kind: "ended"; readonly id: string; readonly at: number; readonly isLost: boolean }

@@ -58,4 +58,10 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: (plan, conditions) => plan.endsLeases && seedsWith(["elect"])(plan, conditions),
     seed: 41,
   },
+  {
+    name: "key-per-schedule",
+    bug: "all times of a schedule have the same idempotency key",
+    needs: seedsWith(["schedule"]),
+    seed: 1,
+  },
 ];

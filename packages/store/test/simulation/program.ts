@@ -504,7 +504,10 @@ export class Program {
   #schedule(): Promise<void> {
     const askedAt = this.#setting.now();
     return this.#node.schedule("report", `*/${scheduleEveryMs / 1_000} * * * * *`, async (run) => {
-      const end = this.#hold("schedule", run, askedAt, run.at.getTime());
+      const end = this.#hold("schedule", run, askedAt, {
+        scheduledFor: run.at.getTime(),
+        idempotencyKey: run.idempotencyKey,
+      });
       await this.#pause(600);
       end();
     });
@@ -570,12 +573,11 @@ export class Program {
     name: string,
     { token, signal }: { readonly token: number; readonly signal: AbortSignal },
     askedAt: number,
-    scheduledFor?: number,
+    extra?: { readonly scheduledFor: number; readonly idempotencyKey: string },
   ): () => void {
     const { process, report, now } = this.#setting;
     if (signal.aborted) return () => {};
     const id = this.#tag();
-    const extra = scheduledFor === undefined ? {} : { scheduledFor };
     report({ kind: "held", process, id, name, token, askedAt, at: now(), ...extra });
     const end = (): void =>
       report({

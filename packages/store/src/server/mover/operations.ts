@@ -41,7 +41,10 @@ import {
 } from "../../engine/spaces/names.ts";
 import type { StoredCollection } from "../../engine/stored-collection.ts";
 import { keyRange, prefixRange, take, textKey } from "../../engine/table.ts";
-import { readFailureRoute, readFailureSources } from "../../work/jobs/queue/operations/failure-routes.ts";
+import {
+  readFailureRoute,
+  readFailureSources,
+} from "../../work/jobs/queue/operations/failure-routes.ts";
 import { dropSchedulesOf } from "../../work/jobs/schedule/firing-operations.ts";
 import {
   replaceSchedule,
@@ -166,10 +169,14 @@ export function obstaclesIn(
     const table = context.table({ name, kind, codec });
     const route = readFailureRoute(table);
     // If there are more sources than the set has members, one of these stays behind.
-    const partners = route ? [route.target.name] : readFailureSources(table, set.collections.length);
+    const partners = route
+      ? [route.target.name]
+      : readFailureSources(table, set.collections.length);
     const left = partners.find((partner) => !set.collections.includes(partner));
     if (left !== undefined)
-      obstacles.push(`"${name}" ${route ? "sends failure notices to" : "receives failure notices from"} "${left}", so they must move together`);
+      obstacles.push(
+        `"${name}" ${route ? "sends failure notices to" : "receives failure notices from"} "${left}", so they must move together`,
+      );
   }
   return obstacles;
 }

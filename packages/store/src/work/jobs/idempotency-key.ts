@@ -26,5 +26,7 @@ export function withIdempotencyKey<Target>(
   target: Target & Identified,
 ): Target & { readonly idempotencyKey: string } {
   // The type of `defineProperty` does not show the new property.
-  return Object.defineProperty<unknown>(target, "idempotencyKey", lazyKey) as Target & { idempotencyKey: string };
+  return Object.defineProperty<unknown>(target, "idempotencyKey", lazyKey) as Target & {
+    idempotencyKey: string;
+  };
 }

@@ -7,17 +7,23 @@ import {
   waitOptions,
 } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import type { CollectionDefinition } from "../../client/definition.ts";
 import { decodeKey, encodeKey } from "../../engine/encoding/key-format.ts";
 import { type Call, type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { threadHeapBytesMin } from "./config.ts";
 import { BaseQueue } from "./queue/base-queue.ts";
-import type { AddResult, JobOptions } from "./queue/job.ts";
-import { commonJobOptions, encodeJobId, encodeName, type JobFormat, queueFormats } from "./queue/job-format.ts";
-import type { CollectionDefinition } from "../../client/definition.ts";
 import { type FailureNotice, failureNoticeSchema } from "./queue/failure-notice.ts";
-import { routeFailures } from "./queue/operations/failure-routes.ts";
+import type { AddResult, JobOptions } from "./queue/job.ts";
+import {
+  commonJobOptions,
+  encodeJobId,
+  encodeName,
+  type JobFormat,
+  queueFormats,
+} from "./queue/job-format.ts";
 import { missingJob } from "./queue/missing-job.ts";
+import { routeFailures } from "./queue/operations/failure-routes.ts";
 import type { SentSignal } from "./queue/operations/fields.ts";
 import { queueLimits } from "./queue/operations/limits.ts";
 import { jobIdAttribute, withSpanContext } from "./spans.ts";

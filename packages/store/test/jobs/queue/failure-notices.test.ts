@@ -29,7 +29,10 @@ test("the write that makes a dead letter adds its notice, and each further failu
     for (const next of ["retry", "remove"] as const) {
       await expect(queue.waitFor("a")).rejects.toThrow("declined");
       const { error, atMs, version } = (await queue.get("a")) ?? expect.unreachable();
-      expected.push({ version, value: { queue: "jobs", id: "a", key: "ann", error, failedAtMs: atMs } });
+      expected.push({
+        version,
+        value: { queue: "jobs", id: "a", key: "ann", error, failedAtMs: atMs },
+      });
       await queue[next]("a");
     }
     expect(await collect(failures.jobs("waiting"))).toMatchObject(expected);
@@ -87,7 +90,9 @@ test("chains, circles and queues of other values are refused, and the earlier ta
     const [failures, others] = [await node.open(Failures), await node.open(Others)];
     await expect(others.sendFailuresTo(Others)).rejects.toMatchObject(refusal);
     for (const source of [queue, others]) await source.sendFailuresTo(Failures);
-    await expect(failures.sendFailuresTo(defineQueue("third", { schema }))).rejects.toMatchObject(refusal);
+    await expect(failures.sendFailuresTo(defineQueue("third", { schema }))).rejects.toMatchObject(
+      refusal,
+    );
     await expect(queue.sendFailuresTo(Others)).rejects.toMatchObject(refusal);
     const Texts = defineQueue("texts", { schema: z.string() });
     // @ts-expect-error: its values are not notices

@@ -13,7 +13,14 @@ function spin(): never {
 
 /** What the handler does, by the value of its job. */
 const tasks = {
-  facts: ({ id, idempotencyKey, attempt, token, scheduledAt }) => ({ id, idempotencyKey, attempt, token, scheduledAt, threadId }),
+  facts: ({ id, idempotencyKey, attempt, token, scheduledAt }) => ({
+    id,
+    idempotencyKey,
+    attempt,
+    token,
+    scheduledAt,
+    threadId,
+  }),
   spinOnce: (run) => {
     if (run.attempt > 1) return threadId;
     run.progress("started");

@@ -1,5 +1,7 @@
 import type { Period } from "@mosaik/simulator";
 import type {
+  FailureNotice,
+  Job,
   JobState,
   JobStatus,
   RemovedJob,
@@ -81,6 +83,7 @@ export interface RunFacts extends Task {
   readonly worker: WorkerFacts;
   readonly attempt: number;
   readonly token: number;
+  readonly idempotencyKey: string;
   readonly startedMs: number;
   abortedMs: number | undefined;
   abortCode: string | undefined;
@@ -119,6 +122,8 @@ export class Journal {
     readonly token: number;
     readonly version: number;
   }[] = [];
+  /** The jobs in the queue of failure notices, once all jobs have ended. */
+  notices: readonly Job<FailureNotice | undefined>[] = [];
   /** What was wrong at once, without a look at the history. */
   readonly violations: string[] = [];
   /** The jobs that the queue has, as far as the watch has come. */

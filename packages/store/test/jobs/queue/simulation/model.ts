@@ -1,4 +1,5 @@
 // What a queue promises, stated over the journal of a seed. Nothing here looks inside the queue.
+import { isDeepStrictEqual } from "node:util";
 import { overlaps } from "@mosaik/simulator";
 import { checkAdding, isSuperseded } from "./adding-model.ts";
 import { checkEvents } from "./event-model.ts";
@@ -37,6 +38,8 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
     ...checkAdding(journal, plan),
     ...checkOrder(journal),
     ...checkWrites(journal),
+    ...checkNotices(journal),
+    ...checkIdempotencyKeys(journal),
     ...checkPauses(journal),
     ...checkDeadlines(journal),
     ...checkEvents(journal),
@@ -53,6 +56,34 @@ const endOf = (run: RunFacts): number =>
       (ms) => ms ?? Number.POSITIVE_INFINITY,
     ),
   );
+
+/** Each failure has one notice, which the same write has added, and there are no other notices. */
+function* checkNotices({ steps, notices }: Journal): Generator<string> {
+  const left = new Set(notices);
+  for (const { id, serial, version, before, after } of steps) {
+    if (after?.state !== "failed" || before?.state === "failed") continue;
+    const { key, error, atMs: failedAtMs } = after;
+    const expected = { queue: "jobs", id, ...(key !== undefined && { key }), error, failedAtMs };
+    const notice = notices.find(
+      (one) => one.version === version && isDeepStrictEqual(one.value, expected),
+    );
+    if (notice === undefined || !left.delete(notice))
+      yield `job ${serial} has failed without a notice`;
+  }
+  for (const { value } of left) yield `a notice about "${value?.id}" belongs to no failure`;
+}
+
+/** All runs of a job have one idempotency key, which no other job has, even with the same id. */
+function* checkIdempotencyKeys({ runs }: Journal): Generator<string> {
+  for (const run of runs) {
+    const other = runs.find(
+      ({ serial, idempotencyKey }) =>
+        (serial === run.serial) !== (idempotencyKey === run.idempotencyKey),
+    );
+    if (other !== undefined)
+      yield `${nameOf(run)} and ${nameOf(other)} have ${other.serial === run.serial ? "different idempotency keys" : "the same idempotency key"}`;
+  }
+}
 
 /** Every change of a job has a cause. */
 function* checkSteps(journal: Journal): Generator<string> {

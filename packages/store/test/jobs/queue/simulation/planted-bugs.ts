@@ -35,4 +35,16 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: ({ hasOperator }) => hasOperator,
     seed: 100,
   },
+  {
+    name: "notice-needs-throw",
+    bug: "a job that fails at its deadline or with its workers has no notice",
+    needs: ({ hasDeadlines }) => hasDeadlines,
+    seed: 1,
+  },
+  {
+    name: "key-per-id",
+    bug: "a replacement has the idempotency key of the job that it replaces",
+    needs: ({ changes }) => changes.includes("replace"),
+    seed: 1,
+  },
 ];

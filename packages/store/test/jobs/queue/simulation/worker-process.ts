@@ -5,6 +5,7 @@ import type { Dice, Process, Program, Simulation } from "@mosaik/simulator";
 import { z } from "zod";
 import {
   defineQueue,
+  failureNoticeSchema,
   type JobRun,
   type JobWorker,
   PermanentError,
@@ -60,6 +61,9 @@ const strictOutcomeSchema = outcomeSchema.extend({ isReadable: z.literal(true) }
 export const Ledger = defineQueue("ledger", {
   schema: z.object({ serial: z.number(), token: z.number() }),
 });
+
+/** The queue of failure notices. It has no workers, so it is full after the first. */
+export const Failures = defineQueue("job-failures", { schema: failureNoticeSchema, capacity: 1 });
 
 /** What the processes of a seed share. */
 export interface Stage {
@@ -164,6 +168,7 @@ export class WorkerProcess implements Program {
       worker: this.facts,
       attempt,
       token,
+      idempotencyKey: run.idempotencyKey,
       startedMs: sim.now,
       abortedMs: undefined,
       abortCode: undefined,

@@ -26,7 +26,7 @@ import { checkLog } from "./log-model.ts";
 import { checkJournal } from "./model.ts";
 import { type JobChange, type Plan, planOf, settings } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
-import { defineJobs, Ledger, type Stage, WorkerProcess } from "./worker-process.ts";
+import { defineJobs, Failures, Ledger, type Stage, WorkerProcess } from "./worker-process.ts";
 
 /** How long the jobs of a seed may take to end after its last fault, in milliseconds. */
 const endingMsMax = 300_000;
@@ -76,7 +76,7 @@ class Story implements WorkloadRun {
   constructor(stage: Stage) {
     const { sim, plan, dice } = stage;
     this.#stage = stage;
-    sim.sets.push({ collections: [defineJobs(plan).name, Ledger.name] });
+    sim.sets.push({ collections: [defineJobs(plan).name, Ledger.name, Failures.name] });
     stage.journal.epochMs = sim.world.clock().now();
     this.#application = sim.addMachine({ name: "queue application", isSpared: true });
     const addWorker = (slot: number, readsAll: boolean): Machine =>
@@ -104,6 +104,7 @@ class Story implements WorkloadRun {
     await this.#application.start();
     const queue = await this.#node.open(defineJobs(plan));
     const strict = await this.#node.open(defineJobs(plan, true));
+    await queue.sendFailuresTo(Failures);
     void this.#observe(queue);
     await queue.counts();
     sim.onFault((fault) => this.#react(strict, fault));
@@ -169,6 +170,7 @@ class Story implements WorkloadRun {
     )) {
       if (value !== undefined) journal.writes.push({ ...value, version });
     }
+    journal.notices = await collect((await this.#node.open(Failures)).jobs("waiting"));
     this.#verdict = this.#judge();
   }
 

@@ -44,38 +44,43 @@ const routeLayout: Layout<FailureRoute> = layout.struct({
 });
 
 /** Replaces the route of a queue, or ends it. The target is created if it does not exist. */
-export const routeFailures: WriteOperation<Omit<FailureRoute, "source"> | null, void> = defineWrite({
-  name: "queue.route-failures",
-  needs: (route, { collection }) => [
-    need(collection, "manage"),
-    // The right to add is not enough, because a route keeps its target from being dropped or moved.
-    ...(route === null ? [] : [need(route.target, "manage")]),
-  ],
-  // A process that makes this call when it starts may be the one that would drain a full key space.
-  allowance: "reserve",
-  input: layout.nullable(
-    layout.struct({
-      target: layout.checked(
-        definedCollectionLayout,
-        ({ kind, codec }) => kind === "queue" && codec === superjsonCodec.id,
-      ),
-      deadlineMs: layout.optional(deadlineMsLayout),
-    }),
-  ),
-  output: layout.nothing,
-  run: (table, route, context, source) => {
-    endRoute(table, context);
-    if (route === null) return;
-    const { target } = route;
-    if (isConsumerGroup(source) || isConsumerGroup(target)) {
-      const message = "a consumer group can neither send nor receive failure notices";
-      throw new MosaikError("REJECTED", message, { data: { reason: "consumer-group" } });
-    }
-    table.put(queueKeys.failureRoute, layout.encode(routeLayout, { ...route, source: source.name }));
-    context.table(target).put(sourceKey(source.name), noValue);
-    for (const queue of [source, target]) refuseChain(context.table(queue), queue);
+export const routeFailures: WriteOperation<Omit<FailureRoute, "source"> | null, void> = defineWrite(
+  {
+    name: "queue.route-failures",
+    needs: (route, { collection }) => [
+      need(collection, "manage"),
+      // The right to add is not enough, because a route keeps its target from being dropped or moved.
+      ...(route === null ? [] : [need(route.target, "manage")]),
+    ],
+    // A process that makes this call when it starts may be the one that would drain a full key space.
+    allowance: "reserve",
+    input: layout.nullable(
+      layout.struct({
+        target: layout.checked(
+          definedCollectionLayout,
+          ({ kind, codec }) => kind === "queue" && codec === superjsonCodec.id,
+        ),
+        deadlineMs: layout.optional(deadlineMsLayout),
+      }),
+    ),
+    output: layout.nothing,
+    run: (table, route, context, source) => {
+      endRoute(table, context);
+      if (route === null) return;
+      const { target } = route;
+      if (isConsumerGroup(source) || isConsumerGroup(target)) {
+        const message = "a consumer group can neither send nor receive failure notices";
+        throw new MosaikError("REJECTED", message, { data: { reason: "consumer-group" } });
+      }
+      table.put(
+        queueKeys.failureRoute,
+        layout.encode(routeLayout, { ...route, source: source.name }),
+      );
+      context.table(target).put(sourceKey(source.name), noValue);
+      for (const queue of [source, target]) refuseChain(context.table(queue), queue);
+    },
   },
-});
+);
 
 /** Reads the route of a queue that sends failure notices. */
 export function readFailureRoute(table: ReadonlyTable): FailureRoute | undefined {

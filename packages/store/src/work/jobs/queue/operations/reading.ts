@@ -8,6 +8,7 @@ import {
 import type { Key, ReadonlyTable } from "../../../../engine/table.ts";
 import { type JobAttempt, jobAttemptLayout, readAttempts } from "./attempts.ts";
 import { type FailureGroup, failureGroupLayout, readFailureGroups } from "./failure-groups.ts";
+import { readFailureRoute } from "./failure-routes.ts";
 import { counterLayout, jobValueLayout, runFields } from "./fields.ts";
 import { type QueueMinute, queueMinuteLayout, readHistory } from "./history.ts";
 import { type JobLog, jobLogLayout, readLog } from "./job-log.ts";
@@ -21,7 +22,6 @@ import {
   readJobRecord,
   readJobValue,
 } from "./job-record.ts";
-import { readFailureRoute } from "./failure-routes.ts";
 import { queueLimits } from "./limits.ts";
 import { readLink } from "./parent-link.ts";
 import { type QueueStatus, queueStatusLayout, readQueueStatus } from "./queue-head.ts";
@@ -100,7 +100,9 @@ export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead({
   input: noInput,
   output: queueStatusLayout,
   run: (table, _input, { now }) => ({
-...readQueueStatus(table, now), sendsFailuresTo: readFailureRoute(table)?.target.name }),
+    ...readQueueStatus(table, now),
+    sendsFailuresTo: readFailureRoute(table)?.target.name,
+  }),
 });
 
 /** Reads the latest minutes of the history. */
