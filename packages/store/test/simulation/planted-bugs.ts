@@ -62,6 +62,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "key-per-schedule",
     bug: "all times of a schedule have the same idempotency key",
     needs: seedsWith(["schedule"]),
-    seed: 1,
+    seed: 48,
   },
 ];

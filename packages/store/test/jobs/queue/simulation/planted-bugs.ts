@@ -39,7 +39,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "notice-needs-throw",
     bug: "a job that fails at its deadline or with its workers has no notice",
     needs: ({ hasDeadlines }) => hasDeadlines,
-    seed: 1,
+    seed: 4,
   },
   {
     name: "key-per-id",
