@@ -50,8 +50,16 @@ export const layers: Layers = {
   ],
   "packages/store/src/work/": [["jobs/"], ["event-log/"], ["view/", "outbox/"]],
   "packages/store/src/work/jobs/": [
-    ["queue/", "schedule/", "config.ts", "error-chain.ts", "failure.ts", "spans.ts"],
-    ["worker/", "workflow/", "thread/", "idempotency-key.ts", "metrics.ts"],
+    [
+      "queue/",
+      "schedule/",
+      "config.ts",
+      "error-chain.ts",
+      "failure.ts",
+      "idempotency-key.ts",
+      "spans.ts",
+    ],
+    ["worker/", "workflow/", "thread/", "metrics.ts"],
   ],
 };
 

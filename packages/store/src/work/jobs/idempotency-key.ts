@@ -7,10 +7,10 @@ export function idempotencyKeyOf(identity: readonly unknown[]): string {
 }
 
 /** Under this symbol, an object has the function that returns its identity. */
-export const identify: unique symbol = Symbol("identify");
+const identify = Symbol("identify");
 
 interface Identified {
-  readonly [identify]: () => readonly unknown[];
+  [identify]: () => readonly unknown[];
 }
 
 /** All objects share the getter: with a new one for each, a worker spends several times as long on collecting garbage. */
@@ -22,11 +22,11 @@ const lazyKey: PropertyDescriptor = {
 };
 
 /** Gives an object a key that is derived only if it is read. It is an own property, so that `{ ...run }` copies it. */
-export function withIdempotencyKey<Target>(
-  target: Target & Identified,
+export function withIdempotencyKey<Target extends object>(
+  target: Target,
+  identity: () => readonly unknown[],
 ): Target & { readonly idempotencyKey: string } {
-  // The type of `defineProperty` does not show the new property.
-  return Object.defineProperty<unknown>(target, "idempotencyKey", lazyKey) as Target & {
-    idempotencyKey: string;
-  };
+  const keyed = target as Target & Identified & { idempotencyKey: string }; // the next lines add both
+  keyed[identify] = identity;
+  return Object.defineProperty(keyed, "idempotencyKey", lazyKey);
 }

@@ -23,7 +23,7 @@ import {
   postponementsMax,
   requestedPostponement,
 } from "../failure.ts";
-import { identify, withIdempotencyKey } from "../idempotency-key.ts";
+import { withIdempotencyKey } from "../idempotency-key.ts";
 import { queueMetrics } from "../metrics.ts";
 import { decodeJobId, type JobFormat } from "../queue/job-format.ts";
 import { checkRun, type Report } from "../queue/operations/completing.ts";
@@ -426,8 +426,7 @@ export class Run<Value> {
     const id = this.#key;
     const { signal } = this.#controller;
     const scheduledMs = this.#assignment.settings?.scheduledMs;
-    const jobRun = withIdempotencyKey<Omit<JobRun, "idempotencyKey">>({
-      [identify]: () => this.#identity(),
+    const jobRun: Omit<JobRun, "idempotencyKey"> = {
       id: this.#id,
       scheduledAt: scheduledMs === undefined ? undefined : new Date(scheduledMs),
       attempt: this.#assignment.attempt,
@@ -453,9 +452,9 @@ export class Run<Value> {
         this.#writes ??= new RunWrites(client.context.clock);
         return this.#writes.add(this.#transact(callback, options));
       },
-    });
+    };
     this.#jobRun = jobRun;
-    return jobRun;
+    return withIdempotencyKey(jobRun, () => this.#identity());
   }
 
   #identity(): readonly unknown[] {
