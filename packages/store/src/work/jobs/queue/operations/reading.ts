@@ -8,6 +8,7 @@ import {
 import type { Key, ReadonlyTable } from "../../../../engine/table.ts";
 import { type JobAttempt, jobAttemptLayout, readAttempts } from "./attempts.ts";
 import { type FailureGroup, failureGroupLayout, readFailureGroups } from "./failure-groups.ts";
+import { readFailureRoute } from "./failure-routes.ts";
 import { counterLayout, jobValueLayout, runFields } from "./fields.ts";
 import { type QueueMinute, queueMinuteLayout, readHistory } from "./history.ts";
 import { type JobLog, jobLogLayout, readLog } from "./job-log.ts";
@@ -98,7 +99,10 @@ export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead({
   needs: "read",
   input: noInput,
   output: queueStatusLayout,
-  run: (table, _input, { now }) => readQueueStatus(table, now),
+  run: (table, _input, { now }) => ({
+    ...readQueueStatus(table, now),
+    sendsFailuresTo: readFailureRoute(table)?.target.name,
+  }),
 });
 
 /** Reads the latest minutes of the history. */
