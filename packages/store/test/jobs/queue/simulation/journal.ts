@@ -145,7 +145,9 @@ export class Journal {
       const replaced = after && { replacedBy: serialOf(after) };
       const serial = serialOf(before);
       const added = this.additions[replaced?.replacedBy ?? -1];
-      if (added !== undefined && !isEnded(before.state)) added.key ??= before.key;
+      // A successor was added while its predecessor was unfinished, and takes over in the write that ends that job.
+      const isSuccessor = this.stepsOf(serial).at(-1)?.version === version;
+      if (added !== undefined && (isSuccessor || !isEnded(before.state))) added.key ??= before.key;
       this.steps.push({ id, serial, version, seenMs, before, after: undefined, ...replaced });
       before = undefined;
     }

@@ -419,8 +419,7 @@ class Story implements WorkloadRun {
     const jobs = lists.flat();
     const grouped = await Promise.all(
       (await queue.failures()).map(async ({ id, jobs: count }) => {
-        const page = await queue.page({ failure: id }, { limit: 256 });
-        if (page.jobs.length !== Math.min(count, 256))
+        if ((await collect(queue.jobs({ failure: id }))).length !== count)
           violations.push("the count of a group of failures is wrong");
         return count;
       }),
