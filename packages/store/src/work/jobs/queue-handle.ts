@@ -1,4 +1,4 @@
-import { isMosaikError, type Schema } from "@mosaik/primitives";
+import { isMosaikError, type Schema, superjsonCodec } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
@@ -7,14 +7,23 @@ import {
   waitOptions,
 } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import type { CollectionDefinition } from "../../client/definition.ts";
 import { decodeKey, encodeKey } from "../../engine/encoding/key-format.ts";
 import { type Call, type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { threadHeapBytesMin } from "./config.ts";
 import { BaseQueue } from "./queue/base-queue.ts";
+import { type FailureNotice, failureNoticeSchema } from "./queue/failure-notice.ts";
 import type { AddResult, JobOptions } from "./queue/job.ts";
-import { commonJobOptions, encodeJobId, encodeName, type JobFormat } from "./queue/job-format.ts";
+import {
+  commonJobOptions,
+  encodeJobId,
+  encodeName,
+  type JobFormat,
+  queueFormats,
+} from "./queue/job-format.ts";
 import { missingJob } from "./queue/missing-job.ts";
+import { routeFailures } from "./queue/operations/failure-routes.ts";
 import type { SentSignal } from "./queue/operations/fields.ts";
 import { queueLimits } from "./queue/operations/limits.ts";
 import { jobIdAttribute, withSpanContext } from "./spans.ts";
@@ -96,7 +105,13 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * });
    * ```
    */
-  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker;
+  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker {
+    const expected = "a function (workInThreads() takes a module)";
+    checkType("the handler of work()", expected, handler, typeof handler === "function");
+    checkOptions("work()", options, { ...workOptions, replayEveryStep: "boolean" });
+    return new Worker({ ...this.#workerInit(options), handler, threads: undefined });
+  }
+
   /**
    * Starts a worker whose handler runs in worker threads, one for each unit of `concurrency`. The
    * handler may block its thread for as long as it likes. A timeout, a cancellation, a lost lease
@@ -111,51 +126,63 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
    * @example
    * ```ts
-   * const worker = reports.work(new URL("./render.ts", import.meta.url), { concurrency: 4 });
+   * reports.workInThreads(new URL("./render.ts", import.meta.url), { concurrency: 4 });
    * ```
    */
-  work(module: URL, options?: ThreadWorkOptions): JobWorker;
-  work(
-    handler: JobHandler<Value, Returned> | URL,
-    options?: ThreadWorkOptions & WorkOptions,
-  ): JobWorker {
-    const isModule = handler instanceof URL;
-    const expected = 'a function, or a module such as new URL("./handler.js", import.meta.url)';
-    checkType(
-      "the handler of work()",
-      expected,
-      handler,
-      isModule || typeof handler === "function",
-    );
-    checkOptions(
-      "work()",
-      options,
-      isModule
-        ? { ...workOptions, heapBytesMax: true }
-        : { ...workOptions, replayEveryStep: "boolean" },
-    );
-    const { concurrency, leaseMs } = readWorkOptions(options ?? {});
+  workInThreads(module: URL, options?: ThreadWorkOptions): JobWorker {
+    const expected = 'a URL, such as new URL("./handler.js", import.meta.url)';
+    checkType("the module of workInThreads()", expected, module, module instanceof URL);
+    checkOptions("workInThreads()", options, { ...workOptions, heapBytesMax: true });
+    const init = this.#workerInit(options);
     const heapBytesMax = options?.heapBytesMax;
     if (heapBytesMax !== undefined) checkInteger("heapBytesMax", heapBytesMax, threadHeapBytesMin);
-    const init = {
-      ...this.#rules,
-      client: this.#client,
-      queue: this.#queue,
-      format: this.#format,
-      concurrency,
-      leaseMs,
-      replaysEveryStep: options?.replayEveryStep ?? false,
-    };
-    if (!isModule) return new Worker({ ...init, handler, threads: undefined });
     const threads = new ThreadPool({
       context: this.#client.context,
       queue: this.name,
-      module: handler,
-      concurrency,
+      module,
+      concurrency: init.concurrency,
       heapBytesMax,
       loadAdapter: () => import("#threads"),
     });
     return new Worker({ ...init, handler: (value, run) => threads.handle(value, run), threads });
+  }
+
+  /**
+   * From now on, adds a {@link FailureNotice} to another queue each time a job becomes a dead letter,
+   * whatever the cause. The same write stores both, even if the target is full or draining.
+   *
+   * The data nodes remember the target until another call replaces it, so it applies to all jobs
+   * and workers, and every process may make this call when it starts. Meanwhile the target cannot be
+   * dropped, and the two queues can only move to another space together. This node needs the grant
+   * `manage:queue:NAME` for both. Workers need no grant for the target.
+   *
+   * @param target - A queue in the same space, defined with {@link failureNoticeSchema} and the
+   * default codec. Several queues may share it. `null` stops the notices.
+   * @throws `TypeError` for any other target. `REJECTED` if the target is in another space, or if a
+   * queue would both send and receive notices.
+   * @example
+   * ```ts
+   * const Failures = defineQueue("failures", { schema: failureNoticeSchema });
+   * await orders.sendFailuresTo(Failures);
+   *
+   * const failures = await node.open(Failures);
+   * failures.work(({ id }, run) => run.transaction((tx) => tx.open(Statuses).set(id, "failed")));
+   * ```
+   */
+  async sendFailuresTo(
+    target: CollectionDefinition<Pick<Queue<FailureNotice>, "get">> | null,
+    options?: WaitOptions,
+  ): Promise<void> {
+    checkOptions("sendFailuresTo()", options, waitOptions);
+    if (target === null) return this.#run(routeFailures, null, options);
+    const format = queueFormats.get(target);
+    if (format?.codecId !== superjsonCodec.id || target.schemas?.value !== failureNoticeSchema) {
+      throw new TypeError(
+        "the target of sendFailuresTo() must be null, or the result of defineQueue(name, { schema: failureNoticeSchema }) with the default codec",
+      );
+    }
+    const routing = call(this.#queue, routeFailures, { target, deadlineMs: format.deadlineMs });
+    await this.#client.run({ ...routing, alongside: target }, { signal: options?.signal });
   }
 
   /**
@@ -290,6 +317,17 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     if (!exists) return undefined;
     discarded.sort(([a], [b]) => a - b);
     return { discarded: discarded.map(([, name]) => String(decodeKey(name))) };
+  }
+
+  #workerInit(options: WorkOptions | undefined): Omit<WorkerInit<Value>, "handler" | "threads"> {
+    return {
+      ...this.#rules,
+      ...readWorkOptions(options ?? {}),
+      client: this.#client,
+      queue: this.#queue,
+      format: this.#format,
+      replaysEveryStep: options?.replayEveryStep ?? false,
+    };
   }
 
   #encodeSignal<SignalValue, SignalInput>(

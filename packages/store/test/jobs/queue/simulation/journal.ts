@@ -1,5 +1,7 @@
 import type { Period } from "@mosaik/simulator";
 import type {
+  FailureNotice,
+  Job,
   JobState,
   JobStatus,
   RemovedJob,
@@ -81,6 +83,7 @@ export interface RunFacts extends Task {
   readonly worker: WorkerFacts;
   readonly attempt: number;
   readonly token: number;
+  readonly idempotencyKey: string;
   readonly startedMs: number;
   abortedMs: number | undefined;
   abortCode: string | undefined;
@@ -119,6 +122,8 @@ export class Journal {
     readonly token: number;
     readonly version: number;
   }[] = [];
+  /** The jobs in the queue of failure notices, once all jobs have ended. */
+  notices: readonly Job<FailureNotice | undefined>[] = [];
   /** What was wrong at once, without a look at the history. */
   readonly violations: string[] = [];
   /** The jobs that the queue has, as far as the watch has come. */
@@ -140,7 +145,9 @@ export class Journal {
       const replaced = after && { replacedBy: serialOf(after) };
       const serial = serialOf(before);
       const added = this.additions[replaced?.replacedBy ?? -1];
-      if (added !== undefined && !isEnded(before.state)) added.key ??= before.key;
+      // A successor was added while its predecessor was unfinished, and takes over in the write that ends that job.
+      const isSuccessor = this.stepsOf(serial).at(-1)?.version === version;
+      if (added !== undefined && (isSuccessor || !isEnded(before.state))) added.key ??= before.key;
       this.steps.push({ id, serial, version, seenMs, before, after: undefined, ...replaced });
       before = undefined;
     }
