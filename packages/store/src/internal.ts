@@ -120,6 +120,8 @@ export {
   type PreparedEntry,
   prepareEvent,
   prepareJob,
+  prepareSignal,
+  targetOfEntry,
 } from "./work/outbox/entries.ts";
 export { originOf } from "./work/outbox/origin.ts";
 export { type ReportedView, ViewsSection } from "./work/view/diagnostics.ts";

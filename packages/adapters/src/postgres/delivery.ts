@@ -3,12 +3,14 @@ import { decodeHex, inBatches } from "@mosaik/primitives/internal";
 import { decodeOutboxEntry, type OutboxEntry } from "@mosaik/store/internal";
 import { batchLimits, pageLimits } from "./config.ts";
 import type { Receipts } from "./receipts.ts";
+import type { RelayReport } from "./report.ts";
 import type { Row } from "./rows.ts";
 import { storableText } from "./table.ts";
 
 /** What has become of some rows. A row that is in neither collection waits for an earlier row with its key. */
 export interface RowsOutcome {
   readonly rows: readonly Row[];
+  /** The rows to delete. They include the signals that have come too late, and have been reported. */
   readonly delivered: Set<string>;
   /** The error of each row that was refused. */
   readonly refused: Map<string, string>;
@@ -27,6 +29,7 @@ const refusals: ReadonlySet<ErrorCode> = new Set([
   "INCOMPATIBLE",
   "INVALID_VALUE",
   "NOT_ALLOWED",
+  "NOT_FOUND",
   "QUOTA_EXCEEDED",
   "REJECTED",
   "TOO_LARGE",
@@ -38,15 +41,25 @@ export function describeRowRefusal(error: unknown): string {
   return `${error.code}: ${error.message}`;
 }
 
+/** Whether a signal must not be tried again: its job has ended, or has had this signal and has discarded it. */
+function isTooLate(error: unknown): boolean {
+  const reason = isMosaikError(error, "REJECTED") && error.data["reason"];
+  return reason === "ended" || reason === "discarded";
+}
+
 /**
  * Parts a page into the rows that can be sent, and those that cannot. One rule keeps the order of a key: a row is sent
- * only if the table has no earlier row with its key, or together with or after that row.
+ * only if the table has no earlier row with its key, or together with or after that row. A signal is sent only once the
+ * row of its job has left the table.
  */
 export function sortOut(page: readonly Row[]): { candidates: SendableRow[]; unsent: RowsOutcome } {
   const refused = new Map<string, string>();
   const lines = new Map<string, string>();
   const candidates: SendableRow[] = [];
   for (const row of page) {
+    let waitsForJob = row.jobRow !== null;
+    PLANTED: if (globalThis.plantedBug === "signal-overtakes-job") waitsForJob = false;
+    if (waitsForJob) continue;
     let line = row.previous === null ? row.id : lines.get(row.previous);
     PLANTED: if (globalThis.plantedBug === "overtakes-held-row") line ??= row.id;
     if (line === undefined) continue;
@@ -63,7 +76,9 @@ export function sortOut(page: readonly Row[]): { candidates: SendableRow[]; unse
       candidates.push({ row, entry: entry.value, line });
     }
   }
-  const rows = page.filter(({ id }) => !lines.has(id));
+  // A signal whose job is in this page is not held, so the next page has it again.
+  const ids = new Set<string | null>(page.map(({ id }) => id));
+  const rows = page.filter(({ id, jobRow }) => !lines.has(id) && !ids.has(jobRow));
   return { candidates, unsent: { rows, delivered: new Set(), refused } };
 }
 
@@ -76,11 +91,12 @@ export function refuseAll(candidates: readonly SendableRow[], refusal: string): 
   };
 }
 
-/** Adds the jobs or events of one target, with one write unless they are large or some are refused. */
+/** Adds the jobs, events or signals of one target, with one write unless they are large or some are refused. */
 export async function deliver(
   candidates: readonly SendableRow[],
   receipts: Receipts,
   space: string,
+  report: RelayReport,
 ): Promise<RowsOutcome> {
   const rows = candidates.map(({ row }) => row);
   const outcome: RowsOutcome = { rows, delivered: new Set(), refused: new Map() };
@@ -99,6 +115,12 @@ export async function deliver(
       return;
     } catch (error) {
       const refusal = describeRowRefusal(error);
+      if (batch.length === 1 && first.entry.kind === "signal" && isTooLate(error)) {
+        const { row, entry } = first;
+        report.lateSignal({ queue: entry.name, id: row.key, signal: entry.sent.signal, refusal });
+        outcome.delivered.add(row.id);
+        return;
+      }
       if (batch.length === 1) {
         outcome.refused.set(first.row.id, refusal);
         blockedLines.add(first.line);

@@ -58,7 +58,7 @@ export class TargetLane {
     return this.#step(async () => {
       const claim = this.#claim;
       if (claim === undefined || !this.#isOurs(claim.target)) return this.#makeClaim(candidates);
-      const outcome = await deliver(candidates, claim.receipts, client.spaceOf(claim.target));
+      const outcome = await deliver(candidates, claim.receipts, client.spaceOf(claim.target), report);
       report.delivered(outcome.delivered.size);
       this.#failures = 0;
       return { outcome };

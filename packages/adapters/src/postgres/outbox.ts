@@ -2,8 +2,8 @@ import type { Discovery } from "@mosaik/discovery";
 import { checkOptions, checkType, inSpan, type OptionNames } from "@mosaik/primitives/internal";
 import type { KeyspaceServices } from "@mosaik/store";
 import type { EventLogDefinition, EventOptions } from "@mosaik/store/event-log";
-import { attachedName, type PreparedEntry, prepareEvent, prepareJob } from "@mosaik/store/internal";
-import type { JobOptions, QueueDefinition } from "@mosaik/store/jobs";
+import { attachedName, type PreparedEntry, prepareEvent, prepareJob, prepareSignal } from "@mosaik/store/internal";
+import type { JobOptions, QueueDefinition, SendSignalOptions, SignalDefinition } from "@mosaik/store/jobs";
 import { type BindResult, bindTable } from "./bond.ts";
 import { tableDefault } from "./config.ts";
 import { checkRelayDatabase, type RelayDatabase } from "./connection.ts";
@@ -36,7 +36,7 @@ export interface OutboxOptions {
 
 const outboxOptions: OptionNames<OutboxOptions> = { table: true, notify: "boolean" };
 
-/** A table through which PostgreSQL transactions add jobs and append events. It is returned by {@link createOutbox}. */
+/** A table through which PostgreSQL transactions add jobs, signal them and append events. It is returned by {@link createOutbox}. */
 export interface Outbox {
   /**
    * Adds a job if, and only if, the PostgreSQL transaction commits. It needs no answer from the
@@ -84,6 +84,36 @@ export interface Outbox {
     log: EventLogDefinition<Value, Input>,
     event: NoInfer<Input>,
     options?: EventOptions,
+  ): Promise<void>;
+  /**
+   * Sends a signal to a job if, and only if, the PostgreSQL transaction commits. It arrives once,
+   * after the earlier signals for that job, and never before the job's {@link add}. The transaction
+   * and the errors are those of `add`.
+   *
+   * If the job has ended or is compensating by then, the relay logs a warning and drops the signal.
+   * If the queue knows no such job, the row is held until it does.
+   *
+   * @param id - the id of the job.
+   * @param value - at most 256 KiB when encoded.
+   * @param options - as in `queue.signal`, an `id` makes it safe to repeat the whole transaction.
+   * @example
+   * ```ts
+   * const Onboarding = defineQueue("onboarding", { schema: z.string() });
+   * const Joined = defineSignal("joined", { schema: z.object({ email: z.string() }) });
+   *
+   * await db.transaction(async (tx) => {
+   *   await tx.query("INSERT INTO users (email) VALUES ($1)", ["eve@example.com"]);
+   *   await outbox.signal(tx, Onboarding, "invitation-7", Joined, { email: "eve@example.com" });
+   * });
+   * ```
+   */
+  signal<Value, Result, Input, Returned, SignalValue, SignalInput>(
+    transaction: Queryable,
+    queue: QueueDefinition<Value, Result, Input, Returned>,
+    id: string,
+    signal: SignalDefinition<SignalValue, SignalInput>,
+    value: NoInfer<SignalInput>,
+    options?: Pick<SendSignalOptions, "id">,
   ): Promise<void>;
   /**
    * Creates the table and its schema, unless they exist. A new table belongs to this node's network.
@@ -194,10 +224,11 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
         );
       }
       entry = prepare();
-      const { key = "", bytes: payload, span } = entry;
+      const { key = "", id: jobId = "", signal = "", bytes: payload, span } = entry;
       inserting = inSpan(span, () => {
         attachedName(target.name, receiptsName); // refuses a name that leaves no room for that of the receipts
-        return send(insertStatement(table, notify, { network, target: target.name, key, payload }));
+        const row = { network, target: target.name, key, jobId, signal, payload };
+return send(insertStatement(table, notify, row));
       });
     } catch (error) {
       // The caller may ignore this error or not be waiting for it, and must not commit without its row.
@@ -219,6 +250,10 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
     async append(transaction, log, event, eventOptions) {
       const prepare = () => prepareEvent(client, log, event, eventOptions);
       await insert("append()", transaction, log, prepare);
+    },
+    async signal(transaction, queue, id, signal, value, signalOptions) {
+      const prepare = () => prepareSignal(queue, id, signal, value, signalOptions);
+      await insert("signal()", transaction, queue, prepare);
     },
     async createTable(database) {
       await senderOf("createTable()", database).send(createStatement(table, network));

@@ -17,6 +17,7 @@ import {
   type OutboxEntry,
   pageEntriesMax,
   setEntries,
+  targetOfEntry,
 } from "@mosaik/store/internal";
 import * as v from "valibot";
 import { RowId } from "./rows.ts";
@@ -86,14 +87,14 @@ export class Receipts {
   }
 
   /**
-   * Adds the jobs or events of some rows, and stores their receipt in the same write.
+   * Adds the jobs, events or signals of some rows, and stores their receipt in the same write.
    *
    * @throws `CONFLICT` if the claim has ended.
    */
   async add(ids: readonly string[], entries: readonly OutboxEntry[]): Promise<void> {
     const { client, map, outbox, signal } = this.#init;
     // During a deploy, the rows of one batch come from different definitions.
-    const following = followDefinitions(client, entries, { signal });
+    const following = followDefinitions(client, entries.map(targetOfEntry), { signal });
     if (following !== undefined) await following;
     const key = encodeKey([outbox, ids[0] ?? ""]);
     await this.#write([store(map, key, ids), ...callsOfEntries(entries)]);

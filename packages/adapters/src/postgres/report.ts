@@ -7,7 +7,13 @@ const metrics = {
     kind: "counter",
     unit: "rows",
     label: "table",
-    help: "Rows that the relay on this node has added as jobs or events.",
+    help: "Rows that the relay on this node has delivered as jobs, events or signals.",
+  }),
+  lateSignals: defineMetric("mosaik_outbox_late_signals_total", {
+    kind: "counter",
+    unit: "signals",
+    label: "table",
+    help: "Delivered signals that were dropped, because their jobs could no longer receive them.",
   }),
   held: defineMetric("mosaik_outbox_held_rows", {
     kind: "gauge",
@@ -38,6 +44,13 @@ export class RelayReport implements Disposable {
 
   delivered(rows: number): void {
     this.#context.meter.counter(metrics.delivered, this.#table).add(rows);
+  }
+
+  lateSignal(facts: LogFacts): void {
+    const { meter, log } = this.#context;
+    meter.counter(metrics.lateSignals, this.#table).add();
+    const message = "a signal from the outbox has come too late for its job, and was dropped";
+    log.warn(message, { table: this.#table, ...facts });
   }
 
   /** @param error - the error of one of the rows. */

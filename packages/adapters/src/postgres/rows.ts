@@ -14,8 +14,14 @@ const Count = v.pipe(v.string(), v.transform(Number));
 export interface Row {
   readonly id: string;
   readonly target: string;
-  /** The id of the nearest earlier row with the same target and key, if the table has one. */
+  readonly key: string | null;
+  /**
+   * The id of the nearest earlier row with the same target and key, if the table has one. Signals are ordered apart from
+   * jobs, because a full queue may get room only through a signal, and a signal may be waiting for a later job.
+   */
   readonly previous: string | null;
+  /** For a signal, the id of the first earlier row that adds its job, if the table has one. */
+  readonly jobRow: string | null;
   /** Hexadecimal digits, or `null` if the payload is too large. */
   readonly payload: string | null;
   readonly ageMs: number;
@@ -28,7 +34,9 @@ export interface Row {
 const Row: v.GenericSchema<unknown, Row> = v.object({
   id: RowId,
   target: v.string(),
+  key: v.nullable(v.string()),
   previous: v.nullable(RowId),
+  jobRow: v.nullable(RowId),
   payload: v.nullable(v.string()),
   ageMs: Count,
   attempts: Count,
@@ -67,7 +75,7 @@ export interface Settlement {
 }
 
 /** The error of a row that is held only because an earlier row is. */
-export const waitsForKey = "it waits for an earlier row with its key";
+export const waitsForKey = "it waits for an earlier row with its key or its job";
 
 /**
  * The start of each of the relay's transactions. The settings are local, so they are safe behind PgBouncer.
@@ -179,13 +187,18 @@ export class OutboxRows {
     const rows = await this.#run(
       "read",
       `SET LOCAL synchronous_commit = off;
-      ${waiting} SELECT id::text, target, attempts::text, (SELECT id::text FROM ${bond}) AS bond,
+      ${waiting} SELECT id::text, target, key, attempts::text, (SELECT id::text FROM ${bond}) AS bond,
         CASE WHEN retry_at IS NULL THEN 'new' ELSE 'held' END AS state,
         CASE WHEN length(payload) <= ${pageLimits.payloadBytes} THEN encode(payload, 'hex') END AS payload,
         floor(1000 * greatest(0, extract(epoch FROM now()) - extract(epoch FROM created_at)))::text AS "ageMs",
         (SELECT earlier.id::text FROM ${sql} AS earlier
           WHERE earlier.target = page.target AND earlier.key = page.key AND earlier.position < page.position
-          ORDER BY earlier.position DESC LIMIT 1) AS previous
+            AND (earlier.signal IS NULL) = (page.signal IS NULL)
+          ORDER BY earlier.position DESC LIMIT 1) AS previous,
+        (SELECT earlier.id::text FROM ${sql} AS earlier
+          WHERE page.signal IS NOT NULL AND earlier.target = page.target AND earlier.job_id = page.key
+            AND earlier.position < page.position
+          ORDER BY earlier.position LIMIT 1) AS "jobRow"
       FROM (
         ${upToBytes("turn, position", newRows)}
         UNION ALL ${upToBytes("retry_at, position", heldRows)}

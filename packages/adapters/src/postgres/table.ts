@@ -60,6 +60,8 @@ function tableStatements(name: TableName): string {
   position bigint GENERATED ALWAYS AS IDENTITY,
   target text NOT NULL,
   key text,
+  job_id text,
+  signal text,
   payload bytea NOT NULL,
   created_at timestamptz NOT NULL DEFAULT clock_timestamp(),
   attempts integer NOT NULL DEFAULT 0,
@@ -69,6 +71,7 @@ function tableStatements(name: TableName): string {
 CREATE INDEX IF NOT EXISTS "${bare}_new" ON ${sql} (target, position) WHERE retry_at IS NULL;
 CREATE INDEX IF NOT EXISTS "${bare}_held" ON ${sql} (retry_at, position) WHERE retry_at IS NOT NULL;
 CREATE INDEX IF NOT EXISTS "${bare}_key" ON ${sql} (target, key, position) WHERE key IS NOT NULL;
+CREATE INDEX IF NOT EXISTS "${bare}_job" ON ${sql} (target, job_id, position) WHERE job_id IS NOT NULL;
 CREATE TABLE IF NOT EXISTS ${bond} (
   is_only_row boolean PRIMARY KEY DEFAULT true CHECK (is_only_row),
   id uuid NOT NULL DEFAULT gen_random_uuid(),
@@ -137,7 +140,7 @@ END $fail$;
 /** The function that inserts a row for a network, or makes the commit fail if the table belongs to another network. */
 function addFunction(name: TableName): string {
   const { sql, text, bond } = name;
-  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_add")}(text, text, text, bytea) RETURNS void LANGUAGE plpgsql AS $add$
+  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_add")}(text, text, text, text, text, bytea) RETURNS void LANGUAGE plpgsql AS $add$
 DECLARE bound text := (SELECT network FROM ${bond});
 BEGIN
   IF bound IS NULL THEN
@@ -151,7 +154,7 @@ BEGIN
   END IF;
   ${deferGuard(name)};
   PERFORM set_config('${addingStatement}', ${currentStatement}, true);
-  INSERT INTO ${sql} (target, key, payload) VALUES ($2, nullif($3, ''), $4);
+  INSERT INTO ${sql} (target, key, job_id, signal, payload) VALUES ($2, nullif($3, ''), nullif($4, ''), nullif($5, ''), $6);
 END $add$;
 `;
 }
@@ -180,17 +183,21 @@ END $create$`;
 export const waitForDisk =
   "CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END";
 
-/** What a new row consists of. */
+/** What a new row consists of. An empty text stands for `NULL`. */
 export interface NewRow {
   readonly network: string;
   readonly target: string;
   readonly key: string;
+  /** The id of the job that the row adds. */
+  readonly jobId: string;
+  /** The name of the signal that the row sends. Its key is then the id of its job. */
+  readonly signal: string;
   readonly payload: Uint8Array;
 }
 
 /** The statement that inserts a row. Its values stand in its text, because libraries disagree on placeholders. */
 export function insertStatement(name: TableName, notify: boolean, row: NewRow): string {
-  const texts = [row.network, row.target, row.key].map(textLiteral).join(", ");
+  const texts = [row.network, row.target, row.key, row.jobId, row.signal].map(textLiteral).join(", ");
   const adding = `${inSchema(name, "_add")}(${texts}, decode('${encodeHex(row.payload)}', 'hex'))`;
   return `/* outbox insert */ SELECT ${adding}, ${waitForDisk}${notify ? `, pg_notify('${name.bare}', '')` : ""}`;
 }

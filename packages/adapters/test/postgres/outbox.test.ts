@@ -3,9 +3,9 @@
 import { PGlite } from "@electric-sql/pglite";
 import { createLogger, silentLogger } from "@mosaik/primitives";
 import { drizzle } from "drizzle-orm/pglite";
-import { defineEventLog, defineMap, defineQueue, jsonCodec } from "mosaik";
+import { defineEventLog, defineMap, defineQueue, defineSignal, jsonCodec } from "mosaik";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
-import { afterAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { z } from "zod";
 import {
   createOutbox,
@@ -230,6 +230,111 @@ describe("adding in a transaction", () => {
   });
 });
 
+describe("a signal", () => {
+  const Paid = defineSignal("paid", { schema: z.string() });
+  const Invoices = defineQueue("invoices", { schema: z.string(), capacity: 1 });
+
+  /** Starts a relay, and a worker whose jobs return their first signal. */
+  async function start(definition = Invoices) {
+    const logged: string[] = [];
+    const node = await createTestNode({ log: createLogger((_, __, text) => void logged.push(text)) });
+    onTestFinished(() => node.close());
+    const outbox = createOutbox(node);
+    outbox.relay(db);
+    const invoices = await node.open(definition);
+    const received: unknown[] = [];
+    invoices.work(async (_, run) => void received.push((await run.waitForSignal(Paid)).value));
+    async function commit(run: (tx: Queryable) => Promise<unknown>) {
+      await db.transaction(run);
+      await node.advance(1_100);
+    }
+    const pay = (tx: Queryable, id: string, value: string) =>
+      outbox.signal(tx, definition, id, Paid, value, { id: value });
+    const lateSignals = () => logged.filter((text) => text.includes("too late")).length;
+    return { node, outbox, invoices, received, commit, pay, lateSignals };
+  }
+
+  it("follows the job of its own transaction without being held, even at the largest size", async () => {
+    const { outbox, received, commit, pay } = await start();
+    const large = "x".repeat(260_000);
+    await commit(async (tx) => {
+      const id = await outbox.add(tx, Invoices, large, { key: "ann" });
+      await outbox.signal(tx, Invoices, id, Paid, large);
+      await pay(tx, id, "second");
+    });
+    expect(received).toEqual([large]);
+    expect(await rowsLeft()).toEqual([]);
+  });
+
+  it("fails its transaction if its value or its job's id is wrong", async () => {
+    const { outbox, commit, pay } = await start();
+    for (const send of [
+      (tx: Queryable) => outbox.signal(tx, Invoices, "a", Paid, 7 as never),
+      (tx: Queryable) => pay(tx, undefined as never, "cash"),
+      (tx: Queryable) => pay(tx, "", "cash"),
+    ])
+      await expect(commit((tx) => send(tx).catch(() => {}))).rejects.toMatchObject({ code: "23514" });
+  });
+
+  it("waits for its held job although an ended job has that id, and for no other row", async () => {
+    const { node, outbox, invoices, received, commit, pay } = await start();
+    await invoices.cancel((await invoices.add("old", { id: "b" })).id);
+    await node.advance(0);
+    await invoices.add("fills the queue", { id: "a", key: "a" });
+    await commit(async (tx) => {
+      await outbox.add(tx, Invoices, "new", { id: "b", key: "a", replace: true });
+      await pay(tx, "b", "for b");
+    });
+    expect(await rowsLeft()).toHaveLength(2);
+    await commit((tx) => pay(tx, "a", "for a"));
+    await retryNow();
+    await node.advance(1_100);
+    expect(received).toEqual(["for a", "for b"]);
+  });
+
+  it("is held until its job is added, and is not overtaken by the next signal", async () => {
+    const { node, outbox, received, commit, pay } = await start();
+    await commit((tx) => pay(tx, "a", "first"));
+    expect(await rowsLeft()).toMatchObject([{ error: expect.stringContaining("no such job") }]);
+    expect(problemsOf(node)).toEqual(["outbox.held"]);
+    await commit(async (tx) => {
+      await outbox.add(tx, Invoices, "late", { id: "a", key: "a" });
+      await pay(tx, "a", "second");
+    });
+    await retryNow();
+    await node.advance(1_100);
+    expect(received).toEqual(["first"]);
+  });
+
+  it.each([
+    ["is kept", Invoices],
+    ["is gone", defineQueue("invoices", { schema: z.string(), retain: { count: 0 } })],
+  ])("is reported and blocks nothing if its job has ended and %s", async (_, definition) => {
+    const { outbox, invoices, received, commit, pay, lateSignals } = await start(definition);
+    await invoices.add("first", { id: "a" });
+    await commit((tx) => pay(tx, "a", "for a"));
+    await commit(async (tx) => {
+      for (const value of ["late", "for a", "later"]) await pay(tx, "a", value);
+      await pay(tx, await outbox.add(tx, definition, "second"), "for b");
+    });
+    expect(received).toEqual(["for a", "for b"]);
+    expect(lateSignals()).toBe(2);
+    expect(await rowsLeft()).toEqual([]);
+  });
+
+  it("is reported, and not kept for later, if it repeats a signal that its job has discarded", async () => {
+    const { invoices, commit, pay, lateSignals } = await start();
+    await invoices.pause();
+    await invoices.add("first", { id: "a" });
+    await commit((tx) => pay(tx, "a", "cash"));
+    await invoices.cancel("a");
+    await invoices.add("second", { id: "a", replace: true });
+    await commit((tx) => pay(tx, "a", "cash"));
+    expect(lateSignals()).toBe(1);
+    expect(await rowsLeft()).toEqual([]);
+  });
+});
+
 describe("the relay", () => {
   it("keeps the order across pages, and splits the largest values into writes that fit", async () => {
     await using node = await createTestNode(quiet);
@@ -368,7 +473,7 @@ describe("a row that cannot be delivered", () => {
     expect(await eventsOf(node)).toEqual(["first", "bob"]);
     const [garbage, next, ...others] = await rowsLeft();
     expect(garbage?.error).toMatch(/not written by mosaik/);
-    expect(next?.error).toBe("it waits for an earlier row with its key");
+    expect(next?.error).toBe("it waits for an earlier row with its key or its job");
     expect(others).toHaveLength(300);
     expect(problemsOf(node)).toEqual(["outbox.held"]);
 

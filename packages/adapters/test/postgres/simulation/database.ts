@@ -8,7 +8,10 @@ interface StoredRow {
   readonly id: string;
   readonly position: number;
   readonly target: string;
-  /** The target and the key, if the row has a key. */
+  readonly key: string;
+  readonly jobId: string;
+  readonly isSignal: boolean;
+  /** The target, the key and whether it is a signal, if the row has a key. */
   readonly line: string | undefined;
   readonly payload: string;
   attempts: number;
@@ -71,18 +74,19 @@ export class ModelDatabase {
     let hasFailed = false;
     return {
       run: async (sql) => {
-        const [network = "", target = "", key = "", payload = ""] = hexValuesOf(sql);
+        const [network = "", target = "", key = "", jobId = "", signal = "", payload = ""] = hexValuesOf(sql);
         hasFailed ||=
           sql.includes("outbox fail") || this.#bondFor(network).network !== textOf(network);
         if (hasFailed) return;
         const position = ++this.#lastPosition;
         const id = `${this.#number}-${position}`.padStart(36, "0");
-        const line = key === "" ? undefined : textOf(`${target}00${key}`);
+        const isSignal = signal !== "";
+const line = key === "" ? undefined : `${target} ${key} ${isSignal}`;
         inserted.push({
           id,
           position,
           target: textOf(target),
-          line,
+key: textOf(key), jobId: textOf(jobId), isSignal, line,
           payload,
           attempts: 0,
           retryAt: undefined,
@@ -182,10 +186,10 @@ export class ModelDatabase {
     }
     return all
       .filter((row) => newRows.includes(row) || dueRows.includes(row))
-      .map(({ id, target, line, position, payload, attempts, retryAt }) => ({
+      .map(({ id, target, key, isSignal, line, position, payload, attempts, retryAt }) => ({
         id,
         target,
-        payload,
+key, payload,
         ageMs: "0",
         bond: this.#bond?.id ?? null,
         attempts: `${attempts}`,
@@ -193,6 +197,7 @@ export class ModelDatabase {
         previous:
           all.findLast((row) => line !== undefined && row.line === line && row.position < position)
             ?.id ?? null,
+jobRow: all.find((row) => isSignal && row.target === target && row.jobId === key && row.position < position)?.id ?? null,
       }));
   }
 

@@ -22,4 +22,9 @@ export const plantedBugs: readonly PlantedBug[] = [
     bug: "a transaction commits without the row of a call whose error it has caught",
     seed: 2,
   },
+  {
+    name: "signal-overtakes-job",
+    bug: "a signal is sent while its job is in the table, and is lost on an ended job with the same id",
+    seed: 2,
+  },
 ];

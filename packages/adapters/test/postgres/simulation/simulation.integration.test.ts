@@ -9,6 +9,8 @@ it.each([2, 3, 4])(
     expect([...errors, ...violations]).toEqual([]);
     for (const name of [
       "arrivals",
+      "outboxSignals",
+      "lateSignals",
       "rollbacks",
       "failedCalls",
       "lateCommits",

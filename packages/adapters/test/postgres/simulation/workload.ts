@@ -7,6 +7,7 @@ import { faults as webFaults } from "../../simulation/workload.ts";
 import { countReceipts } from "../receipts.ts";
 import { ModelDatabase } from "./database.ts";
 import { plantedBugs } from "./planted-bugs.ts";
+import { Inboxes, SignalModel } from "./signals.ts";
 
 // The events have no ids, so nothing but the receipts can keep them from being appended twice.
 const Events = defineEventLog("outbox.events", { schema: z.number() });
@@ -63,7 +64,9 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
         return application.process;
       };
 
-      sim.sets.push({ collections: [Events.name] }, { collections: [Jobs.name] });
+      const signals = new SignalModel(sim, dice, databases);
+
+      sim.sets.push(...[Events, Jobs, Inboxes].map(({ name }) => ({ collections: [name] })));
       // The worst moment for a move is when some rows have been added and cannot be deleted.
       sim.moveListeners.push(({ step }) => {
         if (step !== "beginning" || !dice.chance(0.3)) return;
@@ -78,7 +81,7 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
       function relay(process: Process): Program {
         for (const database of databases)
           createOutbox(process.node).relay(database.poolOf(process));
-        return {};
+        return { logged: (message, facts) => signals.logged(message, facts) };
       }
 
       async function transact(calls: Outbox, database: ModelDatabase): Promise<void> {
@@ -168,6 +171,7 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
           await application.start();
           const { node, clock } = running();
           await node.open(Events);
+          await signals.start(node);
           (await node.open(Jobs)).work(
             async (value) => {
               arrived.job.push(value);
@@ -191,6 +195,7 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
           await Promise.all([
             ...databases.flatMap((database) => [
               repeat(() => disturb(database)),
+              repeat(() => signals.send(calls, database)),
               ...[1, 2, 3].map(() => repeat(() => transact(calls, database))),
             ]),
             ...strangers.map((machine) => repeat(() => intrude(machine))),
@@ -199,6 +204,7 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
         },
         async settle() {
           const { node } = running();
+          await signals.admitJobs(node);
           await sim.expect(
             "the tables are empty",
             () => databases.every(({ size }) => !size),
@@ -232,6 +238,7 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
             const receipts = await countReceipts(node, target);
             if (receipts > 0) sim.violation(`${receipts} receipts have been left behind`);
           }
+          await signals.check(node);
           sim.count("arrivals", arrived.job.length + arrived.event.length);
         },
         check: () => [...checkArrivals("job"), ...checkArrivals("event")],

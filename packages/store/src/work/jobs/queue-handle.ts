@@ -1,4 +1,4 @@
-import { isMosaikError, type Schema } from "@mosaik/primitives";
+import { isMosaikError } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
@@ -13,20 +13,17 @@ import type { Key } from "../../engine/table.ts";
 import { threadHeapBytesMin } from "./config.ts";
 import { BaseQueue } from "./queue/base-queue.ts";
 import type { AddResult, JobOptions } from "./queue/job.ts";
-import { commonJobOptions, encodeJobId, encodeName, type JobFormat } from "./queue/job-format.ts";
+import { commonJobOptions, encodeJobId, type JobFormat } from "./queue/job-format.ts";
 import { missingJob } from "./queue/missing-job.ts";
-import type { SentSignal } from "./queue/operations/fields.ts";
-import { queueLimits } from "./queue/operations/limits.ts";
 import { jobIdAttribute, withSpanContext } from "./spans.ts";
 import type { ThreadWorkOptions } from "./thread/thread-api.ts";
 import { ThreadPool } from "./thread/thread-pool.ts";
 import { readWorkOptions, Worker, type WorkerInit } from "./worker/worker.ts";
 import type { JobHandler, JobWorker, WorkOptions } from "./worker/worker-api.ts";
 import {
-  checkSignal,
   checkStepName,
   type SignalDefinition,
-  StepValues,
+  encodeSignal,
 } from "./workflow/define-signal.ts";
 import { type RestartPage, restartJob } from "./workflow/operations/restarting.ts";
 import { signalOrAddJob } from "./workflow/operations/signal-or-add.ts";
@@ -202,10 +199,12 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     options?: SendSignalOptions,
   ): Promise<boolean> {
     checkOptions("signal()", options, signalOptions);
-    const encoded = this.#encodeSignal("signal()", id, signal, value, options);
+    const encoded = encodeSignal("signal()", this.name, id, signal, value, options);
     try {
-      return (await this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options)).isSent;
+      await this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options);
+      return true;
     } catch (error) {
+      if (isMosaikError(error, "REJECTED") && error.data["reason"] === "ended") return false;
       throw isMosaikError(error, "NOT_FOUND") ? missingJob(this.name, id) : error;
     }
   }
@@ -243,7 +242,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     checkType("the id of a job", "a string", id, typeof id === "string");
     checkType("the job of signalOrAdd()", "an object such as { value }", job, job !== undefined);
     checkOptions("the job of signalOrAdd()", job, signalledJob);
-    const encoded = this.#encodeSignal("signalOrAdd()", id, signal, value, options);
+    const encoded = encodeSignal("signalOrAdd()", this.name, id, signal, value, options);
     const added = this.#format.newJob(job.value, { ...job, id }, this.#client.context);
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set(jobIdAttribute, id);
@@ -290,25 +289,6 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     if (!exists) return undefined;
     discarded.sort(([a], [b]) => a - b);
     return { discarded: discarded.map(([, name]) => String(decodeKey(name))) };
-  }
-
-  #encodeSignal<SignalValue, SignalInput>(
-    owner: string,
-    id: string,
-    signal: SignalDefinition<SignalValue, SignalInput> | string,
-    value: unknown,
-    options: SendSignalOptions | undefined,
-  ): SentSignal {
-    if (typeof signal === "string") checkStepName("a signal", signal);
-    else checkSignal(owner, signal);
-    const { name, schema } = typeof signal === "string" ? { name: signal } : signal;
-    const values = new StepValues(this.name, `signal "${name}"`, schema as Schema | undefined);
-    const signalId =
-      options?.id === undefined
-        ? null
-        : encodeName("the id of a signal", options.id, queueLimits.idLength);
-    const isValidated = schema !== undefined;
-    return { signal: name, value: values.encode(value, id), isValidated, signalId };
   }
 
   #run<In, Out>(

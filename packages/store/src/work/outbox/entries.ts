@@ -16,11 +16,16 @@ import {
 } from "../event-log/operations/log-operations.ts";
 import { thrownMessage } from "../jobs/failure.ts";
 import type { JobOptions } from "../jobs/queue/job.ts";
-import { decodeJobId, jobOptions, queueFormats } from "../jobs/queue/job-format.ts";
+import { decodeJobId, encodeJobId, jobOptions, queueFormats } from "../jobs/queue/job-format.ts";
 import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/adding.ts";
 import { jobIdAttribute, withSpanContext } from "../jobs/spans.ts";
+import type { Key } from "../../engine/table.ts";
+import { encodedText, type SentSignal, signalFields } from "../jobs/queue/operations/fields.ts";
+import { queueLimits } from "../jobs/queue/operations/limits.ts";
+import { encodeSignal, type SignalDefinition } from "../jobs/workflow/define-signal.ts";
+import { signalJob } from "../jobs/workflow/operations/step-operations.ts";
 
-/** A job or an event, with everything that is needed to add it. Its first fields are those of its target's definition. */
+/** A job, an event or a signal, with everything that is needed to add it. Its first fields are those of its target's definition. */
 export type OutboxEntry = {
   readonly name: string;
   readonly codec: string;
@@ -29,13 +34,18 @@ export type OutboxEntry = {
 } & (
   | { readonly kind: "queue"; readonly job: NewJob }
   | { readonly kind: "event-log"; readonly event: NewEvent }
+  | { readonly kind: "signal"; readonly sent: { readonly id: Key } & SentSignal }
 );
 
 /** An entry that is ready to be stored. */
 export interface PreparedEntry {
   readonly bytes: Uint8Array;
-  /** Entries with the same target and key must be added in order. */
+  /** Entries with the same target and key must be added in order. The key of a signal is the id of its job. */
   readonly key: string | undefined;
+  /** The id of the job that the entry adds, if it is a job. */
+  readonly id?: string;
+  /** The name of the signal, if it is a signal. */
+  readonly signal?: string;
   /** The span whose context the entry carries. The caller must end it. */
   readonly span: Span | undefined;
 }
@@ -50,12 +60,13 @@ const target = {
   bounds: layout.optional(boundsLayout),
 };
 
-// An entry is not a call of any operation, so whoever can write to the other database can only add, and raise bounds.
+// An entry is not a call of any operation, so whoever can write to the other database can only add, signal, and raise bounds.
 const entryLayout: Layout<readonly [version: number, OutboxEntry]> = layout.tuple(
   layout.uint(),
   layout.variant("kind", {
     queue: { ...target, job: newJobLayout },
     "event-log": { ...target, event: newEventLayout },
+    signal: { ...target, sent: layout.struct({ id: encodedText(queueLimits.idLength), ...signalFields }) },
   }),
 );
 
@@ -112,6 +123,28 @@ export function prepareEvent(
   return { bytes, key: options?.key, span };
 }
 
+/** Checks and encodes a signal as `queue.signal` does, and throws the same errors. */
+export function prepareSignal<Value, Input>(
+  queue: CollectionRef,
+  id: string,
+  signal: SignalDefinition<Value, Input>,
+  value: unknown,
+  options: { readonly id?: string | undefined } | undefined,
+): PreparedEntry {
+  if (!queueFormats.has(queue))
+    throw new TypeError("the queue of signal() must be a definition made by defineQueue()");
+  checkOptions("signal()", options, { id: true });
+  const { name, codec, space = defaultSpace, bounds } = queue;
+  const sent = { id: encodeJobId(id), ...encodeSignal("signal()", name, id, signal, value, options) };
+  const bytes = encodeEntry({ kind: "signal", name, codec, space, bounds, sent });
+  return { bytes, key: id, signal: sent.signal, span: undefined };
+}
+
+/** The queue or log for which an entry is. */
+export function targetOfEntry({ kind, name, codec, space, bounds }: OutboxEntry): CollectionRef {
+  return { name, kind: kind === "signal" ? "queue" : kind, codec, space, bounds };
+}
+
 function encodeEntry(entry: OutboxEntry): Uint8Array {
   return layout.encode(entryLayout, [formatVersion, entry]);
 }
@@ -130,23 +163,24 @@ export function decodeOutboxEntry(bytes: Uint8Array, ageMs: number): Result<Outb
     checkCollectionName(entry.name);
     checkSpace(entry.space);
   } catch (error) {
-    return fail(`the payload is not a job or an event: ${thrownMessage(error)}`);
+    return fail(`the payload is not a job, an event or a signal: ${thrownMessage(error)}`);
   }
-  if (!areValidBounds(entry.kind, entry.bounds ?? {}))
+  if (!areValidBounds(targetOfEntry(entry).kind, entry.bounds ?? {}))
     return fail("the payload has settings that its queue or log cannot have");
   if (entry.kind !== "queue" || entry.job.delayMs === undefined) return ok(entry);
   return ok({ ...entry, job: { ...entry.job, delayMs: Math.max(0, entry.job.delayMs - ageMs) } });
 }
 
-/** The calls that add up to 256 entries, in their order within each queue or log. */
+/** The calls that add up to 256 entries, in their order within each kind and target. */
 export function callsOfEntries(entries: readonly OutboxEntry[]): Call[] {
   const groups = Map.groupBy(entries, ({ kind, name, codec }) =>
     JSON.stringify([kind, name, codec]),
   );
   return [...groups.values()].flatMap((group): Call[] => {
     const [first] = group as [OutboxEntry]; // no group is empty
-    const { name, kind, codec, space, bounds } = first;
-    const target = { name, kind, codec, space, bounds };
+    const target = targetOfEntry(first);
+    if (first.kind === "signal")
+      return group.flatMap((entry) => ("sent" in entry ? [call(target, signalJob, entry.sent)] : []));
     if (first.kind === "queue") {
       const jobs = group.flatMap((entry) => ("job" in entry ? [entry.job] : []));
       return [call(target, addJobs, jobs)];

@@ -6,6 +6,8 @@ import {
   checkType,
 } from "@mosaik/primitives/internal";
 import { Values } from "../../../engine/encoding/values.ts";
+import { encodeName } from "../queue/job-format.ts";
+import type { SentSignal } from "../queue/operations/fields.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 
 /** Options of {@link defineSignal}. */
@@ -78,6 +80,27 @@ export function checkSignal(owner: string, signal: { readonly kind: "signal" }):
     signal,
     signal?.kind === "signal",
   );
+}
+
+/** Checks and encodes a signal for a job of a queue. @throws `INVALID_VALUE`, `TOO_LARGE`, `TypeError` or `RangeError`. */
+export function encodeSignal<Value, Input>(
+  owner: string,
+  queue: string,
+  id: string,
+  signal: SignalDefinition<Value, Input> | string,
+  value: unknown,
+  options: { readonly id?: string | undefined } | undefined,
+): SentSignal {
+  if (typeof signal === "string") checkStepName("a signal", signal);
+  else checkSignal(owner, signal);
+  const { name, schema } = typeof signal === "string" ? { name: signal } : signal;
+  const values = new StepValues(queue, `signal "${name}"`, schema as Schema | undefined);
+  const signalId =
+    options?.id === undefined
+      ? null
+      : encodeName("the id of a signal", options.id, queueLimits.idLength);
+  const isValidated = schema !== undefined;
+  return { signal: name, value: values.encode(value, id), isValidated, signalId };
 }
 
 /**

@@ -11,7 +11,7 @@ import {
   take,
 } from "../../../../engine/table.ts";
 import { noteRetry } from "../../queue/operations/attempts.ts";
-import { openSignalWindow } from "../../queue/operations/duplicates.ts";
+import { openSignalWindow, readWindow } from "../../queue/operations/duplicates.ts";
 import type { Suspension } from "../../queue/operations/extension.ts";
 import type { SentSignal } from "../../queue/operations/fields.ts";
 import { neverMs } from "../../queue/operations/job-index.ts";
@@ -166,8 +166,10 @@ export class StepLogs {
   signal(id: Key, sent: SentSignal, isOwed: boolean): boolean {
     const { signal, value, isValidated } = sent;
     const job = this.#host.job(id);
-    if (job === undefined) throw new MosaikError("NOT_FOUND", "the queue has no such job");
-    if (hasEnded(job.state) || isCompensating(job)) return false;
+    // A job that the retention has removed is known to have ended for as long as its id is taken.
+    if (job === undefined && readWindow(this.#table, id) === undefined)
+      throw new MosaikError("NOT_FOUND", "the queue has no such job");
+    if (job === undefined || hasEnded(job.state) || isCompensating(job)) return false;
     const { signals, signalBytes } = this.#flow(id);
     if (signalBytes + value.byteLength > queueLimits.signalBytes) {
       const message = `the signals of the job would exceed ${queueLimits.signalBytes} bytes, so this one was not sent; send a reference in place of the value, or try again in the job's next round`;

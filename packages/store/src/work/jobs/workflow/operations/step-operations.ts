@@ -101,24 +101,29 @@ export const commitStep: WriteOperation<
   },
 });
 
-/** Sends a signal to a job, unless the job can no longer receive one. A duplicate has been sent, whatever has become of its job. */
+/**
+ * Sends a signal to a job. A duplicate has been sent, whatever has become of its job. If the job can no longer receive a
+ * signal, the whole write is refused, so an outbox gets no receipt for a signal whose loss it has yet to report.
+ */
 export const signalJob: WriteOperation<
   { readonly id: Key } & SentSignal,
-  { readonly isSent: boolean; readonly hasOtherValue: boolean }
+  { readonly hasOtherValue: boolean }
 > = defineWrite({
   name: "queue.signal",
   keysOf: ({ id }) => [id],
   needs: (sent, { collection }) => needsToSignal(sent, collection),
   allowance: "reserve",
   input: layout.struct({ id: keyLayout, ...signalFields }),
-  output: layout.struct({ isSent: layout.flag, hasOtherValue: layout.flag }),
+  output: layout.struct({ hasOtherValue: layout.flag }),
   warning: (sent, { hasOtherValue }) =>
     hasOtherValue ? otherSignalWarning(sent.id, sent) : undefined,
   run: (table, { id, ...sent }, context) => {
     const original = findSentSignal(table, context, id, sent);
-    if (original !== undefined) return { isSent: true, hasOtherValue: original.hasOtherValue };
+    if (original !== undefined) return { hasOtherValue: original.hasOtherValue };
     const isSent = change(table, context, (queue) => stepLogsOf(queue).signal(id, sent, false));
-    return { isSent, hasOtherValue: false };
+    if (isSent) return { hasOtherValue: false };
+    const message = "the job has ended or is undoing its steps, so the signal was not sent";
+    throw new MosaikError("REJECTED", message, { data: { reason: "ended" } });
   },
 });
 
