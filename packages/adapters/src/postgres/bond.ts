@@ -7,7 +7,7 @@
  */
 
 import { MosaikError } from "@mosaik/primitives";
-import { sleep } from "@mosaik/primitives/internal";
+import { type PollerHost, sleep } from "@mosaik/primitives/internal";
 import { type KeyspaceClient, originOf } from "@mosaik/store/internal";
 import { relayBackoff } from "./config.ts";
 import { connect, type RelayDatabase } from "./connection.ts";
@@ -18,6 +18,7 @@ import type { TableName } from "./table.ts";
 /** A table, and the network that wants to use it. */
 export interface BondParts {
   readonly client: KeyspaceClient;
+  readonly host: PollerHost;
   readonly network: string;
   readonly database: RelayDatabase;
   readonly table: TableName;
@@ -155,10 +156,10 @@ export class RelayBond {
 
 /** Uses a connection of its own, because the relay's connection may be busy with a term. */
 async function withRows<Value>(
-  { client, database, table }: BondParts,
+  { client, host, database, table }: BondParts,
   signal: AbortSignal,
   use: (rows: OutboxRows) => Promise<Value>,
 ): Promise<Value> {
-  using connection = await connect(database, client.context.clock, signal);
+  using connection = await connect(database, client.context.clock, host, signal);
   return await use(new OutboxRows(connection, table));
 }

@@ -1,5 +1,5 @@
 import { type Clock, MosaikError } from "@mosaik/primitives";
-import { abortable, checkType, Deadline } from "@mosaik/primitives/internal";
+import { abortable, checkType, Deadline, type PollerHost } from "@mosaik/primitives/internal";
 import { answerTimeoutMs } from "./config.ts";
 
 /** What the relay needs of a `Pool` of `pg`, or of a pool that is compatible with it. */
@@ -73,6 +73,7 @@ export function isDatabaseClosed(database: RelayDatabase): boolean {
 export async function connect(
   database: RelayDatabase,
   clock: Clock,
+  host: PollerHost,
   signal: AbortSignal,
 ): Promise<RelayConnection> {
   const inTime = async <Value>(start: () => Promise<Value>): Promise<Value> => {
@@ -80,7 +81,7 @@ export async function connect(
     const reason = () =>
       new MosaikError("TIMEOUT", `PostgreSQL did not answer within ${answerTimeoutMs} ms`);
     using deadline = new Deadline(clock, answerTimeoutMs, { signal, reason });
-    return await abortable(start(), deadline.signal);
+    return await host.request("the outbox's query", () => abortable(start(), deadline.signal));
   };
   return "connect" in database ? connectToPool(database, inTime) : usePGlite(database, inTime);
 }

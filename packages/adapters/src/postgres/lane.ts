@@ -42,6 +42,8 @@ export interface StepResult {
 export class TargetLane {
   /** True from a failed step until the target answers again. */
   isFailing = false;
+  /** True while a step only waits, because another relay is in charge of the target. */
+  isForeign = false;
   readonly #parts: LaneParts;
   #claim:
     | { readonly target: Pick<CollectionRef, "name" | "space">; readonly receipts: Receipts }
@@ -58,7 +60,12 @@ export class TargetLane {
     return this.#step(async () => {
       const claim = this.#claim;
       if (claim === undefined || !this.#isOurs(claim.target)) return this.#makeClaim(candidates);
-      const outcome = await deliver(candidates, claim.receipts, client.spaceOf(claim.target), report);
+      const outcome = await deliver(
+        candidates,
+        claim.receipts,
+        client.spaceOf(claim.target),
+        report,
+      );
       report.delivered(outcome.delivered.size);
       this.#failures = 0;
       return { outcome };
@@ -99,7 +106,8 @@ export class TargetLane {
       // While another relay is in charge, this step keeps the rows out of our pages. Only a request shows a move.
       for (let checks = 0; ; checks++) {
         const map = receiptMapOf({ name: target.name, space: client.spaceOf(target) });
-        if (this.#isOurs(target)) {
+        this.isForeign = !this.#isOurs(target);
+        if (!this.isForeign) {
           const { receipts, added } = await Receipts.claim({ client, map, outbox, signal });
           this.#claim = { target, receipts };
           if (client.at(target).isDurable === false) report.inMemory();
@@ -118,6 +126,7 @@ export class TargetLane {
 
   async #step(work: () => Promise<StepResult>): Promise<StepResult> {
     const { client, report, signal } = this.#parts;
+    this.isForeign = false;
     try {
       const result = await work();
       this.isFailing = false;

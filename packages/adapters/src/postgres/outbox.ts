@@ -1,9 +1,26 @@
 import type { Discovery } from "@mosaik/discovery";
-import { checkOptions, checkType, inSpan, type OptionNames } from "@mosaik/primitives/internal";
+import {
+  checkOptions,
+  checkType,
+  inSpan,
+  type OptionNames,
+  pollerHostOf,
+} from "@mosaik/primitives/internal";
 import type { KeyspaceServices } from "@mosaik/store";
 import type { EventLogDefinition, EventOptions } from "@mosaik/store/event-log";
-import { attachedName, type PreparedEntry, prepareEvent, prepareJob, prepareSignal } from "@mosaik/store/internal";
-import type { JobOptions, QueueDefinition, SendSignalOptions, SignalDefinition } from "@mosaik/store/jobs";
+import {
+  attachedName,
+  type PreparedEntry,
+  prepareEvent,
+  prepareJob,
+  prepareSignal,
+} from "@mosaik/store/internal";
+import type {
+  JobOptions,
+  QueueDefinition,
+  SendSignalOptions,
+  SignalDefinition,
+} from "@mosaik/store/jobs";
 import { type BindResult, bindTable } from "./bond.ts";
 import { tableDefault } from "./config.ts";
 import { checkRelayDatabase, type RelayDatabase } from "./connection.ts";
@@ -197,7 +214,8 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
   const table = parseTableName(tableText);
   const { client } = node.data;
   const network = node.name;
-  const presence = presenceOf(node.discovery, client.context, table.text);
+  const host = pollerHostOf(node, client.context.clock);
+  const presence = presenceOf(host.node.discovery, host.node.data.client.context, table.text);
 
   // Nothing is awaited before a statement is sent, so it keeps its place before later calls and before the commit.
   async function insert<Entry extends PreparedEntry>(
@@ -228,7 +246,7 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
       inserting = inSpan(span, () => {
         attachedName(target.name, receiptsName); // refuses a name that leaves no room for that of the receipts
         const row = { network, target: target.name, key, jobId, signal, payload };
-return send(insertStatement(table, notify, row));
+        return send(insertStatement(table, notify, row));
       });
     } catch (error) {
       // The caller may ignore this error or not be waiting for it, and must not commit without its row.
@@ -259,12 +277,16 @@ return send(insertStatement(table, notify, row));
       await senderOf("createTable()", database).send(createStatement(table, network));
     },
     relay: (database, relayOptions) =>
-      new ElectedRelay({ node, network, table, notify, presence }, database, relayOptions),
+      new ElectedRelay(
+        { node: host.node, host, network, table, notify, presence },
+        database,
+        relayOptions,
+      ),
     async bind(database, bindOptions) {
       checkRelayDatabase("bind()", database);
       checkOptions("bind()", bindOptions, { signal: true });
       const { signal = client.context.signal } = bindOptions ?? {};
-      return bindTable({ client, network, database, table }, signal);
+      return bindTable({ client, host, network, database, table }, signal);
     },
   };
 }

@@ -7,6 +7,7 @@ import {
   every,
   type OptionNames,
   onAbort,
+  type PollerHost,
   sleep,
 } from "@mosaik/primitives/internal";
 import type { KeyspaceServices } from "@mosaik/store";
@@ -59,6 +60,7 @@ export interface OutboxRelay extends AsyncDisposable {
 /** What a relay needs to know about its outbox. */
 export interface RelayedOutbox {
   readonly node: Pick<KeyspaceServices, "data" | "elect">;
+  readonly host: PollerHost;
   readonly network: string;
   readonly table: TableName;
   readonly notify: boolean;
@@ -104,7 +106,7 @@ export class ElectedRelay implements OutboxRelay {
   }
 
   async #run(): Promise<void> {
-    const { node } = this.#outbox;
+    const { node, host } = this.#outbox;
     const { clock, random, lifecycle } = node.data.client.context;
     const { signal } = this.#stop;
     using report = this.#report;
@@ -121,6 +123,7 @@ export class ElectedRelay implements OutboxRelay {
       if (signal.aborted || isDatabaseClosed(this.#database) || isMosaikError(error, "CLOSED"))
         return;
       report.failed(error);
+      host.acted(); // rows may be waiting for the next attempt
       if (clock.monotonic() - startedMs > relayBackoff.longestMs) failures = 0;
       await sleep(clock, backoffMs(relayBackoff, ++failures, random), signal).catch(() => {});
     }
@@ -128,12 +131,13 @@ export class ElectedRelay implements OutboxRelay {
 
   /** Stands for election, and works whenever it leads. It ends only by throwing. */
   async #stand(): Promise<never> {
-    const { node, network, table } = this.#outbox;
+    const { node, host, network, table } = this.#outbox;
+    host.acted(); // rows may be waiting for the election
     const { client } = node.data;
     const { clock } = client.context;
     const name = await this.#identify();
     await client.meetNetwork({ signal: this.#stop.signal });
-    const parts = { client, network, table, database: this.#database };
+    const parts = { client, host, network, table, database: this.#database };
     const bond = new RelayBond(parts, this.#report, this.#takeOver);
     await using elections = new SpaceElections(node, name, bond, this.#stop.signal);
     using _reviewing = { [Symbol.dispose]: every(clock, endCheckMs, () => elections.review()) };
@@ -148,9 +152,9 @@ export class ElectedRelay implements OutboxRelay {
   }
 
   async #identify(): Promise<string> {
-    const { node, table } = this.#outbox;
+    const { node, host, table } = this.#outbox;
     const { clock } = node.data.client.context;
-    using connection = await connect(this.#database, clock, this.#stop.signal);
+    using connection = await connect(this.#database, clock, host, this.#stop.signal);
     return await new OutboxRows(connection, table).identify();
   }
 
@@ -160,7 +164,7 @@ export class ElectedRelay implements OutboxRelay {
     bond: RelayBond,
     term: AbortSignal,
   ): Promise<never> {
-    const { node, table, notify } = this.#outbox;
+    const { node, host, table, notify } = this.#outbox;
     const { client } = node.data;
     const report = this.#report;
     // The lanes end with the term, whatever has ended that.
@@ -170,12 +174,22 @@ export class ElectedRelay implements OutboxRelay {
     const { signal } = ending;
     if ([...elections.led].some((space) => client.inSpace(space).isDurable === false))
       report.inMemory();
-    using connection = await connect(this.#database, client.context.clock, signal);
+    using connection = await connect(this.#database, client.context.clock, host, signal);
     const rows = new OutboxRows(connection, table);
     if ((await rows.identify()) !== name)
       throw new MosaikError("UNAVAILABLE", "the pool now connects to another database");
     const pollMs = this.#pollMs;
-    const work = new Term({ client, outbox: name, elections, bond, rows, report, pollMs, signal });
+    const work = new Term({
+      client,
+      host,
+      outbox: name,
+      elections,
+      bond,
+      rows,
+      report,
+      pollMs,
+      signal,
+    });
     const listens = notify && (this.#listen ?? (await connection.isDirect()));
     if (listens) await connection.listen(table.bare, work.wake);
     else if (notify && this.#listen === undefined) report.polls();

@@ -197,7 +197,9 @@ export interface NewRow {
 
 /** The statement that inserts a row. Its values stand in its text, because libraries disagree on placeholders. */
 export function insertStatement(name: TableName, notify: boolean, row: NewRow): string {
-  const texts = [row.network, row.target, row.key, row.jobId, row.signal].map(textLiteral).join(", ");
+  const texts = [row.network, row.target, row.key, row.jobId, row.signal]
+    .map(textLiteral)
+    .join(", ");
   const adding = `${inSchema(name, "_add")}(${texts}, decode('${encodeHex(row.payload)}', 'hex'))`;
   return `/* outbox insert */ SELECT ${adding}, ${waitForDisk}${notify ? `, pg_notify('${name.bare}', '')` : ""}`;
 }

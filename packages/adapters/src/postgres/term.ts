@@ -1,4 +1,10 @@
-import { backoffMs, Deadline, onAbort, waitAtMost } from "@mosaik/primitives/internal";
+import {
+  backoffMs,
+  Deadline,
+  onAbort,
+  type PollerHost,
+  waitAtMost,
+} from "@mosaik/primitives/internal";
 import { heldCount, lanesMax, laneWaitMs, rowBackoff, spentReceiptsMax } from "./config.ts";
 import { type RowsOutcome, sortOut } from "./delivery.ts";
 import { type LaneParts, type StepResult, TargetLane } from "./lane.ts";
@@ -7,6 +13,7 @@ import { type OutboxRows, type Row, type Settlement, waitsForKey } from "./rows.
 /** What a relay works with while it leads. */
 export interface TermParts extends LaneParts {
   readonly rows: OutboxRows;
+  readonly host: PollerHost;
   readonly pollMs: number;
 }
 
@@ -39,13 +46,16 @@ export class Term {
 
   /** Ends only by throwing. It is then unknown whether the last writes or deletions were applied. */
   async run(): Promise<never> {
-    const { rows, report } = this.#parts;
+    const { rows, report, host } = this.#parts;
+    using _polling = host.beforeSkip(this.wake);
     try {
       for (let hasSettled = false; ; ) {
         this.#isWoken = false;
         hasSettled = (await this.#settle()) || hasSettled;
         const page = await rows.read(this.#undeleted, [...this.#busy]);
         if (page[0] !== undefined) this.#parts.bond.expectId(page[0].bond);
+        const isSending = [...this.#busy].some((target) => !this.#lanes.get(target)?.isForeign);
+        if (page.length > 0 || isSending) host.acted();
         this.#forgetLanes(page);
         // A read alone proves little, because it may be the deletions that fail.
         const isFailing = [...this.#lanes.values()].some((lane) => lane.isFailing);
@@ -159,9 +169,9 @@ export class Term {
 
   /** Waits for a notification, or until it is time to poll. */
   async #wait(): Promise<void> {
-    const { client, pollMs, signal } = this.#parts;
+    const { host, pollMs, signal } = this.#parts;
     if (this.#isWoken) return;
-    using deadline = new Deadline(client.context.clock, pollMs, { signal });
+    using deadline = new Deadline(host.pauseClock, pollMs, { signal });
     const { promise, resolve } = Promise.withResolvers<void>();
     using _ending = onAbort(deadline.signal, () => resolve());
     this.#endWait = resolve;

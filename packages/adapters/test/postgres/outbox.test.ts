@@ -1,5 +1,6 @@
 /** @module-tag slow */
 
+import { setImmediate } from "node:timers/promises";
 import { PGlite } from "@electric-sql/pglite";
 import { createLogger, silentLogger } from "@mosaik/primitives";
 import { drizzle } from "drizzle-orm/pglite";
@@ -237,7 +238,9 @@ describe("a signal", () => {
   /** Starts a relay, and a worker whose jobs return their first signal. */
   async function start(definition = Invoices) {
     const logged: string[] = [];
-    const node = await createTestNode({ log: createLogger((_, __, text) => void logged.push(text)) });
+    const node = await createTestNode({
+      log: createLogger((_, __, text) => void logged.push(text)),
+    });
     onTestFinished(() => node.close());
     const outbox = createOutbox(node);
     outbox.relay(db);
@@ -273,7 +276,9 @@ describe("a signal", () => {
       (tx: Queryable) => pay(tx, undefined as never, "cash"),
       (tx: Queryable) => pay(tx, "", "cash"),
     ])
-      await expect(commit((tx) => send(tx).catch(() => {}))).rejects.toMatchObject({ code: "23514" });
+      await expect(commit((tx) => send(tx).catch(() => {}))).rejects.toMatchObject({
+        code: "23514",
+      });
   });
 
   it("waits for its held job although an ended job has that id, and for no other row", async () => {
@@ -308,7 +313,7 @@ describe("a signal", () => {
 
   it.each([
     ["is kept", Invoices],
-    ["is gone", defineQueue("invoices", { schema: z.string(), retain: { count: 0 } })],
+    ["is gone", defineQueue("invoices", { schema: z.string(), retain: { jobs: 0 } })],
   ])("is reported and blocks nothing if its job has ended and %s", async (_, definition) => {
     const { outbox, invoices, received, commit, pay, lateSignals } = await start(definition);
     await invoices.add("first", { id: "a" });
@@ -450,6 +455,42 @@ describe("the relay", () => {
     await node.advance(1_000);
     expect(warnings.filter((text) => text.includes("only in memory"))).toHaveLength(1);
   });
+});
+
+describe("a test that skips time", () => {
+  const dayMs = 86_400_000;
+
+  it.each([
+    { dataNodes: 1, notify: true, pollMs: 1_000 },
+    { dataNodes: 3, notify: false, pollMs: 60_000 },
+  ])(
+    "takes few queries for ten days, and passes over no row: %j",
+    async ({ dataNodes, notify, pollMs }) => {
+      await using cluster = await createTestCluster({ ...quiet, dataNodes });
+      const [node, standby] = [await cluster.addNode(), await cluster.addNode()];
+      let queries = 0;
+      // Like a server, it answers only after many turns of the event loop.
+      const server = intercepted(async (sql) => {
+        queries++;
+        for (let turn = 0; turn < 50; turn++) await setImmediate();
+        return db.exec(sql);
+      });
+      const outbox = createOutbox(node, { notify });
+      await db.transaction((tx) => outbox.add(tx, Mails, "welcome"));
+      for (const one of [node, standby]) createOutbox(one, { notify }).relay(server, { pollMs });
+      const startMs = node.now();
+      const minutes: number[] = [];
+      const [mails, bills] = [await node.open(Mails), await node.open(Bills)];
+      mails.work(() => void minutes.push(Math.round((node.now() - startMs) / 60_000)));
+      bills.work(() => db.transaction((tx) => outbox.add(tx, Mails, "reminder")));
+      await bills.add("overdue", { delayMs: 3 * dayMs });
+      await bills.add("the end", { delayMs: 10 * dayMs });
+
+      await cluster.advanceUntil(() => minutes.length === 3 || queries > 200);
+      expect(minutes).toEqual([0, 3 * 1_440, 10 * 1_440]);
+      expect(problemsOf(node)).toEqual([]);
+    },
+  );
 });
 
 describe("a row that cannot be delivered", () => {

@@ -44,6 +44,13 @@ interface Run {
   quietTicks: number;
 }
 
+/** How a callback is called. */
+interface RunInit extends Pick<Run, "what" | "life" | "callback"> {
+  readonly lasts: boolean;
+  /** A poll does not count as an action, or no time would ever be skipped. */
+  readonly isPoll?: boolean;
+}
+
 /** Options of a {@link Driver}. */
 export interface TimeDriverInit {
   readonly seed: number;
@@ -73,6 +80,7 @@ export class Driver {
   /** Locks that were taken a moment ago, with their ticks since. Their holders may be doing real work. */
   readonly #freshLocks = new Map<{ readonly life: Life; readonly signal: AbortSignal }, number>();
   readonly #watch = new RealWorkWatch<Run>();
+  readonly #pollers = new Set<{ readonly life: Life; readonly poll: () => void }>();
   #isRunning = false;
   #isWoken = false;
   #isClosed = false;
@@ -81,6 +89,7 @@ export class Driver {
   #hasExplainedIdleness = false;
   // These are times of the world, without the skipped time.
   #noSkipBeforeMs = 0;
+  #polledAtMs: number | undefined;
   #faultAtMs = Number.NEGATIVE_INFINITY;
   /** How far time may follow real time beside handlers that work for long. */
   #pacedUntilMs = 0;
@@ -163,10 +172,7 @@ export class Driver {
   }
 
   /** Calls a callback of the application. Unless it is meant to last, time waits for the promise that it returns. */
-  run<Value>(
-    { what, life, callback, lasts }: Pick<Run, "what" | "life" | "callback"> & { lasts: boolean },
-    call: () => Value,
-  ): Value {
+  run<Value>({ what, life, callback, lasts, isPoll }: RunInit, call: () => Value): Value {
     if (this.#isClosed) return call();
     const work = lasts ? undefined : new RealWork();
     const run: Run = {
@@ -183,7 +189,7 @@ export class Driver {
       run.hasEnded = true;
       run.work = undefined;
       this.#working.delete(run);
-      this.acted();
+      if (!isPoll) this.acted();
       this.#wake();
     };
     let isPending = false;
@@ -191,13 +197,20 @@ export class Driver {
       const result = this.#watch.run(run, call);
       if (!isPromise(result)) return result;
       isPending = true;
-      this.acted();
+      if (!isPoll) this.acted();
       if (!lasts) this.#hold(run);
       // The promise is a new one, so that a rejection which the node does not handle is still reported.
       return this.#watch.run(run, () => Promise.resolve(result).finally(end)) as Value;
     } finally {
       if (!isPending) end();
     }
+  }
+
+  /** Calls `poll` before each skip, so that no skip passes over work that is waiting in another system. */
+  beforeSkip(life: Life, poll: () => void): Disposable {
+    const poller = { life, poll };
+    this.#pollers.add(poller);
+    return { [Symbol.dispose]: () => void this.#pollers.delete(poller) };
   }
 
   /** Prevents the waiters of a lock from timing out while its new holder does real work. */
@@ -306,8 +319,23 @@ export class Driver {
       leftMs = Math.min(leftMs, this.#pacedUntilMs - world.elapsedMs);
     if (leftMs <= 0 || leftMs === Number.POSITIVE_INFINITY) return undefined;
     // A client counts its timeout in pings, so those must not be skipped.
-    if (!isHeld && !isCallPending) leftMs -= this.#skip(leftMs);
-    return world.elapsedMs + leftMs;
+    const skipMs = isHeld || isCallPending ? 0 : this.#skippableMs(leftMs);
+    if (skipMs > 0) {
+      if (this.#poll()) return world.elapsedMs;
+      this.timeline.skip(skipMs);
+      this.#noSkipBeforeMs = world.elapsedMs + this.#init.leadMs();
+    }
+    return world.elapsedMs + leftMs - skipMs;
+  }
+
+  /** Starts the polls before a skip, unless they have just been made. Returns whether it has started any. */
+  #poll(): boolean {
+    const { elapsedMs } = this.timeline.world;
+    if (this.#polledAtMs === elapsedMs) return false;
+    this.#polledAtMs = elapsedMs;
+    const running = [...this.#pollers].filter(({ life }) => life.state === "running");
+    for (const { poll } of running) poll();
+    return running.length > 0;
   }
 
   #drives({ kind, life }: Wait): boolean {
@@ -321,8 +349,8 @@ export class Driver {
     return [...this.#working].filter(({ calls, life }) => calls === 0 && life.state === "running");
   }
 
-  /** Skips time up to shortly before the next thing that is due, and returns how much. */
-  #skip(leftMs: number): number {
+  /** How much time can be skipped, up to shortly before the next thing that is due. */
+  #skippableMs(leftMs: number): number {
     const { timeline } = this;
     const { unitMs, afterFaultMs } = skipping;
     const leadMs = this.#init.leadMs();
@@ -335,13 +363,11 @@ export class Driver {
       idleMs = Math.min(idleMs, dueMs - timeline.now());
       calmAtMs = Math.max(calmAtMs, this.#faultAtMs + afterFaultMs + longestLeaseMs);
     }
+    const skipMs = Math.floor((idleMs - leadMs) / unitMs) * unitMs;
+    if (worldMs >= calmAtMs && skipMs > 0) return skipMs;
     // Looking ahead costs more than an event does.
     this.#noSkipBeforeMs = worldMs + unitMs;
-    const skipMs = Math.floor((idleMs - leadMs) / unitMs) * unitMs;
-    if (worldMs < calmAtMs || skipMs <= 0) return 0;
-    timeline.skip(skipMs);
-    this.#noSkipBeforeMs = worldMs + leadMs;
-    return skipMs;
+    return 0;
   }
 
   /**

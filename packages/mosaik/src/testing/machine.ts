@@ -1,7 +1,7 @@
 import { groups, type LogStorage } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import type { Clock, Logger, Random } from "@mosaik/primitives";
-import { sleep } from "@mosaik/primitives/internal";
+import { type PollerHost, pollerHostKey, sleep } from "@mosaik/primitives/internal";
 import { keyspaceClient } from "@mosaik/store";
 import { wiredDataNode } from "@mosaik/store/internal";
 import { diagnostics, type ServiceFactories } from "@mosaik/transport";
@@ -198,7 +198,21 @@ export class Machine {
         get: () => this.#current.handles.member(this.node, key, "node"),
       });
     }
+    Object.defineProperty(own, pollerHostKey, { get: () => this.#pollerHost() });
     return own as TestNode; // it has every member of the node now
+  }
+
+  #pollerHost(): PollerHost<Node> {
+    const { driver } = this.#surroundings;
+    const { process: life } = this.#current;
+    return {
+      node: life.node,
+      pauseClock: life.clock,
+      request: (what, start) =>
+        driver.run({ what, life, callback: life, lasts: false, isPoll: true }, start),
+      acted: () => driver.acted(),
+      beforeSkip: (poll) => driver.beforeSkip(life, poll),
+    };
   }
 }
 

@@ -74,19 +74,23 @@ export class ModelDatabase {
     let hasFailed = false;
     return {
       run: async (sql) => {
-        const [network = "", target = "", key = "", jobId = "", signal = "", payload = ""] = hexValuesOf(sql);
+        const [network = "", target = "", key = "", jobId = "", signal = "", payload = ""] =
+          hexValuesOf(sql);
         hasFailed ||=
           sql.includes("outbox fail") || this.#bondFor(network).network !== textOf(network);
         if (hasFailed) return;
         const position = ++this.#lastPosition;
         const id = `${this.#number}-${position}`.padStart(36, "0");
         const isSignal = signal !== "";
-const line = key === "" ? undefined : `${target} ${key} ${isSignal}`;
+        const line = key === "" ? undefined : `${target} ${key} ${isSignal}`;
         inserted.push({
           id,
           position,
           target: textOf(target),
-key: textOf(key), jobId: textOf(jobId), isSignal, line,
+          key: textOf(key),
+          jobId: textOf(jobId),
+          isSignal,
+          line,
           payload,
           attempts: 0,
           retryAt: undefined,
@@ -189,7 +193,8 @@ key: textOf(key), jobId: textOf(jobId), isSignal, line,
       .map(({ id, target, key, isSignal, line, position, payload, attempts, retryAt }) => ({
         id,
         target,
-key, payload,
+        key,
+        payload,
         ageMs: "0",
         bond: this.#bond?.id ?? null,
         attempts: `${attempts}`,
@@ -197,7 +202,11 @@ key, payload,
         previous:
           all.findLast((row) => line !== undefined && row.line === line && row.position < position)
             ?.id ?? null,
-jobRow: all.find((row) => isSignal && row.target === target && row.jobId === key && row.position < position)?.id ?? null,
+        jobRow:
+          all.find(
+            (row) =>
+              isSignal && row.target === target && row.jobId === key && row.position < position,
+          )?.id ?? null,
       }));
   }
 

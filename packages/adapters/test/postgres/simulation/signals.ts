@@ -36,7 +36,13 @@ export class SignalModel {
     this.#dice = dice;
     const kinds = ["new", "new", "reused", "reused", "ended"] as const;
     this.#jobs = databases.flatMap((database, number) =>
-      kinds.map((kind, at) => ({ id: `${kind} ${number}.${at}`, database, kind, signals: [], isAdded: false })),
+      kinds.map((kind, at) => ({
+        id: `${kind} ${number}.${at}`,
+        database,
+        kind,
+        signals: [],
+        isAdded: false,
+      })),
     );
   }
 
@@ -87,7 +93,9 @@ export class SignalModel {
       const reported = signals.filter((name) => this.#reported.has(name));
       const [all, none] = kind === "ended" ? [reported, got] : [got, reported];
       if (all.join() !== signals.join() || none.length > 0)
-        this.#sim.violation(`of [${signals}], "${id}" got [${got}], and [${reported}] were reported`);
+        this.#sim.violation(
+          `of [${signals}], "${id}" got [${got}], and [${reported}] were reported`,
+        );
       this.#sim.count(kind === "ended" ? "lateSignals" : "outboxSignals", all.length);
     }
   }

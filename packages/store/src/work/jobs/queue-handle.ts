@@ -20,11 +20,7 @@ import type { ThreadWorkOptions } from "./thread/thread-api.ts";
 import { ThreadPool } from "./thread/thread-pool.ts";
 import { readWorkOptions, Worker, type WorkerInit } from "./worker/worker.ts";
 import type { JobHandler, JobWorker, WorkOptions } from "./worker/worker-api.ts";
-import {
-  checkStepName,
-  type SignalDefinition,
-  encodeSignal,
-} from "./workflow/define-signal.ts";
+import { checkStepName, encodeSignal, type SignalDefinition } from "./workflow/define-signal.ts";
 import { type RestartPage, restartJob } from "./workflow/operations/restarting.ts";
 import { signalOrAddJob } from "./workflow/operations/signal-or-add.ts";
 import { signalJob } from "./workflow/operations/step-operations.ts";

@@ -6,6 +6,7 @@ import { collectionNameMax } from "../../config.ts";
 import { areValidBounds, type Bounds, boundsLayout } from "../../engine/bounds.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import { checkSpace, defaultSpace } from "../../engine/spaces/names.ts";
+import type { Key } from "../../engine/table.ts";
 import { logFormats } from "../event-log/define-event-log.ts";
 import type { EventOptions } from "../event-log/event-api.ts";
 import { eventOptions } from "../event-log/event-format.ts";
@@ -18,10 +19,9 @@ import { thrownMessage } from "../jobs/failure.ts";
 import type { JobOptions } from "../jobs/queue/job.ts";
 import { decodeJobId, encodeJobId, jobOptions, queueFormats } from "../jobs/queue/job-format.ts";
 import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/adding.ts";
-import { jobIdAttribute, withSpanContext } from "../jobs/spans.ts";
-import type { Key } from "../../engine/table.ts";
 import { encodedText, type SentSignal, signalFields } from "../jobs/queue/operations/fields.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
+import { jobIdAttribute, withSpanContext } from "../jobs/spans.ts";
 import { encodeSignal, type SignalDefinition } from "../jobs/workflow/define-signal.ts";
 import { signalJob } from "../jobs/workflow/operations/step-operations.ts";
 
@@ -66,7 +66,10 @@ const entryLayout: Layout<readonly [version: number, OutboxEntry]> = layout.tupl
   layout.variant("kind", {
     queue: { ...target, job: newJobLayout },
     "event-log": { ...target, event: newEventLayout },
-    signal: { ...target, sent: layout.struct({ id: encodedText(queueLimits.idLength), ...signalFields }) },
+    signal: {
+      ...target,
+      sent: layout.struct({ id: encodedText(queueLimits.idLength), ...signalFields }),
+    },
   }),
 );
 
@@ -135,7 +138,10 @@ export function prepareSignal<Value, Input>(
     throw new TypeError("the queue of signal() must be a definition made by defineQueue()");
   checkOptions("signal()", options, { id: true });
   const { name, codec, space = defaultSpace, bounds } = queue;
-  const sent = { id: encodeJobId(id), ...encodeSignal("signal()", name, id, signal, value, options) };
+  const sent = {
+    id: encodeJobId(id),
+    ...encodeSignal("signal()", name, id, signal, value, options),
+  };
   const bytes = encodeEntry({ kind: "signal", name, codec, space, bounds, sent });
   return { bytes, key: id, signal: sent.signal, span: undefined };
 }
@@ -180,7 +186,9 @@ export function callsOfEntries(entries: readonly OutboxEntry[]): Call[] {
     const [first] = group as [OutboxEntry]; // no group is empty
     const target = targetOfEntry(first);
     if (first.kind === "signal")
-      return group.flatMap((entry) => ("sent" in entry ? [call(target, signalJob, entry.sent)] : []));
+      return group.flatMap((entry) =>
+        "sent" in entry ? [call(target, signalJob, entry.sent)] : [],
+      );
     if (first.kind === "queue") {
       const jobs = group.flatMap((entry) => ("job" in entry ? [entry.job] : []));
       return [call(target, addJobs, jobs)];
