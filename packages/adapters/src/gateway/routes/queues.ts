@@ -109,7 +109,7 @@ function jobSchema(value: JsonSchema, result: JsonSchema): JsonSchema {
       key: { type: "string" },
       value,
       result,
-      progress: { description: "What the handler last reported, while the job is running." },
+      progress: { description: "What the handler last reported." },
       priority: { type: "integer" },
       attempt: { type: "integer", description: "How often the job has been given to a worker." },
       failures: { type: "integer" },

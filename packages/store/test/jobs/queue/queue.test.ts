@@ -567,7 +567,7 @@ it("a watch sees every change from its call on, with progress", () =>
       [{ kind: "set", job: { id: "one", state: "waiting" } }],
       [{ kind: "set", job: { state: "running", progress: undefined } }],
       [{ kind: "set", job: { state: "running", progress: 50 } }],
-      [{ kind: "set", job: { state: "completed", progress: undefined, result: "done" } }],
+      [{ kind: "set", job: { state: "completed", progress: 50, result: "done" } }],
       [{ kind: "removed", id: "one" }],
       [{ kind: "mode", mode: "paused" }],
     ]);

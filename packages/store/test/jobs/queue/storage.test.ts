@@ -82,30 +82,6 @@ it("large outputs reach watchers and waiters, even if the job is removed at once
     expect(await entriesOf(await cluster.client(), "jobs")).toBe(2); // the head and the timer
   }));
 
-it(
-  "a watch is told to read again if one write changes many jobs with a large progress",
-  { tags: "slow" },
-  () =>
-    withQueue({}, async (queue, cluster) => {
-      const progress = "x".repeat(250_000);
-      const go = Promise.withResolvers<void>();
-      await queue.addMany(Array.from({ length: 8 }, (_, value) => ({ id: `${value}`, value })));
-      queue.work(
-        async (_, run) => {
-          run.progress(progress);
-          await run.step("together", () => go.promise);
-          await cluster.sleep(1_000);
-        },
-        { concurrency: 8 },
-      );
-      await cluster.sleep(1_000);
-      const watch = queue.watch();
-      go.resolve();
-      expect((await watch.next()).value).toMatchObject({ kind: "resync" });
-      expect(await queue.get("7")).toMatchObject({ progress });
-    }),
-);
-
 it("waits that are reported together take their large signals in several writes", () =>
   withQueue({}, async (queue) => {
     const Text = defineSignal("text", { schema: z.string() });

@@ -569,19 +569,20 @@ it("a job that kills its process takes no job of another queue with it", () =>
     expect(await others.waitFor(innocent)).toBe("done");
   }));
 
-it("a job that reports large progress all the time does not hold back the result of another", () =>
+it("jobs that report large progress all the time do not hold back the result of another", () =>
   withQueue({}, async (queue, cluster) => {
     const handler: JobHandler<number, unknown> = async (value, run) => {
       while (value === 1 && !run.signal.aborted) {
-        run.progress("x".repeat(70_000));
+        run.progress("x".repeat(4_000));
         await cluster.sleep(1);
       }
       return "done";
     };
-    queue.work(handler, { concurrency: 2 });
-    const chatty = await queue.add(1);
+    queue.work(handler, { concurrency: 21 });
+    // Together they fill a write.
+    await queue.addMany(Array.from({ length: 20 }, () => ({ value: 1 })));
     expect(await cluster.within(200, queue.waitFor(await queue.add(2)))).toBe("done");
-    await queue.cancel(chatty.id);
+    await queue.cancelMany({ state: "running" });
   }));
 
 it("a run that a closing worker never starts does not count against the rate limit", () =>

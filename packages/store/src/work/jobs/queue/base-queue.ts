@@ -22,7 +22,8 @@ import {
 import { jobIdAttribute, withSpanContext } from "../spans.ts";
 import { addOne, sizeOf } from "./add-one.ts";
 import { oneWrite } from "./batches.ts";
-import type { AddedJob, AddResult, Job, JobOptions, JobsPage, QueueSettings } from "./job.ts";
+import { followJob } from "./follow.ts";
+import type { JobStatus, AddedJob, AddResult, Job, JobOptions, JobsPage, QueueSettings } from "./job.ts";
 import { checkState, formatCursor, type JobFilter, parseCursor, sourceOf } from "./job-filter.ts";
 import {
   checkPriority,
@@ -241,6 +242,33 @@ export class BaseQueue<Value, Result, Input> {
     if (awaited.version !== undefined) checkInteger("the version of a job", awaited.version, 0);
     const output = await waitForOutput(this.#client, this.#queue, awaited, options?.signal);
     return this.#format.decodeResult(output, awaited.id);
+  }
+
+  /**
+   * Yields the status of one job, at once and after each change, until the job is `completed`,
+   * `failed` or `cancelled`. A slow reader skips to the latest status. If a replacement waits for
+   * the job, the iteration goes on with it. It outlasts outages of the data nodes, and ends early
+   * when the signal aborts or the node closes.
+   *
+   * If there is no such job, for example because it is still in an outbox, the first item is
+   * `undefined`, and the iteration waits for the job without a time limit.
+   *
+   * @throws `TypeError` or `RangeError` for a bad id. The iteration throws `NOT_FOUND` if the job is
+   * removed before its end was seen, or if the retention has removed it and its id is still within
+   * the duplicate window. It throws `OVERLOADED` if the node has too many watches.
+   * @example
+   * ```ts
+   * reports.work((month, run) => run.progress(`adding up ${month}`));
+   *
+   * const { id } = await reports.add("May");
+   * for await (const job of reports.follow(id, { signal: AbortSignal.timeout(30_000) })) {
+   *   console.log(job?.state ?? "not added yet", job?.progress);
+   * }
+   * ```
+   */
+  follow(id: string, options?: WaitOptions): AsyncIterableIterator<JobStatus<Result> | undefined> {
+    checkOptions("follow()", options, waitOptions);
+    return followJob(this.#client, this.#queue, this.#format, encodeJobId(id), options?.signal);
   }
 
   /**

@@ -123,7 +123,7 @@ export class JobFormat<Value, Result> {
   }
 
   encodeProgress(progress: unknown, id: string): Uint8Array {
-    return this.#limited("progress", this.#progress.encode(progress, id), queueLimits.outputBytes);
+    return this.#limited("progress", this.#progress.encode(progress, id), queueLimits.progressBytes);
   }
 
   /** @throws `UNREADABLE_VALUE`. */
@@ -140,7 +140,7 @@ export class JobFormat<Value, Result> {
   status({ id: encodedId, record: job, version }: Omit<StoredJob, "value">): JobStatus<Result> {
     const id = decodeJobId(encodedId);
     const { state, key, priority, attempt, failures, losses, error, output, atMs, flow } = job;
-    const status = {
+    let status: JobStatus<Result> = {
       id,
       state,
       compensating: isCompensating(job),
@@ -162,11 +162,11 @@ export class JobFormat<Value, Result> {
       atMs,
       version,
     };
-    if (output === null) return status;
     try {
-      return state === "completed"
-        ? { ...status, result: this.#results.decode(output, id) }
-        : { ...status, progress: this.#progress.decode(output, id) };
+      if (job.progress !== null)
+        status = { ...status, progress: this.#progress.decode(job.progress.value, id) };
+      if (output === null || state !== "completed") return status;
+      return { ...status, result: this.#results.decode(output, id) };
     } catch (cause) {
       return { ...status, unreadable: thrownMessage(cause) };
     }

@@ -59,8 +59,8 @@ export interface JobStatus<Result = unknown> {
    */
   readonly declineReason?: string;
   /**
-   * The last value that the handler passed to `run.progress()`. It is set only while the job is
-   * running.
+   * The last value that the handler passed to `run.progress()`. It stays while the job sleeps or
+   * waits for a retry, and after the job has ended. A restart clears it.
    */
   readonly progress: unknown;
   /** What the handler returned. It is set once the job is completed. */

@@ -147,7 +147,7 @@ export class QueueWatch<Result> implements AsyncIterableIterator<QueueEvent<Resu
     this.#arrival = undefined;
   }
 
-  /** Returns `undefined` for a job whose large progress did not fit into the write. */
+  /** Returns `undefined` for a job whose large result did not fit into the write. */
   #decode(change: Change, previous: Change | undefined): QueueChange<Result> | undefined {
     if (change.kind === "cleared") return { kind: "cleared" };
     const { key, version } = change;

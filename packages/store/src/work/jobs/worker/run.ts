@@ -38,6 +38,7 @@ import { type Pause, StepLog } from "../workflow/step-log.ts";
 import { handlerEnded, Steps } from "../workflow/steps.ts";
 import { Waits } from "../workflow/waits.ts";
 import { formatLine, RunLog } from "./run-log.ts";
+import { RunProgress } from "./run-progress.ts";
 import { lateWrite, RunWrites } from "./run-writes.ts";
 import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
 
@@ -138,6 +139,8 @@ export class Run<Value> {
   #writes: RunWrites | undefined;
   /** When the handler took its slot; `undefined` once the slot is free again. */
   #startedMs: number | undefined;
+  /** It is created with the first progress. */
+  #progress: RunProgress | undefined;
   /** It is created with the first line. */
   #log: RunLog | undefined;
   /** The number of lines that the handler has logged outside its steps, and how many of them a replay can leave out. */
@@ -228,6 +231,7 @@ export class Run<Value> {
     this.#timeout?.cancel();
     if (this.#log !== undefined) this.#log.token = assignment.token;
     if (this.#log?.bytes) this.#listener.logged(this.#log);
+    this.#reportProgress();
     this.#takeSlot();
     this.#workflow?.stepLog.resume();
   }
@@ -363,6 +367,7 @@ export class Run<Value> {
     const unsureForMs = this.#workflow?.stepLog.unsureForMs;
     const recheckInMs = Math.max(recheck.leastMs, recheck.factor * (unsureForMs ?? 0));
     const isSure = unsureForMs === undefined || recheckInMs > queueLimits.durationMs;
+this.#progress?.settle(this.#workflow?.stepLog);
     this.#reportPause("wait", isSure ? null : recheckInMs);
   }
 
@@ -371,7 +376,7 @@ export class Run<Value> {
     if (this.#isWoken) return;
     const isParked = (pause === "backoff" || pause === "lull") && this.#listener.mayPark(pause);
     const sequence = this.#workflow?.stepLog.sequence ?? 0;
-    const run = { id: this.#key, token: this.#token, loggedLines: this.#settledLines };
+    const run = { id: this.#key, token: this.#token, loggedLines: this.#settledLines, progress: this.#progress?.latest, };
     this.#timeout?.cancel();
     this.#listener.suspended(
       this,
@@ -411,7 +416,7 @@ export class Run<Value> {
       token: this.#token,
       reason: reason.message.slice(0, queueLimits.reasonLength).toWellFormed(),
       startBy,
-    });
+progress: this.#progress?.latest,    });
     if (this.#startedMs !== undefined) this.#abortHandler(reason);
   }
 
@@ -421,8 +426,7 @@ export class Run<Value> {
   }
 
   #forHandler(): JobRun {
-    const { client, format } = this.#init;
-    const id = this.#key;
+    const { client } = this.#init;
     const { signal } = this.#controller;
     const scheduledMs = this.#assignment.settings?.scheduledMs;
     const jobRun: JobRun = {
@@ -431,11 +435,7 @@ export class Run<Value> {
       attempt: this.#assignment.attempt,
       token: this.#token,
       signal,
-      progress: (value) => {
-        const output = format.encodeProgress(value, this.#id);
-        if (!this.#hasEnded && !this.#isSuspended)
-          this.#listener.report({ kind: "progress", id, token: this.#token, output });
-      },
+      progress: (value) => this.#setProgress(value),
       log: (...values) => this.#addLine(values),
       step: (name, run, options) => this.#openWorkflow().steps.step(name, run, options),
       sleep: (name, ms) => this.#openWorkflow().waits.sleep(name, ms),
@@ -480,6 +480,29 @@ export class Run<Value> {
     return this.#workflow?.stepLog.busy(committing) ?? committing;
   }
 
+  #setProgress(value: unknown): void {
+    const encoded = this.#init.format.encodeProgress(value, this.#id);
+    const isInStep = this.#isCalledInStep();
+    // A job that undoes its steps replays its handler only to find them.
+    if (this.#hasEnded || (this.#isCompensating && !isInStep)) return;
+    this.#progress ??= new RunProgress();
+    // A suspended run has no slot, so its progress waits for its next report.
+    if (this.#progress.set(encoded, this.#workflow?.stepLog, isInStep) && !this.#isSuspended)
+      this.#reportProgress();
+  }
+
+  #reportProgress(): void {
+    const progress = this.#progress?.latest;
+    if (progress !== undefined)
+      this.#listener.report({ kind: "progress", id: this.#key, token: this.#token, progress });
+  }
+
+  #isCalledInStep(): boolean {
+    const caller = currentCaller();
+    if (caller?.scope === this.#scope) return caller.step !== undefined;
+    return this.#workflow?.steps.isInStep === true;
+  }
+
   #addLine(values: readonly unknown[]): void {
     if (this.#hasEnded || this.#isRepeatedLine()) return;
     const { attempt } = this.#assignment;
@@ -498,10 +521,7 @@ export class Run<Value> {
    * as that run, so it begins with the same lines, except for those of its steps, whose functions it does not call.
    */
   #isRepeatedLine(): boolean {
-    const caller = currentCaller();
-    const isOfStep =
-      caller?.scope === this.#scope ? caller.step !== undefined : this.#workflow?.steps.isInStep;
-    if (isOfStep) return false;
+    if (this.#isCalledInStep()) return false;
     return ++this.#plainLines <= this.#settledLines || this.#isCompensating;
   }
 
@@ -517,8 +537,9 @@ export class Run<Value> {
     }
     if (this.#workflow !== undefined) this.#warnOfLeftovers(this.#workflow);
     this.#end();
+this.#progress?.settle(this.#workflow?.stepLog);
     // The worker emits the event, once it knows whether the outcome was stored.
-    this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
+    this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output, progress: this.#progress?.latest, });
   }
 
   #warnOfLeftovers({ steps }: Workflow): void {
@@ -575,11 +596,13 @@ export class Run<Value> {
     const reported = isCutShort ? new Error(cutShortMessage, { cause: thrown }) : thrown;
     const error =
       retryInMs === undefined ? this.#describeDeadLetter(reported) : describeFailure(reported);
+if (isFinal) this.#progress?.settle(this.#workflow?.stepLog);
     this.#listener.report({
       kind: "failed",
       id: this.#key,
       token: this.#token,
       error,
+progress: this.#progress?.latest,
       retryInMs: retryInMs ?? null,
       pauseMs: later?.pausesQueue ? later.delayMs : undefined,
     });
@@ -619,6 +642,7 @@ export class Run<Value> {
       id: this.#key,
       token: this.#token,
       error,
+progress: this.#progress?.latest,
       ...later,
     });
     this.#listener.emit({

@@ -37,9 +37,11 @@ export interface JobRun extends JobSteps {
   readonly signal: AbortSignal;
   /**
    * Reports progress, which other nodes see as `job.progress`. If you report several times in quick
-   * succession, only the last value is stored. Progress ends with the run, so later calls do nothing.
+   * succession, only the last value is stored. The job keeps it while it sleeps and after it has
+   * ended, and a workflow that is replayed does not report the progress of earlier steps again.
+   * Calls after the end of the run do nothing.
    *
-   * @param value - Anything that superjson can encode, up to 256 KiB.
+   * @param value - Anything that superjson can encode, up to 4 KiB.
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value.
    * @example
    * ```ts

@@ -880,8 +880,9 @@ function bytesOfStep({ id, change }: StepReport): number {
 }
 
 function bytesOf(report: Report): number {
+  const common = 2 * report.id.length + (report.progress?.value.length ?? 0);
   // A character takes up to three bytes in UTF-8.
-  if ("error" in report) return 2 * report.id.length + 3 * report.error.length;
-  if (report.kind === "declined") return 2 * report.id.length + 3 * report.reason.length;
-  return 2 * report.id.length + ("output" in report ? (report.output?.byteLength ?? 0) : 0);
+  if ("error" in report) return common + 3 * report.error.length;
+  if (report.kind === "declined") return common + 3 * report.reason.length;
+  return common + ("output" in report ? (report.output?.byteLength ?? 0) : 0);
 }

@@ -79,6 +79,7 @@ export class StepLog {
   readonly #turn: OncePerTurn;
   /** All outcomes up to this sequence are known. */
   #sequence = 0;
+  #progressSequence = 0;
   /** The value of `handedOut` when the handler last began to listen to a wait. */
   #listenedAt = 0;
   /** The value of `handedOut` when the handler last began or listened to anything. */
@@ -128,6 +129,11 @@ export class StepLog {
     return this.#head?.ending;
   }
 
+  /** The sequence that an earlier run had reached when it reported the job's progress. It is known once the records are loaded. */
+  get progressSequence(): number {
+    return this.#progressSequence;
+  }
+
   /** The number of restarts of the job. */
   get generation(): number {
     return this.#head?.generation ?? 0;
@@ -163,6 +169,7 @@ export class StepLog {
     await this.#readUntilCurrent("all");
     this.throwIfEnded();
     invariant(this.#head !== undefined, "a run that has not ended has read its step log");
+    this.#progressSequence = this.#head.progressSequence;
     const { first, last } = this.#head.retried;
     const failures = [...this.records()].filter(([, record]) => {
       const { kind, state, sequence, attempts, isInDoubt, wasThrown } = record;

@@ -12,8 +12,7 @@ import {
   reasonLayout,
   runFields,
 } from "./fields.ts";
-import { deleteOutput } from "./job-output.ts";
-import { type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
+import { type JobProgress, jobProgressLayout, type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
 import { holdKey } from "./key-holds.ts";
 import { deleteNotice, isRunRevoked } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -21,8 +20,8 @@ import { withdrawStart } from "./rate-limit.ts";
 import { heldJob } from "./workers.ts";
 
 /** What a worker says about one of its runs. Every kind but `progress` ends the run and frees its slot. */
-export type Report = { readonly id: Key; readonly token: number } & (
-  | { readonly kind: "progress"; readonly output: Uint8Array }
+export type Report = { readonly id: Key; readonly token: number; readonly progress?: JobProgress | undefined } & (
+  | { readonly kind: "progress" }
   | { readonly kind: "completed"; readonly output: Uint8Array | null }
   /** Without `retryInMs`, the job becomes a dead letter. */
   | {
@@ -52,32 +51,34 @@ export type Report = { readonly id: Key; readonly token: number } & (
     }
 );
 
+const reportFields = { ...runFields, progress: layout.optional(jobProgressLayout) };
+
 /** The layout of a {@link Report}. */
 export const reportLayout: Layout<Report> = layout.variant("kind", {
-  progress: { ...runFields, output: outputLayout },
-  completed: { ...runFields, output: layout.nullable(outputLayout) },
+  progress: reportFields,
+  completed: { ...reportFields, output: layout.nullable(outputLayout) },
   failed: {
-    ...runFields,
+    ...reportFields,
     error: errorTextLayout,
     retryInMs: layout.nullable(durationLayout),
     pauseMs: layout.optional(durationLayout),
   },
   postponed: {
-    ...runFields,
+    ...reportFields,
     error: errorTextLayout,
     delayMs: durationLayout,
     pausesQueue: layout.flag,
   },
   suspended: {
-    ...runFields,
+    ...reportFields,
     sequence: counterLayout,
     isParked: layout.flag,
     holdsLock: layout.flag,
     wakeInMs: layout.nullable(durationLayout),
     loggedLines: layout.optional(counterLayout),
   },
-  returned: { ...runFields, startBy: counterLayout },
-  declined: { ...runFields, reason: reasonLayout, startBy: layout.optional(counterLayout) },
+  returned: { ...reportFields, startBy: counterLayout },
+  declined: { ...reportFields, reason: reasonLayout, startBy: layout.optional(counterLayout) },
 });
 
 /** Fails with `LEASE_LOST` unless a run still holds its job. As a part of a write, it fences the whole write. */
@@ -164,13 +165,14 @@ function applyReport(
   return true;
 }
 
-function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
-  const { id } = report;
+function changeJob(queue: QueueWrite, stored: JobRecord, report: Report): void {
+  const { id, progress } = report;
+  const job = progress === undefined ? stored : { ...stored, progress };
+  if (progress !== undefined) queue.change(id, job);
   const atMs = queue.context.now;
   switch (report.kind) {
     case "progress":
-      deleteOutput(queue.table, id, job);
-      return queue.change(id, { ...job, output: report.output });
+return;
     case "completed": {
       const { output } = report;
       return queue.move(id, job, { ...job, state: "completed", atMs, worker: 0, token: 0, output });

@@ -1,6 +1,6 @@
 /**
- * Where the result or the progress of a job is stored. A small one lies in the record of the job. A large one has an
- * entry of its own, so that a write can cancel, rescue or remove hundreds of jobs without loading their outputs.
+ * Where the result of a job is stored. A small one lies in the record of the job. A large one has an
+ * entry of its own, so that a write can remove hundreds of jobs without loading their outputs.
  * Watchers see that entry just before the record, in the same write.
  *
  * @module

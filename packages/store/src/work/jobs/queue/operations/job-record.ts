@@ -76,6 +76,18 @@ export interface JobDeadline {
   readonly atMs: number;
 }
 
+/** What a handler has passed to `run.progress`, and how far it had come in its step log; see worker/run-progress.ts. */
+export interface JobProgress {
+  readonly value: Uint8Array;
+  readonly sequence: number;
+}
+
+/** The layout of a {@link JobProgress}. */
+export const jobProgressLayout: Layout<JobProgress> = layout.struct({
+  value: layout.bytes(queueLimits.progressBytes),
+  sequence: counterLayout,
+});
+
 /** A job as it is stored. */
 export interface JobRecord {
   readonly state: JobState;
@@ -119,8 +131,9 @@ export interface JobRecord {
   readonly failureGroup: number;
   readonly settings: JobSettings | null;
   readonly deadline: JobDeadline | null;
-  /** The result of a completed job, or the progress of a running one; `separate` if it has an entry of its own. */
+  /** The result of a completed job; `separate` if it has an entry of its own. */
   readonly output: Uint8Array | "separate" | null;
+  readonly progress: JobProgress | null;
   /** The trace context of the code that added it. */
   readonly trace: Uint8Array | null;
   /** Its key, encoded like an id. */
@@ -300,6 +313,7 @@ const jobFields = {
   settings: layout.nullable(jobSettingsLayout),
   deadline: layout.nullable(layout.struct({ ms: durationLayout, atMs: counterLayout })),
   output: layout.nullable(layout.bytes()),
+  progress: layout.nullable(jobProgressLayout),
   trace: layout.nullable(layout.bytes()),
   key: layout.nullable(keyLayout),
   holdsKey: layout.flag,

@@ -14,9 +14,11 @@ export const queueLimits = {
   inlineValueBytes: 384,
   /** A value of up to this many bytes is copied into its delivery. For a larger one, that costs more than a read. */
   mailedValueBytes: (64 * KiB) as number,
-  /** The largest encoded result or progress, in bytes. */
+  /** The largest encoded result, in bytes. */
   outputBytes: (256 * KiB) as number,
-  /** A result or a progress of up to this many bytes lies in the record of its job. */
+  /** The largest encoded progress, in bytes. It lies in the record of its job, so every change of the job copies it. */
+  progressBytes: (4 * KiB) as number,
+  /** A result of up to this many bytes lies in the record of its job. */
   inlineOutputBytes: 1_024,
   /** The longest stored error, in characters. */
   errorLength: 4_096,

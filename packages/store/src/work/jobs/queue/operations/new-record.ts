@@ -52,6 +52,7 @@ export function newRecord(job: JobContent, place: JobPlace): JobRecord {
     settings: job.settings ?? null,
     deadline: deadlineFrom(place.countsFromMs ?? place.atMs, job.deadlineMs),
     output: null,
+progress: null,
     trace: job.trace ?? null,
     key: job.key ?? null,
     holdsKey: false,

@@ -27,6 +27,7 @@ export const originalFields = {
 const withoutContents = {
   error: "",
   output: null,
+progress: null,
   trace: null,
   key: null,
   unique: null,

@@ -9,7 +9,7 @@
  * | `h` | the `QueueHead` |
  * | `sm` | the mode, unless it is `running` |
  * | `sj` id | the `JobRecord`; watchers follow the prefix `s` |
- * | `sj` id `o` | a result or a progress that is too large for the record; see job-output.ts |
+ * | `sj` id `o` | a result that is too large for the record; see job-output.ts |
  * | `v` order | a value that is too large for the record of the job with that order |
  * | `n` id | the `JobRecord` of the job that takes over the id next; see successors.ts |
  * | `i` id | the `WindowRecord` of an id that a client has chosen; it expires when the duplicate window ends |

@@ -321,10 +321,10 @@ export class QueueWrite {
     this.table.put(queueKeys.timer, noValue, wakeAt);
   }
 
-  /** Stores the jobs that have completed with a result, so that the results count against the quota. */
+  /** Stores the jobs that have completed with a result or a progress, so that those count against the quota. */
   storeResults(): void {
     for (const [id, job] of this.#changedJobs) {
-      if (job.state !== "completed" || job.output === null) continue;
+      if (job.state !== "completed" || (job.output === null && job.progress === null)) continue;
       this.#storeJob(id, job);
       this.#changedJobs.delete(id);
     }
@@ -390,7 +390,7 @@ export class QueueWrite {
     this.head.counts[state]--;
     if (job.failureGroup !== 0) leaveGroup(this, id, job);
     if (state === "waiting" && isParked(job)) this.head.woken--;
-    // A progress or a result belongs to the state that the job is leaving.
+    // A result belongs to the state that the job is leaving.
     deleteOutput(this.table, id, job);
     if (job.unique !== null) releaseName(this.table, job.unique, job);
     if (key !== null) this.keys.leave(key, id, job);

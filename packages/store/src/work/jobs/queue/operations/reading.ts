@@ -7,6 +7,7 @@ import {
 } from "../../../../engine/operation.ts";
 import type { Key, ReadonlyTable } from "../../../../engine/table.ts";
 import { type JobAttempt, jobAttemptLayout, readAttempts } from "./attempts.ts";
+import { readWindow } from "./duplicates.ts";
 import { type FailureGroup, failureGroupLayout, readFailureGroups } from "./failure-groups.ts";
 import { counterLayout, jobValueLayout, runFields } from "./fields.ts";
 import { type QueueMinute, queueMinuteLayout, readHistory } from "./history.ts";
@@ -54,6 +55,31 @@ export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead({
   input: keyLayout,
   output: layout.optional(storedJobLayout),
   run: readJob,
+});
+
+/** A job without its id and its value. */
+export type StoredStatus = Pick<StoredJob, "record" | "version">;
+
+/** Reads one job without its value. `wasRemoved` is true if only the duplicate window is left of it. */
+export const getJobStatus: ReadOperation<
+  Key,
+  { readonly job: StoredStatus | null; readonly wasRemoved: boolean }
+> = defineRead({
+  name: "queue.job-status",
+  keysOf: (id) => [id],
+  needs: "read",
+  input: keyLayout,
+  output: layout.struct({
+    job: layout.nullable(layout.struct({ record: jobWithOutputLayout, version: counterLayout })),
+    wasRemoved: layout.flag,
+  }),
+  run: (table, id) => {
+    const entry = findJob(table, id);
+    if (entry === undefined) return { job: null, wasRemoved: readWindow(table, id) !== undefined };
+    const job = decodeJob(entry.value);
+    const record = { ...job, output: readOutput(table, id, job), value: null };
+    return { job: { record, version: entry.version }, wasRemoved: false };
+  },
 });
 
 /** Reads the value that the delivery of a run has omitted. It fails with `LEASE_LOST` unless the run still holds its job. */

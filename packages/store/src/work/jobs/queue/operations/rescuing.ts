@@ -48,7 +48,7 @@ function giveBack(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease)
   // A handler that hangs is never reported by its worker if each deploy replaces that worker in time.
   noteRetry(queue.head, job, queue.context.now);
   const isLost = lease.reason !== "released";
-  const returned = { ...job, ...queue.dueIn(0), output: null, leaseMs: nextLeaseMs(job, lease) };
+  const returned = { ...job, ...queue.dueIn(0), leaseMs: nextLeaseMs(job, lease) };
   if (!isLost) return queue.move(id, job, { ...returned, isResuming: true });
   const losses = job.losses + 1;
   const lose = (error: string): JobRecord =>

@@ -88,6 +88,7 @@ function restartSome(queue: QueueWrite, restart: Restart): RestartPage | null {
       generation: generation + 1,
       movedOnAfter: kept,
     });
+    queue.change(id, { ...queue.indexedJob(id), progress: null });
     retryJob(queue, id, capacity);
   }
   return { discarded: discarded.map(([name, { number }]) => [number, name]), next };

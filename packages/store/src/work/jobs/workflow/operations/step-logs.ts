@@ -203,7 +203,6 @@ export class StepLogs {
       ...job,
       state,
       atMs: state === job.state ? job.atMs : now,
-      output: null,
       isResuming: true,
       flow: { ...flow, wakeAt: wakeAt === neverMs ? 0 : wakeAt, isParked, holdsLock, loggedLines },
     });

@@ -45,6 +45,8 @@ export interface StepPage {
   /** The number of the step log, and the sequence of its latest outcome. */
   readonly stepLog: number;
   readonly sequence: number;
+  /** The sequence that is stored with the job's progress; 0 if it has none. */
+  readonly progressSequence: number;
   /** The number of restarts of the job. */
   readonly generation: number;
   /** The job was retried after the sequence `last`, and its handler had not moved on from the failures since `first`. */
@@ -63,6 +65,7 @@ const stepPageLayout: Layout<StepPage> = layout.struct({
   records: layout.list(layout.tuple(keyLayout, stepLayout)),
   stepLog: counterLayout,
   sequence: counterLayout,
+  progressSequence: counterLayout,
   generation: counterLayout,
   retried: layout.struct({ first: counterLayout, last: counterLayout }),
   hasForeignRecords: layout.flag,
@@ -173,6 +176,7 @@ function readStepPage(
     records,
     stepLog,
     sequence,
+    progressSequence: job.progress?.sequence ?? 0,
     generation,
     retried: { first: movedOnAfter + 1, last: retriedAfter },
     hasForeignRecords: flow.records > 0 && flow.recordedBy !== job.worker,
