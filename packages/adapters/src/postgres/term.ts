@@ -47,7 +47,11 @@ export class Term {
   /** Ends only by throwing. It is then unknown whether the last writes or deletions were applied. */
   async run(): Promise<never> {
     const { rows, report, host } = this.#parts;
-    using _polling = host.beforeSkip(this.wake);
+    using _polling = host.beforeSkip(() => {
+      // The monotonic clock ignores the skip, so an old count of the held rows would outlast it.
+      if (Number.isFinite(this.#countAtMs)) this.#countAtMs = 0;
+      this.wake();
+    });
     try {
       for (let hasSettled = false; ; ) {
         this.#isWoken = false;

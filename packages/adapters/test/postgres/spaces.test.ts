@@ -166,7 +166,10 @@ it("rows with a misspelt space are held, and follow the first row of the correct
   expect(problemsOf(node)).toContain("outbox.held");
 
   await append(node, "events");
-  await cluster.advance(45_000);
+  await cluster.advance(30_000);
+  // The backoff of held rows follows PostgreSQL's clock, which virtual time does not move.
+  await db.exec("UPDATE mosaik.outbox SET retry_at = now() WHERE error IS NOT NULL");
+  await cluster.advance(15_000);
   expect([await lengthOf(node, "events"), await rowsLeft()]).toEqual([301, []]);
   expect(problemsOf(node)).toEqual([]);
 });

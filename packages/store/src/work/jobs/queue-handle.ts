@@ -15,12 +15,7 @@ import { threadHeapBytesMin } from "./config.ts";
 import { BaseQueue } from "./queue/base-queue.ts";
 import { type FailureNotice, failureNoticeSchema } from "./queue/failure-notice.ts";
 import type { AddResult, JobOptions } from "./queue/job.ts";
-import {
-  commonJobOptions,
-  encodeJobId,
-  type JobFormat,
-  queueFormats,
-} from "./queue/job-format.ts";
+import { commonJobOptions, encodeJobId, type JobFormat, queueFormats } from "./queue/job-format.ts";
 import { missingJob } from "./queue/missing-job.ts";
 import { routeFailures } from "./queue/operations/failure-routes.ts";
 import { jobIdAttribute, withSpanContext } from "./spans.ts";
