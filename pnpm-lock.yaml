@@ -305,6 +305,9 @@ importers:
       '@mosaik/adapters':
         specifier: workspace:*
         version: link:../packages/adapters
+      '@mosaik/cli':
+        specifier: workspace:*
+        version: link:../packages/cli
       '@mosaik/groups':
         specifier: workspace:*
         version: link:../packages/groups
@@ -323,6 +326,9 @@ importers:
       '@types/express-session':
         specifier: 1.19.0
         version: 1.19.0
+      '@types/pg':
+        specifier: 8.23.1
+        version: 8.23.1
       express:
         specifier: 5.3.0
         version: 5.3.0(supports-color@11.0.0)
@@ -344,6 +350,9 @@ importers:
       mosaik:
         specifier: workspace:*
         version: link:../packages/mosaik
+      pg:
+        specifier: 8.23.1
+        version: 8.23.1
       socket.io:
         specifier: 4.8.4
         version: 4.8.4(supports-color@11.0.0)

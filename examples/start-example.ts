@@ -44,6 +44,8 @@ export function followProcess(child: ChildProcessWithoutNullStreams) {
     type: (line: string) => void child.stdin.write(`${line}\n`),
     /** Kills the process with SIGKILL. */
     kill: () => void child.kill("SIGKILL"),
+    /** Asks the process to shut down, with SIGTERM. */
+    terminate: () => void child.kill("SIGTERM"),
     said: (pattern: RegExp): Promise<RegExpExecArray> =>
       new Promise((resolve, reject) => {
         const look = (): void => {
