@@ -224,6 +224,7 @@ describe("a queue", () => {
         const reads = [
           queue.get("welcome"),
           queue.waitFor("welcome"),
+          queue.follow("welcome").next(),
           queue.counts(),
           queue.steps("welcome"),
           queue.attempts("welcome"),

@@ -127,18 +127,21 @@ it("cancelling and retrying keep the progress, and a restart clears it", () =>
     expect(await queue.get(id)).toMatchObject({ progress: undefined });
   }));
 
-it("a whole batch of jobs with the largest progress and error can be retried", { tags: "slow" }, () =>
-  withQueue({}, async (queue, cluster) => {
-    const { batchJobs, progressBytes, errorLength } = queueLimits;
-    await queue.addMany(Array.from({ length: batchJobs }, (_, value) => ({ value })));
-    queue.work(
-      (_, run) => {
-        run.progress("x".repeat(progressBytes - 16));
-        throw new PermanentError("€".repeat(errorLength));
-      },
-      { concurrency: batchJobs },
-    );
-    await cluster.sleep(10_000);
-    expect(await queue.retryMany({ state: "failed" })).toBe(batchJobs);
-  }),
+it(
+  "a whole batch of jobs with the largest progress and error can be retried",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const { batchJobs, progressBytes, errorLength } = queueLimits;
+      await queue.addMany(Array.from({ length: batchJobs }, (_, value) => ({ value })));
+      queue.work(
+        (_, run) => {
+          run.progress("x".repeat(progressBytes - 16));
+          throw new PermanentError("€".repeat(errorLength));
+        },
+        { concurrency: batchJobs },
+      );
+      await cluster.sleep(10_000);
+      expect(await queue.retryMany({ state: "failed" })).toBe(batchJobs);
+    }),
 );

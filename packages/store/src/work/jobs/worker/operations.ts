@@ -116,7 +116,9 @@ function storeLines(queue: QueueWrite, worker: number, report: LogReport): void 
 function storesData(reports: readonly Report[], steps: readonly StepReport[]): boolean {
   return (
     steps.some(({ change }) => change !== undefined) ||
-    reports.some((report) => report.kind === "progress" || ("output" in report && report.output !== null))
+    reports.some(
+      (report) => report.kind === "progress" || ("output" in report && report.output !== null),
+    )
   );
 }
 

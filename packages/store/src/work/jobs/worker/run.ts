@@ -367,7 +367,7 @@ export class Run<Value> {
     const unsureForMs = this.#workflow?.stepLog.unsureForMs;
     const recheckInMs = Math.max(recheck.leastMs, recheck.factor * (unsureForMs ?? 0));
     const isSure = unsureForMs === undefined || recheckInMs > queueLimits.durationMs;
-this.#progress?.settle(this.#workflow?.stepLog);
+    this.#progress?.settle(this.#workflow?.stepLog);
     this.#reportPause("wait", isSure ? null : recheckInMs);
   }
 
@@ -376,7 +376,12 @@ this.#progress?.settle(this.#workflow?.stepLog);
     if (this.#isWoken) return;
     const isParked = (pause === "backoff" || pause === "lull") && this.#listener.mayPark(pause);
     const sequence = this.#workflow?.stepLog.sequence ?? 0;
-    const run = { id: this.#key, token: this.#token, loggedLines: this.#settledLines, progress: this.#progress?.latest, };
+    const run = {
+      id: this.#key,
+      token: this.#token,
+      loggedLines: this.#settledLines,
+      progress: this.#progress?.latest,
+    };
     this.#timeout?.cancel();
     this.#listener.suspended(
       this,
@@ -416,7 +421,8 @@ this.#progress?.settle(this.#workflow?.stepLog);
       token: this.#token,
       reason: reason.message.slice(0, queueLimits.reasonLength).toWellFormed(),
       startBy,
-progress: this.#progress?.latest,    });
+      progress: this.#progress?.latest,
+    });
     if (this.#startedMs !== undefined) this.#abortHandler(reason);
   }
 
@@ -537,9 +543,15 @@ progress: this.#progress?.latest,    });
     }
     if (this.#workflow !== undefined) this.#warnOfLeftovers(this.#workflow);
     this.#end();
-this.#progress?.settle(this.#workflow?.stepLog);
+    this.#progress?.settle(this.#workflow?.stepLog);
     // The worker emits the event, once it knows whether the outcome was stored.
-    this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output, progress: this.#progress?.latest, });
+    this.#listener.report({
+      kind: "completed",
+      id: this.#key,
+      token: this.#token,
+      output,
+      progress: this.#progress?.latest,
+    });
   }
 
   #warnOfLeftovers({ steps }: Workflow): void {
@@ -596,13 +608,13 @@ this.#progress?.settle(this.#workflow?.stepLog);
     const reported = isCutShort ? new Error(cutShortMessage, { cause: thrown }) : thrown;
     const error =
       retryInMs === undefined ? this.#describeDeadLetter(reported) : describeFailure(reported);
-if (isFinal) this.#progress?.settle(this.#workflow?.stepLog);
+    if (isFinal) this.#progress?.settle(this.#workflow?.stepLog);
     this.#listener.report({
       kind: "failed",
       id: this.#key,
       token: this.#token,
       error,
-progress: this.#progress?.latest,
+      progress: this.#progress?.latest,
       retryInMs: retryInMs ?? null,
       pauseMs: later?.pausesQueue ? later.delayMs : undefined,
     });
@@ -642,7 +654,7 @@ progress: this.#progress?.latest,
       id: this.#key,
       token: this.#token,
       error,
-progress: this.#progress?.latest,
+      progress: this.#progress?.latest,
       ...later,
     });
     this.#listener.emit({

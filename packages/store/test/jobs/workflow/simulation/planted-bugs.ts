@@ -22,6 +22,11 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 640,
   },
   {
+    name: "progress-replayed",
+    bug: "a replay sets the progress of its job back",
+    seed: 1,
+  },
+  {
     name: "round-loses-signals",
     bug: "the next round of a workflow does not get the signals that are left",
     seed: 1,

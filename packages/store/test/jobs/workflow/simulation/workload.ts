@@ -14,6 +14,7 @@ import type { Queue } from "../../../../src/work/jobs/index.ts";
 import { queueKeys } from "../../../../src/work/jobs/queue/operations/queue-keys.ts";
 import { collect } from "../../setup.ts";
 import { affects, insist, mayResync, wasAccepted } from "../../simulation/expectations.ts";
+import { Followed, Follower, workOnFollowed } from "./followed.ts";
 import {
   defineWorkflows,
   Handler,
@@ -68,6 +69,7 @@ class Story implements WorkloadRun {
   readonly #plan: Plan;
   readonly #dice: Dice;
   readonly #journal = new Journal();
+  readonly #follower = new Follower();
   readonly #rounds: Rounds;
   readonly #stragglers: StragglerJobs;
   /** The machine that adds, signals and watches the jobs. */
@@ -86,7 +88,7 @@ class Story implements WorkloadRun {
     this.#plan = plan;
     this.#dice = dice;
     sim.sets.push({ collections: [...queueNames, Ledger.name, Squatters.name] });
-    sim.sets.push({ collections: [Accounts.name, Bookings.name, Stragglers.name] });
+    sim.sets.push({ collections: [Accounts.name, Bookings.name, Stragglers.name, Followed.name] });
     this.#rounds = new Rounds(sim, dice);
     this.#stragglers = new StragglerJobs(sim, dice, this.#journal);
     this.#application = sim.addMachine({ name: "workflow application", isSpared: true });
@@ -121,6 +123,7 @@ class Story implements WorkloadRun {
     const plan = this.#plan;
     const queues = await this.#openQueues();
     const [orders] = queues;
+    this.#track(this.#follower.act(this.#sim, this.#node));
     this.#track(this.#rounds.act(this.#node));
     this.#track(this.#stragglers.act(this.#node, () => this.#isOver));
     for (const workflow of plan.workflows) await this.#squat(workflow);
@@ -167,7 +170,12 @@ class Story implements WorkloadRun {
     sim.count("stepTransactions", commits.length);
     sim.count("signals", signals.length);
     const check = this.#plan.kind === "retries" ? checkRetries : checkJournal;
-    return [...check(journal, this.#plan), ...this.#rounds.check(), ...this.#stragglers.check()];
+    return [
+      ...check(journal, this.#plan),
+      ...this.#rounds.check(),
+      ...this.#stragglers.check(),
+      ...this.#follower.check(),
+    ];
   }
 
   get #node() {
@@ -408,6 +416,7 @@ class Story implements WorkloadRun {
         return new Handler(host, workflow, run).handle();
       }, options);
     });
+    workers.push(workOnFollowed(process, leaseMs));
     workers.push(workOnRounds(process, leaseMs), this.#stragglers.work(process, leaseMs));
     return {
       close: async () => {
