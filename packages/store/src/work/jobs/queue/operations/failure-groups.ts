@@ -117,9 +117,22 @@ function summarizeError(text: string): Pick<FailureGroup, "error" | "cause"> {
   return { error: patternOf(error), cause: cause === undefined ? undefined : patternOf(cause) };
 }
 
-/** A status with its label, such as `HTTP 503` or `statusCode: 404`, or else a word. */
-const statusOrWord =
-  /((?:status|code|http)[a-z]{0,5}[ :="']{1,4}\d{3})(?![\w@]|[-.:/]\w)|[^\s"'`()[\]{}<>,;=]+/gi;
+/** The statuses with which requests commonly fail. An id that is taken for one can split a group only that often. */
+const failureStatus = String.raw`(?:30[1278]|4[0-2]\d|431|451|499|5[02]\d)`;
+
+/** The ways in which a message names a status. */
+const statusForms = [
+  // `HTTP 503` and `statusCode: 404`
+  String.raw`(?:status|code|http)[a-z]{0,5}[ :="']{1,4}\d{3}`,
+  // `answered 401`, `failed with 500` and `Error: 429 Rate limit reached`
+  String.raw`(?<=(?:answered|responded|response|replied|returned|received|got|failed|error|http/[\d.]{1,3})(?: with)?(?: an?)?[ :(\[]{1,3})${failureStatus}`,
+];
+
+/** A status, or else a word. */
+const statusOrWord = new RegExp(
+  String.raw`(${statusForms.join("|")})(?![\w@]|[-.:/]\w)|[^\s"'\x60()[\]{}<>,;=]+`,
+  "gi",
+);
 
 /** A name such as `S3`, `oauth2` or `S3Error:`. Ids that look like the first two can split a group in ten at most. */
 const nameWithDigit = /^[A-Za-z]{1,5}\d[.:]?$|Error:$/;
