@@ -113,6 +113,7 @@ export { jobStates } from "./work/jobs/queue/operations/job-record.ts";
 export { queueLimits } from "./work/jobs/queue/operations/limits.ts";
 export { listSchedulesIn } from "./work/jobs/schedule/schedule-records.ts";
 export { type JobSignal, signalsOf } from "./work/jobs/workflow/job-signals.ts";
+export { sampleTimeline } from "./work/jobs/workflow/timeline.ts";
 export {
   callsOfEntries,
   decodeOutboxEntry,

@@ -29,6 +29,15 @@ async function pagedIds(queue: Queue<number>, filter: JobFilter, limit: number, 
   return ids;
 }
 
+it("a job keeps the time at which it was added", () =>
+  withQueue({}, async (queue) => {
+    const job = await queue.add(1, { delayMs: 60_000 });
+    expect(job.addedAtMs).toBe(job.atMs - 60_000);
+    queue.work(() => {});
+    await queue.waitFor(job);
+    expect(await queue.get(job.id)).toMatchObject({ addedAtMs: job.addedAtMs });
+  }));
+
 describe("attempts", () => {
   it("name their workers, also after those have gone", () =>
     withQueue({}, async (queue, cluster) => {
@@ -140,6 +149,10 @@ describe("a change of many jobs", () => {
     { state: undefined },
     { failure: undefined },
     { failure: "" },
+    { key: "" },
+    { state: "waiting", key: undefined },
+    { key: "ann", state: undefined },
+    { key: "ann", idPrefix: "a" },
     { state: "waiting", idPrefix: undefined },
   ])("refuses the filter %o", (filter) =>
     withQueue({}, async (queue) => {
@@ -201,6 +214,10 @@ describe("failures", () => {
 
   it.each([
     ["Request failed with status code 404", "Request failed with status code 404"],
+    ["https://example.com/v1/hooks answered 401", "# answered 401"],
+    ["hook 404 responded with a 500.", "hook # responded with a 500."],
+    ["ApiError: 429 slow down", "ApiError: 429 slow down"],
+    ["request failed (502) and returned 250 rows", "request failed (502) and returned # rows"],
     ["HTTP 503: order 503 is late", "HTTP 503: order # is late"],
     ['got {"statusCode":429,"id":429}', 'got {"statusCode":429,"id"#}'],
     ["no user with the code 4041, or code 404-17", "no user with the code #, or code #"],

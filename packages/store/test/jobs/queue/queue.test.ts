@@ -106,6 +106,7 @@ it("a job is a plain object, and its id makes it unique", () =>
     await queue.waitFor("one");
     expect(JSON.parse(JSON.stringify(await queue.get("one")))).toEqual({
       id: "one",
+      addedAtMs: expect.any(Number),
       state: "completed",
       value: 1,
       result: "sent",

@@ -606,7 +606,7 @@ export class GroupFeed {
     const order = run?.token ?? queue.context.nextToken();
     const waiting = newRecord(
       { key, trace, value, settings: { event: facts } },
-      { state: "waiting", atMs: now, order, addedIn: version, dueByMs: 0 },
+      { state: "waiting", atMs: now, order, addedIn: version, addedAtMs: facts.atMs, dueByMs: 0 },
     );
     const job: JobRecord =
       run === undefined

@@ -23,7 +23,15 @@ import { jobIdAttribute, withSpanContext } from "../spans.ts";
 import { addOne, sizeOf } from "./add-one.ts";
 import { oneWrite } from "./batches.ts";
 import { followJob } from "./follow.ts";
-import type { JobStatus, AddedJob, AddResult, Job, JobOptions, JobsPage, QueueSettings } from "./job.ts";
+import type {
+  AddedJob,
+  AddResult,
+  Job,
+  JobOptions,
+  JobStatus,
+  JobsPage,
+  QueueSettings,
+} from "./job.ts";
 import { checkState, formatCursor, type JobFilter, parseCursor, sourceOf } from "./job-filter.ts";
 import {
   checkPriority,
@@ -386,8 +394,10 @@ export class BaseQueue<Value, Result, Input> {
   /**
    * Groups the dead letters by their error and its root cause, the largest group first. Stacks are
    * ignored, and so is every word with a digit or an `@`, so that ids, numbers and addresses do not
-   * split a group. Three digits after `status`, `code` or `HTTP` do count, and so do short names that
-   * end in one digit, such as `S3`. The groups are stored, so this is cheap for any number of jobs.
+   * split a group. An HTTP status does count, as in `status 404`, `answered 404` or `failed with 404`,
+   * and so do short names that end in one digit, such as `S3`.
+   *
+   * The groups are stored, so this is cheap for any number of jobs.
    *
    * @example
    * ```ts
@@ -406,7 +416,8 @@ export class BaseQueue<Value, Result, Input> {
    * any node can use at any later time.
    *
    * The jobs of a state come in the order of {@link jobs}, those of a group of failures in the order
-   * in which they were added, and those with an `idPrefix` by their ids.
+   * in which they were added, and those with an `idPrefix` by their ids. The jobs of a `key` come in the
+   * order in which they were added, with its dead letters last. A page may be short although more follow.
    *
    * @throws `TypeError` or `RangeError` for a bad filter, `limit` or `cursor`.
    * @example
@@ -427,7 +438,10 @@ export class BaseQueue<Value, Result, Input> {
     checkInteger("limit", limit, 1, queueLimits.batchJobs);
     const after = cursor === undefined ? undefined : parseCursor(cursor);
     const query = { source: sourceOf("page()", filter), after, reverse, limit };
-    const { items, next } = await this.#run(readJobPage, query, options);
+    let { items, next } = await this.#run(readJobPage, query, options);
+    // A read examines only some of the jobs of a key, and an empty page would look like the end.
+    while (items.length === 0 && next !== undefined)
+      ({ items, next } = await this.#run(readJobPage, { ...query, after: next }, options));
     return {
       jobs: items.map((stored) => this.#format.listedJob(stored)),
       cursor: next === undefined ? undefined : formatCursor(next),
@@ -435,7 +449,7 @@ export class BaseQueue<Value, Result, Input> {
   }
 
   /**
-   * Lists the jobs in a state. `jobs("failed")` is the dead-letter queue.
+   * Lists the jobs in a state, or those that match a filter. `jobs("failed")` is the dead-letter queue.
    *
    * Waiting jobs are listed in the order in which they will start, except that jobs with a `key`
    * come last, grouped by key. Running jobs are grouped by worker, sleeping jobs are sorted by the
@@ -445,7 +459,7 @@ export class BaseQueue<Value, Result, Input> {
    * appear twice. If this node cannot read the value of a job, its `value` is `undefined`, and
    * `unreadable` says why.
    *
-   * @throws `RangeError` for an unknown state or a bad `limit`.
+   * @throws `TypeError` or `RangeError` for a bad state, filter or `limit`.
    * @example
    * ```ts
    * for await (const job of mails.jobs("failed")) {
@@ -454,11 +468,11 @@ export class BaseQueue<Value, Result, Input> {
    * ```
    */
   jobs(
-    state: JobState,
+    filter: JobState | JobFilter,
     options?: ListJobsOptions,
   ): AsyncIterableIterator<Job<Value | undefined, Result>> {
     checkOptions("jobs()", options, { limit: true, ...waitOptions });
-    const source = sourceOf("jobs()", { state });
+    const source = sourceOf("jobs()", typeof filter === "object" ? filter : { state: filter });
     const limit = options?.limit ?? Number.MAX_SAFE_INTEGER;
     checkInteger("limit", limit, 0);
     return this.#list(source, limit, options);
@@ -523,7 +537,7 @@ export class BaseQueue<Value, Result, Input> {
    * undone.
    * @example
    * ```ts
-   * await mails.retryMany({ state: "failed" });
+   * await mails.retryMany({ state: "failed", key: "customer-7" });
    * ```
    */
   retryMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
@@ -806,13 +820,15 @@ export class BaseQueue<Value, Result, Input> {
     checkType(`the ids of ${owner}`, "a list or a filter", jobs, isObject);
     let ids: Key[] = [];
     let state = ifState;
+    let key: Key | undefined;
     if (Symbol.iterator in jobs) ids = [...jobs].map(encodeJobId);
     else {
       const source = sourceOf(owner, jobs);
       // An empty prefix is more likely an empty search field than the wish to change every job.
       if ("idPrefix" in jobs && jobs.idPrefix === "")
         throw new RangeError(`the idPrefix of ${owner} must not be empty; select jobs by state`);
-      if (source.kind !== "id") state ??= source.kind === "state" ? source.state : "failed";
+      if (source.kind !== "id") state ??= source.kind === "failure" ? "failed" : source.state;
+      if (source.kind === "key") key = source.key;
       // All ids are read first, so that a job which fails again at once is not retried again and again.
       for await (const page of this.#pages(readJobIds, source, Number.MAX_SAFE_INTEGER, options))
         ids.push(...page);
@@ -820,13 +836,18 @@ export class BaseQueue<Value, Result, Input> {
     const { capacity } = this.#format;
     const limits = oneWrite((id: Key) => id.length);
     const batches = [...inBatches(ids, limits)];
-    const selections: JobSelection[] = batches.map((batch) => ({ ids: batch, state, capacity }));
+    const selections: JobSelection[] = batches.map((batch) => ({
+      ids: batch,
+      state,
+      key,
+      capacity,
+    }));
     // A job that ends frees its slot and its key, which a job of a later batch would take. So a first pass ends the
     // jobs that free nothing. It goes backwards, so that a job which starts meanwhile has skipped no earlier one.
     const needsTwoPasses =
       batches.length > 1 && [cancelJobs.name, removeJobs.name].includes(operation.name);
     const firstPass = needsTwoPasses
-      ? batches.toReversed().map((batch) => ({ ids: batch, state, sparesBlocking: true }))
+      ? batches.toReversed().map((batch) => ({ ids: batch, state, key, sparesBlocking: true }))
       : [];
     const outputs: Output[] = [];
     await this.#client.runSeries(

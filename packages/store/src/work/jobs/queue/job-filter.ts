@@ -1,38 +1,65 @@
-import { checkOptions, checkType, decodeHex, encodeHex } from "@mosaik/primitives/internal";
+import { checkType, decodeHex, encodeHex } from "@mosaik/primitives/internal";
 import { encodedKeyBytesMax } from "../../../config.ts";
 import { encodeKeyPrefix } from "../../../engine/encoding/key-format.ts";
 import { type Key, readKey } from "../../../engine/table.ts";
+import { encodeName } from "./job-format.ts";
 import { parseGroupId } from "./operations/failure-groups.ts";
 import { type JobState, jobStates } from "./operations/job-record.ts";
 import { queueLimits } from "./operations/limits.ts";
 import type { JobSource } from "./operations/listing.ts";
 
 /**
- * Selects the jobs in a state, the dead letters in the group of {@link Queue.failures} that has this
- * id, or the jobs in any state whose ids begin with a text. Only {@link Queue.page} accepts an
- * empty text.
+ * Selects jobs in one of these ways:
+ *
+ * - `state`: the jobs in that state.
+ * - `failure`: the dead letters in the group of {@link Queue.failures} that has this id.
+ * - `key`: the jobs with that key. It can be combined with `state` or `failure`, and the jobs of
+ *   other keys are not read.
+ * - `idPrefix`: the jobs whose ids begin with a text. Only a listing accepts an empty text.
  */
 export type JobFilter =
-  | { readonly state: JobState }
-  | { readonly failure: string }
+  | { readonly state: JobState; readonly key?: string }
+  | { readonly failure: string; readonly key?: string }
+  | { readonly key: string }
   | { readonly idPrefix: string };
+
+const fieldSets = ["state", "failure", "key", "idPrefix", "key,state", "failure,key"];
 
 /** @throws `TypeError` or `RangeError` for a bad filter. */
 export function sourceOf(owner: string, filter: JobFilter): JobSource {
   const what = `the filter of ${owner}`;
-  const hasOneField = typeof filter === "object" && Object.keys(filter ?? {}).length === 1;
-  checkType(what, "one of { state }, { failure } and { idPrefix }", filter, hasOneField);
-  checkOptions(what, filter, { state: true, failure: true, idPrefix: true });
+  const expected =
+    "{ state }, { failure }, { key }, { key, state }, { key, failure } or { idPrefix }";
+  checkType(
+    what,
+    expected,
+    filter,
+    fieldSets.includes(
+      Object.keys(filter ?? {})
+        .sort()
+        .join(),
+    ),
+  );
+  // A key that is undefined is refused, because it would otherwise select the jobs of all keys.
+  const encodeKey = (key: string) => encodeName("the key of a filter", key, queueLimits.keyLength);
   if ("state" in filter) {
-    checkState(filter.state);
-    return { kind: "state", state: filter.state };
+    const { state } = filter;
+    checkState(state);
+    return "key" in filter
+      ? { kind: "key", key: encodeKey(filter.key), state }
+      : { kind: "state", state };
   }
   if ("failure" in filter) {
     const { failure } = filter;
     const group = typeof failure === "string" ? parseGroupId(failure) : undefined;
-    if (group !== undefined) return { kind: "failure", group };
-    throw new RangeError(`failure must be the id of a group of failures(), got ${String(failure)}`);
+    if (group === undefined)
+      throw new RangeError(
+        `failure must be the id of a group of failures(), got ${String(failure)}`,
+      );
+    if ("key" in filter) return { kind: "key", key: encodeKey(filter.key), state: "failed", group };
+    return { kind: "failure", group };
   }
+  if ("key" in filter) return { kind: "key", key: encodeKey(filter.key) };
   const { idPrefix } = filter;
   checkType("idPrefix", "a string", idPrefix, typeof idPrefix === "string");
   if (idPrefix.length <= queueLimits.idLength)

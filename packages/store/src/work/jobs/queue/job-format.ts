@@ -123,7 +123,11 @@ export class JobFormat<Value, Result> {
   }
 
   encodeProgress(progress: unknown, id: string): Uint8Array {
-    return this.#limited("progress", this.#progress.encode(progress, id), queueLimits.progressBytes);
+    return this.#limited(
+      "progress",
+      this.#progress.encode(progress, id),
+      queueLimits.progressBytes,
+    );
   }
 
   /** @throws `UNREADABLE_VALUE`. */
@@ -159,6 +163,7 @@ export class JobFormat<Value, Result> {
       ...(state === "declined" && job.decline !== null && { declineReason: job.decline.reason }),
       progress: undefined,
       result: undefined,
+      addedAtMs: job.addedAtMs,
       atMs,
       version,
     };
@@ -179,7 +184,7 @@ export class JobFormat<Value, Result> {
   }
 
   /** The snapshot of a job that has just been added. */
-  added(job: NewJob, { state, atMs, version }: AddReceipt): AddedJob<Value, Result> {
+  added(job: NewJob, { state, atMs, addedAtMs, version }: AddReceipt): AddedJob<Value, Result> {
     const id = decodeJobId(job.id);
     const added = {
       id,
@@ -193,6 +198,7 @@ export class JobFormat<Value, Result> {
       error: undefined,
       progress: undefined,
       result: undefined,
+      addedAtMs,
       atMs,
       version,
       value: this.decodeValue(job.value, id),

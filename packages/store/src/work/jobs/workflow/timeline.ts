@@ -56,6 +56,22 @@ export async function readTimeline(
     });
 }
 
+/** Reads as many steps of a job as one read returns, without their results, for a list of many jobs. */
+export async function sampleTimeline(
+  client: KeyspaceClient,
+  queue: CollectionRef,
+  id: string,
+  signal: AbortSignal,
+): Promise<{ readonly steps: JobStep[]; readonly isCut: boolean }> {
+  const query = { id: encodeJobId(id), start: "", earlier: false };
+  const page = await client.run(call(queue, listSteps, query), { signal });
+  if (page === null) return { steps: [], isCut: false };
+  const steps = page.records.map(([name, record]) =>
+    describeStep(timelineName(name, record), record, page.hasEnded),
+  );
+  return { steps, isCut: page.next !== undefined };
+}
+
 /** The name under which a record is listed. A signal that no wait has received has only the name of its definition. */
 function timelineName(key: Key, { signals }: StepRecord): string {
   const name = decodeKey(key);

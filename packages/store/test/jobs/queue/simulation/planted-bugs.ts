@@ -17,6 +17,12 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 3,
   },
   {
+    name: "key-index-forgets",
+    bug: "a job that has failed or was replaced cannot be selected by its key",
+    needs: ({ keys }) => keys !== undefined,
+    seed: 3,
+  },
+  {
     name: "successor-lost",
     bug: "the value that waits for a running job never runs",
     needs: ({ changes, behaviours }) => changes.includes("debounce") && behaviours.includes("slow"),

@@ -415,6 +415,21 @@ class Story implements WorkloadRun {
         violations.push(`the count of ${state} jobs is wrong`);
     }
     const jobs = lists.flat();
+    for (const key of this.#stage.plan.keys?.names ?? []) {
+      if (key === undefined) continue;
+      for (const filter of [
+        { key },
+        { key, state: "failed" },
+        { key, state: "completed" },
+      ] as const) {
+        const selected = (await collect(queue.jobs(filter))).map(({ id }) => id);
+        const expected = jobs
+          .filter((job) => job.key === key && job.state === (filter.state ?? job.state))
+          .map(({ id }) => id);
+        if (!isDeepStrictEqual(selected.sort(), expected.sort()))
+          violations.push(`${JSON.stringify(filter)} selects [${selected}], not [${expected}]`);
+      }
+    }
     const grouped = await Promise.all(
       (await queue.failures()).map(async ({ id, jobs: count }) => {
         const page = await queue.page({ failure: id }, { limit: 256 });

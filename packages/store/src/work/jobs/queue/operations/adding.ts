@@ -81,13 +81,14 @@ export const newJobLayout: Layout<NewJob> = layout.struct({
 });
 
 /** What the producer of a new job does not know about it yet. */
-export interface AddReceipt extends Pick<JobRecord, "state" | "atMs"> {
+export interface AddReceipt extends Pick<JobRecord, "state" | "atMs" | "addedAtMs"> {
   readonly version: number;
 }
 
 const receiptLayout: Layout<AddReceipt> = layout.struct({
   state: jobStateLayout,
   atMs: layout.uint64,
+  addedAtMs: layout.uint64,
   version: layout.uint64,
 });
 
@@ -200,7 +201,7 @@ function enqueueAll(
     }
     const job = queue.indexedJob(id);
     const { state, atMs } = job.successorIn > 0 ? readSuccessor(table, id) : job;
-    return { state, atMs, version: context.version };
+    return { state, atMs, addedAtMs: context.now, version: context.version };
   });
 }
 
@@ -336,7 +337,15 @@ export function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | und
       const { order } = pending;
       // The time for which the earlier job has waited does not count against the deadline of this one.
       const countsFromMs = context.now;
-      return { state: "waiting", atMs, order, addedIn: context.version, dueByMs, countsFromMs };
+      return {
+        state: "waiting",
+        atMs,
+        order,
+        addedIn: context.version,
+        addedAtMs: context.now,
+        dueByMs,
+        countsFromMs,
+      };
     }
   }
   const due = queue.dueIn(delayMs);
@@ -345,6 +354,7 @@ export function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | und
     atMs: due.atMs,
     order: context.nextToken(),
     addedIn: context.version,
+    addedAtMs: context.now,
     dueByMs,
   };
 }

@@ -12,7 +12,13 @@ import {
   reasonLayout,
   runFields,
 } from "./fields.ts";
-import { type JobProgress, jobProgressLayout, type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
+import {
+  type JobProgress,
+  type JobRecord,
+  jobProgressLayout,
+  withoutAttempt,
+  withoutRun,
+} from "./job-record.ts";
 import { holdKey } from "./key-holds.ts";
 import { deleteNotice, isRunRevoked } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -20,7 +26,11 @@ import { withdrawStart } from "./rate-limit.ts";
 import { heldJob } from "./workers.ts";
 
 /** What a worker says about one of its runs. Every kind but `progress` ends the run and frees its slot. */
-export type Report = { readonly id: Key; readonly token: number; readonly progress?: JobProgress | undefined } & (
+export type Report = {
+  readonly id: Key;
+  readonly token: number;
+  readonly progress?: JobProgress | undefined;
+} & (
   | { readonly kind: "progress" }
   | { readonly kind: "completed"; readonly output: Uint8Array | null }
   /** Without `retryInMs`, the job becomes a dead letter. */
@@ -172,7 +182,7 @@ function changeJob(queue: QueueWrite, stored: JobRecord, report: Report): void {
   const atMs = queue.context.now;
   switch (report.kind) {
     case "progress":
-return;
+      return;
     case "completed": {
       const { output } = report;
       return queue.move(id, job, { ...job, state: "completed", atMs, worker: 0, token: 0, output });

@@ -99,6 +99,8 @@ export interface JobRecord {
    * used the same id.
    */
   readonly addedIn: number;
+  /** When it was added. */
+  readonly addedAtMs: number;
   /** The version of the write that has given it a successor; 0 if it has none. */
   readonly successorIn: number;
   /** The time beyond which its replacements must not delay its first start; 0 if there is none. */
@@ -292,6 +294,7 @@ const jobFields = {
   priority: priorityLayout,
   order: layout.uint64,
   addedIn: layout.uint64,
+  addedAtMs: layout.uint64,
   successorIn: counterLayout,
   dueByMs: counterLayout,
   unique: layout.nullable(keyLayout),

@@ -45,6 +45,8 @@ export const queueLimits = {
   listedWorkers: 1_000,
   /** The most ids that one read returns. */
   listedIds: 4_096,
+  /** The most jobs of a key that one read examines. Even the largest records then fit into its budget. */
+  examinedJobs: 256,
   /** The highest priority. Its negative is the lowest. */
   priority: 1e15,
   /** The longest delay, retention or period of a rate limit, in milliseconds: a hundred years. */

@@ -13,16 +13,23 @@ import {
 import { membersPrefix } from "./failure-groups.ts";
 import { counterLayout } from "./fields.ts";
 import { idInIndex, indexPrefixes, readIndex, readIndexBackwards } from "./job-index.ts";
-import { type JobState, jobStateLayout, jobWithOutputLayout } from "./job-record.ts";
+import { type JobState, jobStateLayout, jobWithOutputLayout, readJobRecord } from "./job-record.ts";
+import { keyIndexPrefix } from "./key-index.ts";
 import { plainWaitingEnd } from "./key-record.ts";
 import { queueLimits } from "./limits.ts";
 import { isOutputKey, queueKeys } from "./queue-keys.ts";
 import { readJob, type StoredJob, storedJobLayout } from "./reading.ts";
 
-/** The jobs in a state, the dead letters of a group, or the jobs whose encoded ids begin with a prefix. */
+/** The jobs in a state, the dead letters of a group, the jobs of a key, or the jobs whose encoded ids begin with a prefix. */
 export type JobSource =
   | { readonly kind: "state"; readonly state: JobState }
   | { readonly kind: "failure"; readonly group: number }
+  | {
+      readonly kind: "key";
+      readonly key: Key;
+      readonly state?: JobState | undefined;
+      readonly group?: number | undefined;
+    }
   | { readonly kind: "id"; readonly prefix: Key };
 
 /** A page of the jobs of a source. It follows the place `after`, which an earlier page has named as its `next`. */
@@ -37,6 +44,11 @@ const queryLayout: Layout<JobQuery> = layout.struct({
   source: layout.variant("kind", {
     state: { state: jobStateLayout },
     failure: { group: counterLayout },
+    key: {
+      key: keyLayout,
+      state: layout.optional(jobStateLayout),
+      group: layout.optional(counterLayout),
+    },
     id: { prefix: keyLayout },
   }),
   after: layout.optional(keyLayout),
@@ -44,7 +56,7 @@ const queryLayout: Layout<JobQuery> = layout.struct({
   limit: layout.uint(1),
 });
 
-/** Some jobs, or their ids. `next` is set if more follow. */
+/** Some jobs, or their ids. `next` is set if more may follow. A page of the jobs of a key can be empty even then. */
 export interface Listed<Item> {
   readonly items: readonly Item[];
   readonly next?: Key | undefined;
@@ -64,7 +76,7 @@ export const readJobPage: ReadOperation<JobQuery, Listed<StoredJob>> = defineRea
     }),
 });
 
-/** Reads a page of ids. It loads no job. */
+/** Reads a page of ids. It loads no large value. */
 export const readJobIds: ReadOperation<JobQuery, Listed<Key>> = defineRead({
   name: "queue.ids",
   needs: "read",
@@ -91,19 +103,37 @@ function readPage<Item>(
   const range = { start: prefix, end, reverse };
   if (after !== undefined && reverse) range.end = prefix + after;
   if (after !== undefined && !reverse) range.start = keyAfter(prefix + after);
+  const examinedMax = source.kind === "key" ? queueLimits.examinedJobs : limit;
   // One key more tells whether another page follows.
-  const keys = listKeys(table, source, range, limit + 1);
+  const keys = listKeys(table, source, range, examinedMax + 1);
   const items: Item[] = [];
   let bytes = 0;
-  for (const key of keys) {
-    const id = source.kind === "id" ? key.slice(queueKeys.job.length) : idInIndex(key);
-    const [item, size] = read(id);
-    items.push(item);
-    bytes += key.length + size;
-    if (items.length < keys.length && (items.length === limit || bytes >= pageBytesMax))
-      return { items, next: key.slice(prefix.length) };
+  for (const [at, key] of keys.entries()) {
+    const id = selectedId(table, source, key);
+    if (id !== undefined) {
+      const [item, size] = read(id);
+      items.push(item);
+      bytes += key.length + size;
+    }
+    const isFull = items.length === limit || at + 1 === examinedMax || bytes >= pageBytesMax;
+    if (isFull && at + 1 < keys.length) return { items, next: key.slice(prefix.length) };
   }
   return { items };
+}
+
+/** The id of the job that a listed key stands for, or `undefined` if the source leaves that job out. */
+function selectedId(table: ReadonlyTable, source: JobSource, key: Key): Key | undefined {
+  if (source.kind === "id") return key.slice(queueKeys.job.length);
+  if (source.kind !== "key") return idInIndex(key);
+  const entry = table.get(key);
+  invariant(entry !== undefined, "a listed key has an entry");
+  const id = layout.decode(keyLayout, entry.value);
+  const job = readJobRecord(table, id);
+  invariant(job !== undefined, "the indexes of a queue list only jobs that it has");
+  const { state = job.state, group = job.failureGroup } = source;
+  return job.key === source.key && job.state === state && job.failureGroup === group
+    ? id
+    : undefined;
 }
 
 function prefixOf(source: JobSource): Key {
@@ -112,6 +142,8 @@ function prefixOf(source: JobSource): Key {
       return indexPrefixes[source.state];
     case "failure":
       return membersPrefix(source.group);
+    case "key":
+      return keyIndexPrefix(source.key, source.state);
     case "id":
       return queueKeys.job + source.prefix;
   }
@@ -130,6 +162,7 @@ function listKeys(table: ReadonlyTable, source: JobSource, range: Bounds, limit:
     if (within.start >= within.end) return [];
     return (within.reverse ? readIndexBackwards : readIndex)(table, within, limit);
   };
+  if (source.kind === "key") return entries(range, limit);
   // Each record may be followed by a large output.
   if (source.kind === "id")
     return entries(range, 2 * limit + 1)

@@ -30,6 +30,8 @@ export interface JobSelection {
   readonly sparesBlocking?: boolean | undefined;
   /** The state in which the jobs were listed. Those that have left it since are left out. */
   readonly state?: JobState | undefined;
+  /** The key by which the jobs were listed. Those whose ids belong to another key by now are left out. */
+  readonly key?: Key | undefined;
   /** Whether a retry fails, instead of leaving out a job that cannot continue. */
   readonly isStrict?: boolean | undefined;
   /** Whether a retry also runs the failed steps again that the handler has caught and moved on from. */
@@ -41,6 +43,7 @@ const selectionLayout: Layout<JobSelection> = layout.struct({
   capacity: layout.optional(counterLayout),
   sparesBlocking: layout.optional(layout.flag),
   state: layout.optional(jobStateLayout),
+  key: layout.optional(keyLayout),
   isStrict: layout.optional(layout.flag),
   includeCaught: layout.optional(layout.flag),
 });
@@ -56,14 +59,14 @@ export const retryJobs: WriteOperation<JobSelection, number> = defineWrite({
   allowance: "always",
   input: selectionLayout,
   output: counterLayout,
-  run: (table, { ids, state, capacity, isStrict, includeCaught }: JobSelection, context) =>
+  run: (table, { ids, state, key, capacity, isStrict, includeCaught }: JobSelection, context) =>
     change(
       table,
       context,
       (queue) =>
         ids.filter(
           (id) =>
-            isStillIn(queue, id, state) &&
+            isAsListed(queue, id, { state, key }) &&
             (isStrict || !mustRestart(queue.job(id))) &&
             retryJob(queue, id, capacity, includeCaught),
         ).length,
@@ -238,12 +241,18 @@ function idsToEnd(queue: QueueWrite, selection: JobSelection): readonly Key[] {
   // Work without a record cannot have been listed in a state.
   if (state === undefined)
     for (const extension of queue.extensions) extension.ending?.(selection.ids);
-  const ids = selection.ids.filter((id) => isStillIn(queue, id, state));
+  const ids = selection.ids.filter((id) => isAsListed(queue, id, selection));
   return sparesBlocking ? ids.filter((id) => !blocksOthers(queue, id)) : ids;
 }
 
-function isStillIn(queue: QueueWrite, id: Key, state: JobState | undefined): boolean {
-  return state === undefined || queue.job(id)?.state === state;
+function isAsListed(
+  queue: QueueWrite,
+  id: Key,
+  { state, key }: Pick<JobSelection, "state" | "key">,
+): boolean {
+  if (state === undefined && key === undefined) return true;
+  const job = queue.job(id);
+  return (state === undefined || job?.state === state) && (key === undefined || job?.key === key);
 }
 
 /** Whether a job has a slot or a key, so that its end may let another job start. */

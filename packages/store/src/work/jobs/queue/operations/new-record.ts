@@ -19,7 +19,10 @@ export interface JobContent {
 }
 
 /** When a new job may start, and where it stands among the other jobs. */
-export type JobPlace = Pick<JobRecord, "state" | "atMs" | "order" | "addedIn" | "dueByMs"> & {
+export type JobPlace = Pick<
+  JobRecord,
+  "state" | "atMs" | "order" | "addedIn" | "addedAtMs" | "dueByMs"
+> & {
   /** When its `deadlineMs` begins to count, if that is later than `atMs`. */
   readonly countsFromMs?: number;
 };
@@ -31,6 +34,7 @@ export function newRecord(job: JobContent, place: JobPlace): JobRecord {
     priority: job.priority ?? 0,
     order: place.order,
     addedIn: place.addedIn,
+    addedAtMs: place.addedAtMs,
     successorIn: 0,
     dueByMs: place.dueByMs,
     unique: job.unique ?? null,
@@ -52,7 +56,7 @@ export function newRecord(job: JobContent, place: JobPlace): JobRecord {
     settings: job.settings ?? null,
     deadline: deadlineFrom(place.countsFromMs ?? place.atMs, job.deadlineMs),
     output: null,
-progress: null,
+    progress: null,
     trace: job.trace ?? null,
     key: job.key ?? null,
     holdsKey: false,

@@ -27,7 +27,7 @@ export const originalFields = {
 const withoutContents = {
   error: "",
   output: null,
-progress: null,
+  progress: null,
   trace: null,
   key: null,
   unique: null,
@@ -84,7 +84,7 @@ export class Originals {
     const left = readWindow(this.#table, id) ?? this.#found.get(id);
     invariant(left !== undefined, "an original has had a record or a duplicate window");
     const { state, addedIn, atMs } = left;
-    const place = { state, addedIn, atMs, order: 0, dueByMs: 0 };
+    const place = { state, addedIn, atMs, addedAtMs: atMs, order: 0, dueByMs: 0 };
     const record = { ...newRecord(duplicate, place), output: null, value: null };
     return { existing: { id, record, version: addedIn, value: noValue }, omits: "value" };
   }

@@ -26,6 +26,7 @@
  * | `X` or `Y`, … | a page of an index by which declined jobs are offered; see declining.ts |
  * | `V` version, worker | nothing: the index of workers by the version up to which they were offered the declined jobs |
  * | `K` key | the `KeyRecord` of a key that is in use |
+ * | `j` key, part, order | the id of a job with that key; see key-index.ts |
  * | `A` worker, token | the key that the handler of an aborted run still holds; see key-holds.ts |
  * | `T` rank, turn, key | nothing: the index of the keys whose first job may start |
  * | `R` time, token | the key of a run that has started by then, while it counts against the rate limit of that key |
@@ -80,6 +81,7 @@ export const queueKeys = {
   lease: "l",
   starts: "r",
   keyRecord: "K",
+  byKey: "j",
   hold: "A",
   turn: "T",
   keyStarts: "R",

@@ -29,6 +29,7 @@ import {
   withoutRun,
 } from "./job-record.ts";
 import { holdKey } from "./key-holds.ts";
+import { indexByKey } from "./key-index.ts";
 import { KeyLines } from "./key-lines.ts";
 import { defaultQueueRules, queueLimits } from "./limits.ts";
 import { postNotice } from "./mailbox.ts";
@@ -186,6 +187,7 @@ export class QueueWrite {
     let job = after;
     for (const extension of this.extensions) job = extension.redirect(job, id);
     indexDeadline(this, id, before, job);
+    indexByKey(this.table, id, before, job);
     this.#enter(id, job);
     for (const extension of this.extensions) extension.moved(before, job, after.state, id);
   }
@@ -194,6 +196,7 @@ export class QueueWrite {
   shelve(id: Key, before: JobRecord, after: JobRecord): void {
     this.#leave(id, before);
     indexDeadline(this, id, before, after);
+    indexByKey(this.table, id, before, after);
     this.#enter(id, { ...after, flow: after.flow && { ...after.flow, isShelved: true } });
     for (const extension of this.extensions) extension.moved(before, after, "shelved", id);
   }
@@ -214,6 +217,7 @@ export class QueueWrite {
     this.#discard(job);
     this.#leave(id, job);
     indexDeadline(this, id, job, undefined);
+    indexByKey(this.table, id, job, undefined);
     for (const extension of this.extensions) extension.removed(job, "removed", id);
   }
 
