@@ -181,3 +181,28 @@ test("a large value is cut, unless the job is printed as JSON", async () => {
   const runs = [args, [...args, "--json"]].map((args) => ({ args, show, columns: 1_000_000 }));
   await goldenAt(site(), "queue-show-large", ...runs);
 });
+
+test("the jobs of one key are listed, retried, cancelled and removed", async () => {
+  const hooks = await node.open(
+    defineQueue("callbacks", { schema: z.string(), retry: { attempts: 1 } }),
+  );
+  const failing = hooks.work(() => Promise.reject("answered 500"));
+  for (const key of ["ann", "bob"])
+    await hooks.waitFor(await hooks.add("paid", { id: `paid:${key}`, key })).catch(String);
+  await failing.close();
+  await hooks.add("sent", { id: "sent:ann", key: "ann" });
+  const ofAnn = ["callbacks", "--key", "ann"];
+  const acting = [...asAuthority, "--yes"];
+  await goldenAt(
+    site(),
+    "queue-by-key",
+    ["queue", "jobs", ...ofAnn],
+    ["queue", "jobs", ...ofAnn, "--state", "failed"],
+    ["queue", "remove", "callbacks", ...acting],
+    ["queue", "remove", ...ofAnn, "paid:bob", ...acting],
+    ...["retry", "cancel", "remove"].map((change) => ["queue", change, ...ofAnn, ...acting]),
+  );
+  expect((await hooks.page({ idPrefix: "" })).jobs).toMatchObject([
+    { key: "bob", state: "failed" },
+  ]);
+});

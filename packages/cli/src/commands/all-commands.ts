@@ -634,7 +634,10 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
         .argument("<name>", queueText)
         .addOption(
-          new Option("--state <state>", "state of the jobs (default: failed)").choices([
+          new Option(
+            "--state <state>",
+            "state of the jobs (default: failed; any with --key)",
+          ).choices([
             "waiting",
             "delayed",
             "running",
@@ -645,6 +648,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
             "cancelled",
           ] as const),
         )
+        .option("--key <key>", "list only the jobs with this key")
         .option("--limit <number>", "maximum number of jobs to print (default: 64)", parseCount)
         .action(run(async () => (await import("./queue/show.ts")).listJobs)),
       command("show", inspecting, "show a job with its error, attempts, signals, steps and log")
@@ -686,6 +690,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
         .argument("<name>", queueText)
         .argument("[jobs...]", "ids of the jobs (default: all failed jobs)")
+        .option("--key <key>", "retry the failed jobs with this key")
         .action(run(async () => (await import("./queue/change.ts")).changeJobs("retry"))),
       command(
         "restart",
@@ -702,11 +707,13 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./queue/change.ts")).changeJobs("promote"))),
       command("cancel", acting, "cancel jobs but keep their records; running jobs are aborted")
         .argument("<name>", queueText)
-        .argument("<jobs...>", "ids of the jobs")
+        .argument("[jobs...]", "ids of the jobs")
+        .option("--key <key>", "cancel the unfinished jobs with this key")
         .action(run(async () => (await import("./queue/change.ts")).changeJobs("cancel"))),
       command("remove", acting, "remove jobs from a queue; running jobs are aborted")
         .argument("<name>", queueText)
-        .argument("<jobs...>", "ids of the jobs")
+        .argument("[jobs...]", "ids of the jobs")
+        .option("--key <key>", "remove all jobs with this key, in any state")
         .action(run(async () => (await import("./queue/change.ts")).changeJobs("remove"))),
       command("pause", acting, "pause a queue: no new jobs start, and running jobs continue")
         .argument("<name>", queueText)

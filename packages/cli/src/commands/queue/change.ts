@@ -26,17 +26,28 @@ const listOf = (ids: readonly string[]): string =>
 
 /** Returns the command that changes jobs, and prints their number. Without ids, `retry` means all failed jobs. */
 export function changeJobs(change: keyof typeof jobChanges) {
-  return (environment: Environment, name: string, ids: readonly string[], options: ActFlags) =>
-    withNode(environment, options, async (session) => {
+  return (
+    environment: Environment,
+    name: string,
+    ids: readonly string[],
+    options: ActFlags & { readonly key?: string | undefined },
+  ) => {
+    const { key } = options;
+    if (key !== undefined && ids.length > 0)
+      throw new CliError("USAGE", "pass the ids of jobs or --key, but not both");
+    if (key === undefined && ids.length === 0 && change !== "retry")
+      throw new CliError("USAGE", `pass the ids of the jobs to ${change}, or --key`);
+    const selected = key === undefined ? countOf(ids.length) : `all jobs with the key '${key}'`;
+    return withNode(environment, options, async (session) => {
       const queue = await reachQueue(environment, options, session, name, "act");
       if (change === "remove")
-        await confirm(environment, options, `remove ${countOf(ids.length)} from '${name}'?`);
+        await confirm(environment, options, `remove ${selected} from '${name}'?`);
       // Each of the many writes has a time limit of its own.
       const {
         count,
         leftOut = [],
         removed,
-      } = await applyChange(queue, change, ids, session.signal);
+      } = await applyChange(queue, change, ids, key, session.signal);
       const { done, jobs } = jobChanges[change];
       const undone = `${countOf(leftOut.length)} left out, whose steps were undone or discarded: ${listOf(leftOut)}`;
       const facts = {
@@ -58,6 +69,7 @@ export function changeJobs(change: keyof typeof jobChanges) {
       if (ids.length > 0 && count === 0)
         throw new CliError("NOT_FOUND", `'${name}' has no ${jobs} with these ids`);
     });
+  };
 }
 
 function describeRemoved({ id, state, hadSuccessor, signals, hadStepsToUndo }: RemovedJob): string {
@@ -74,17 +86,19 @@ async function applyChange(
   queue: NamedQueue,
   change: keyof typeof jobChanges,
   ids: readonly string[],
+  key: string | undefined,
   signal: AbortSignal,
 ): Promise<{
   readonly count: number;
   readonly leftOut?: readonly string[];
   readonly removed?: readonly RemovedJob[];
 }> {
+  const jobs = key === undefined ? ids : { key };
   switch (change) {
     case "cancel":
-      return { count: await queue.cancelMany(ids, { signal }) };
+      return { count: await queue.cancelMany(jobs, { signal }) };
     case "remove": {
-      const removed = await queue.removeMany(ids, { signal });
+      const removed = await queue.removeMany(jobs, { signal });
       return { count: removed.length, removed };
     }
     case "promote": {
@@ -98,6 +112,12 @@ async function applyChange(
         const count = await queue.retryMany(ids, { signal });
         for (const id of count < ids.length ? ids : [])
           if ((await queue.get(id, { signal }))?.mustRestart) leftOut.push(id);
+        return { count, leftOut };
+      }
+      if (key !== undefined) {
+        const count = await queue.retryMany({ key, state: "failed" }, { signal });
+        for await (const job of queue.jobs({ key, state: "failed" }, { signal }))
+          if (job.mustRestart) leftOut.push(job.id);
         return { count, leftOut };
       }
       const { failed } = await queue.counts({ signal });

@@ -68,6 +68,7 @@ function jobLines(job: AnyJob, signals: readonly JobSignal[]): Line[] {
   const facts = {
     job: id,
     state: `${state} ${state === "delayed" ? "until" : "since"} ${timeOf(atMs)}`,
+    added: timeOf(job.addedAtMs),
     reason: firstLineOf(job.declineReason),
     compensating: endingAs && `it will then be ${endingAs}`,
     key,

@@ -106,19 +106,30 @@ const queueColumns: readonly Column<QueueRow>[] = [
   },
 ];
 
-/** Lists the jobs of a queue in one state. */
+/** Lists the jobs of a queue in one state, or those with a key. */
 export async function listJobs(
   environment: Environment,
   name: string,
   options: InspectFlags & {
     readonly state?: JobState | undefined;
+    readonly key?: string | undefined;
     readonly limit?: number | undefined;
   },
 ): Promise<void> {
-  const { state = "failed", limit = jobsDefault } = options;
+  const { key, state = "failed", limit = jobsDefault } = options;
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     const queue = await reachQueue(environment, options, session, name, "read");
+    if (key !== undefined) {
+      const filter = options.state === undefined ? { key } : { key, state };
+      const found: JobFacts[] = [];
+      // The jobs of a key are not counted, so one job more tells whether there are others.
+      for await (const job of queue.jobs(filter, { limit: limit + 1, signal: session.signal }))
+        found.push(jobFacts(job));
+      printer.list("jobs", found.slice(0, limit), jobColumns.toSpliced(1, 0, stateColumn));
+      if (found.length > limit) notice(environment, options, "there are more jobs; see --limit");
+      return;
+    }
     const total = (await queue.counts({ signal: session.deadline }))[state];
     const shown: JobFacts[] = [];
     for await (const job of queue.jobs(state, { limit, signal: session.signal }))
@@ -129,6 +140,7 @@ export async function listJobs(
   });
 }
 
+const stateColumn: Column<JobFacts> = { title: "STATE", of: ({ state }) => state };
 const keyColumn: Column<JobFacts> = { title: "KEY", of: ({ key = "" }) => key };
 
 const jobColumns: readonly Column<JobFacts>[] = [
