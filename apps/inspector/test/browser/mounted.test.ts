@@ -27,7 +27,7 @@ it("works at /admin/jobs behind a login, and behind a proxy that adds a prefix a
   const ports: number[] = [];
   for (const node of [one, two]) {
     const inspector = createInspectorFrom(builtPage, node, {
-      authorize(request: express.Request) {
+      authorize(_, request: express.Request) {
         const access = request.get("cookie")?.replace("access=", "");
         return (access === "read" || access === "change") && { user: "ann", access };
       },

@@ -74,12 +74,12 @@ const byCookie = (request: Request) => userOf(request.headers.get("cookie"));
 
 const servers = {
   "Express, behind compression and a body parser": () => {
-    const inspector = mount((request: express.Request) => userOf(request.get("cookie")));
+    const inspector = mount((_, request: express.Request) => userOf(request.get("cookie")));
     const before = [compression({ threshold: 0 }), express.json()];
     return listen(express().use(before).use("/admin/jobs", inspector.handle));
   },
   "Express, behind a parser of raw bodies": () => {
-    const inspector = mount((request: express.Request) => userOf(request.get("cookie")));
+    const inspector = mount((_, request: express.Request) => userOf(request.get("cookie")));
     return listen(
       express()
         .use(express.raw({ type: "*/*" }))
@@ -87,7 +87,18 @@ const servers = {
     );
   },
   Fastify: async () => {
-    const inspector = mount((request: FastifyRequest) => userOf(request.headers.cookie));
+    const inspector = mount((_, request: FastifyRequest) => userOf(request.headers.cookie));
+    const app = Fastify()
+      .all("/admin/jobs", inspector.handle)
+      .all("/admin/jobs/*", inspector.handle);
+    await app.ready();
+    return listen(app.routing);
+  },
+  "Fastify, without a type annotation": async () => {
+    const inspector = createInspectorFrom(() => folder, node, {
+      authorize: (request) => userOf(request.headers.get("cookie")),
+    });
+    onTestFinished(inspector.close);
     const app = Fastify()
       .all("/admin/jobs", inspector.handle)
       .all("/admin/jobs/*", inspector.handle);
@@ -96,7 +107,7 @@ const servers = {
   },
   Hono: () => {
     type Env = { Variables: { user: InspectorUser | undefined } };
-    const inspector = mount((context: Context<Env>) => context.get("user"));
+    const inspector = mount((_, context: Context<Env>) => context.get("user"));
     const app = new Hono<Env>()
       .use((context, next) => {
         context.set("user", userOf(context.req.header("cookie")));
@@ -166,7 +177,7 @@ describe("who may do what", () => {
   });
 
   test("an answer that authorize has sent itself is left alone", async () => {
-    const inspector = mount((request: express.Request) => void request.res?.redirect("/login"));
+    const inspector = mount((_, request: express.Request) => void request.res?.redirect("/login"));
     const errors = vi.spyOn(console, "error");
     onTestFinished(() => errors.mockRestore());
     const handled = Promise.withResolvers<void>();
@@ -244,7 +255,7 @@ describe("who may do what", () => {
 
   test("a logout of express-session ends the feed, and no further feed is given", async () => {
     type Session = session.Session & { user?: string };
-    const inspector = mount((request: express.Request) =>
+    const inspector = mount((_, request: express.Request) =>
       userOf((request.session as Session).user),
     );
     const app = express()

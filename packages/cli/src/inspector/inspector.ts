@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { getRequestListener } from "@hono/node-server";
+import { RESPONSE_ALREADY_SENT } from "@hono/node-server/utils/response";
 import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import { InspectorHandler, type InspectorUser } from "./handler.ts";
 import { pageFolder } from "./page-files.ts";
@@ -8,13 +9,16 @@ import type { InspectorNode } from "./procedure.ts";
 type Verdict = InspectorUser | false | null | undefined;
 
 /** Options of {@link createInspector}. `Incoming` is the request type of your server. */
-export interface InspectorOptions<Incoming = Request> {
+export interface InspectorOptions<Incoming = unknown> {
   /**
-   * Decides who may enter. It is called for every request, with the first argument that you passed
-   * to `fetch` or `handle`. Return `{ user, access }` to let the user in. Any other result refuses
-   * the request with status 403, and so does an error.
+   * Decides who may enter, and is called for every request. Return `{ user, access }` to let the
+   * user in. Any other result refuses the request with status 403, and so does an error.
+   *
+   * @param request - A standard `Request` on every server. Do not read its body.
+   * @param incoming - The first argument that you passed to `fetch` or `handle`. Give it the type
+   * of your framework to read what a middleware has added, such as a session.
    */
-  readonly authorize: (request: Incoming) => Verdict | Promise<Verdict>;
+  readonly authorize: (request: Request, incoming: Incoming) => Verdict | Promise<Verdict>;
   /**
    * The read key of the other nodes. Default: the key in the node's invite, or else the key that
    * this user's programs share on this machine.
@@ -25,7 +29,7 @@ export interface InspectorOptions<Incoming = Request> {
 const optionNames: OptionNames<InspectorOptions> = { authorize: true, key: true };
 
 /** The inspector as a request handler, from {@link createInspector}. Its functions do not use `this`, so you can pass them on. */
-export interface Inspector<Incoming = Request> extends Disposable {
+export interface Inspector<Incoming = unknown> extends Disposable {
   /**
    * Answers a standard `Request`, as in Next.js, or the context of a Hono route. Errors become
    * responses.
@@ -36,7 +40,7 @@ export interface Inspector<Incoming = Request> extends Disposable {
    * import { type Context, Hono } from "hono";
    *
    * type Env = { Variables: { admin?: InspectorUser } };
-   * const inspector = createInspector(node, { authorize: (context: Context<Env>) => context.get("admin") });
+   * const inspector = createInspector(node, { authorize: (_, context: Context<Env>) => context.get("admin") });
    * new Hono<Env>().all("/admin/jobs/*", (context) => inspector.fetch(context));
    * ```
    */
@@ -53,7 +57,7 @@ export interface Inspector<Incoming = Request> extends Disposable {
    * import express from "express";
    *
    * const inspector = createInspector(node, {
-   *   authorize: (request: express.Request) => request.res?.locals["admin"],
+   *   authorize: (_, request: express.Request) => request.res?.locals["admin"],
    * });
    * express().use("/admin/jobs", inspector.handle);
    * ```
@@ -101,7 +105,7 @@ export interface Inspector<Incoming = Request> extends Disposable {
  * // Route /admin/jobs and everything below it to inspector.fetch or inspector.handle.
  * ```
  */
-export function createInspector<Incoming = Request>(
+export function createInspector<Incoming = unknown>(
   node: InspectorNode,
   options: InspectorOptions<Incoming>,
 ): Inspector<Incoming> {
@@ -109,7 +113,7 @@ export function createInspector<Incoming = Request>(
 }
 
 /** Does the work of {@link createInspector}, with the page in the folder that `folder` returns. */
-export function createInspectorFrom<Incoming = Request>(
+export function createInspectorFrom<Incoming = unknown>(
   folder: () => string | Promise<string>,
   node: InspectorNode,
   options: InspectorOptions<Incoming>,
@@ -122,9 +126,12 @@ export function createInspectorFrom<Incoming = Request>(
   checkType("authorize", expected, authorize, typeof authorize === "function");
   const handler = new InspectorHandler(node, options.key, folder);
 
-  async function identify(incoming: Incoming): Promise<InspectorUser | undefined> {
+  async function identify(
+    request: Request,
+    incoming: Incoming,
+  ): Promise<InspectorUser | undefined> {
     try {
-      const verdict = await authorize(incoming);
+      const verdict = await authorize(request, incoming);
       if (!verdict) return undefined;
       const { user, access } = verdict;
       const isValid = typeof user === "string" && (access === "read" || access === "change");
@@ -143,20 +150,22 @@ export function createInspectorFrom<Incoming = Request>(
     async fetch(incoming) {
       const given: Request | { readonly req: { readonly raw: Request } } = incoming;
       const request = "req" in given ? given.req.raw : given;
-      return handler.answer({ request, visitor: await identify(incoming) });
+      return handler.answer({ request, visitor: await identify(request, incoming) });
     },
     async handle(incoming, reply) {
-      const visitor = await identify(incoming);
       const response = "hijack" in reply ? reply.raw : reply;
-      if (response.headersSent) return; // `authorize` may have redirected to a login page.
       const given: IncomingMessage | { readonly raw: IncomingMessage } = incoming;
       const raw = "raw" in given && "hijack" in reply ? given.raw : (given as IncomingMessage); // Only Fastify wraps it.
-      if ("hijack" in reply) reply.hijack();
       // Express and Fastify both have these two properties.
       const { originalUrl, body } = given as { originalUrl?: string; body?: unknown };
       const parsedBody = raw.readableEnded ? (body ?? "") : undefined;
       const listener = getRequestListener(
-        (request) => handler.answer({ request, visitor, originalUrl, parsedBody }),
+        async (request) => {
+          const visitor = await identify(request, incoming);
+          if (response.headersSent) return RESPONSE_ALREADY_SENT; // `authorize` may have redirected to a login page.
+          if ("hijack" in reply) reply.hijack();
+          return handler.answer({ request, visitor, originalUrl, parsedBody });
+        },
         { overrideGlobalObjects: false }, // The global Request and Response belong to the application.
       );
       await listener(raw, response);

@@ -59,7 +59,7 @@ export async function serveInspector(
 
   const inspector = createInspectorFrom<IncomingMessage>(options.folder ?? pageFolder, node, {
     key: options.key,
-    authorize: (request) => hasToken(request) && { user: "the secret URL", access: "change" },
+    authorize: (_, request) => hasToken(request) && { user: "the secret URL", access: "change" },
   });
 
   function hasToken({ url = "" }: IncomingMessage): boolean {
