@@ -1,8 +1,13 @@
+import { useState } from "preact/hooks";
+import { hasDataNodes } from "../model/data.ts";
 import { SafeText } from "../parts/text.tsx";
+import { FoundJobs } from "../screens/queues/found-jobs.tsx";
 import { hasBegun, view } from "../shell/app.ts";
 import { setTheme, type Theme, theme } from "../shell/preferences.ts";
 import { route, updateRoute } from "../shell/route.ts";
 import { helpOpen } from "./help.tsx";
+
+const logo = new URL("../../../../docs/images/logo.svg", import.meta.url).href;
 
 const themes: readonly (readonly [Theme, string])[] = [
   ["system", "System"],
@@ -15,12 +20,7 @@ export function TopBar() {
   return (
     <header class="top">
       <span class="brand">
-        <svg viewBox="0 0 16 16" aria-hidden="true">
-          <rect class="a" x="1" y="1" width="6" height="6" rx="1.5" />
-          <rect class="b" x="9" y="1" width="6" height="6" rx="1.5" />
-          <rect class="c" x="1" y="9" width="6" height="6" rx="1.5" />
-          <rect class="a" x="9" y="9" width="6" height="6" rx="1.5" />
-        </svg>
+        <img src={logo} alt="" />
         mosaik
       </span>
       {hasBegun.value && <Where />}
@@ -70,19 +70,30 @@ function Where() {
   );
 }
 
+/** Filters the present screen, and finds jobs in all queues. */
 function Search() {
+  const [hasFocus, setHasFocus] = useState(false);
+  const text = route.value.query.trim().slice(0, 256);
   return (
-    <div role="search" class="search">
+    <div
+      role="search"
+      class="search"
+      onFocusIn={() => setHasFocus(true)}
+      onFocusOut={({ currentTarget, relatedTarget }) =>
+        setHasFocus(relatedTarget instanceof Node && currentTarget.contains(relatedTarget))
+      }
+    >
       <label class="unseen" for="search">
         Search
       </label>
       <input
         id="search"
         type="search"
-        placeholder="Filter  /"
+        placeholder="Filter, or find a job  /"
         value={route.value.query}
         onInput={(event) => updateRoute({ query: event.currentTarget.value }, "replace")}
       />
+      {hasFocus && text !== "" && hasDataNodes(view.value.snapshot) && <FoundJobs text={text} />}
     </div>
   );
 }

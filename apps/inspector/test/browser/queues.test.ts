@@ -149,3 +149,34 @@ describe("the text of a job", () => {
     expect(await page.locator("main").textContent()).not.toContain("\u202e");
   });
 });
+
+describe("the search", () => {
+  it("finds a job from any screen, which says when it was added and what it waits for", async () => {
+    await shop.tell("order order-7", "order order-71");
+    const page = await shop.open("?s=queues&sel=orders&tab=sleeping");
+    await page.getByRole("row", { name: /^order-7 .*the signal “approval” until/ }).waitFor();
+    expect(await flawsOf(page, "sleeping")).toEqual([]);
+    await page.getByRole("link", { name: "Overview" }).click();
+    await page.getByRole("heading", { name: "Overview" }).waitFor();
+    await page.getByRole("searchbox", { name: "Search" }).fill("order-7");
+    const found = page.getByRole("link", { name: "order-7 in orders" });
+    await found.waitFor();
+    expect(await flawsOf(page, "search")).toEqual([]);
+    await found.press("Enter");
+    await page.getByText(/^Added.*Waits forthe signal “approval” until/).waitFor();
+    expect(await flawsOf(page, "sleeping-job")).toEqual([]);
+  });
+
+  it("finds the jobs of a key, whose dead letters can be retried alone", async () => {
+    await shop.tell("refusal ann 401", "refusal bob 404", "refusal ann 500");
+    const page = await shop.open("?s=queues&sel=imports&tab=failed");
+    for (const status of [401, 404, 500])
+      await page.getByRole("link", { name: new RegExp(`^1 job .*answered ${status}`) }).waitFor();
+    await page.getByRole("searchbox", { name: "Search" }).fill("ann");
+    await page.getByRole("link", { name: "The jobs with this key in imports" }).click();
+    await expect.poll(() => jobLinks(page).count()).toBe(2);
+    expect(await flawsOf(page, "key")).toEqual([]);
+    await act(page, "Retry the failed jobs of this key");
+    await page.getByText("Retried 2 jobs.").waitFor();
+  });
+});

@@ -162,6 +162,7 @@ const commands: Record<string, (...words: string[]) => unknown> = {
   mails: (count, domain = "example.com", template = "welcome") =>
     addMails(Number(count), domain, template),
   webhook: (url = "") => webhooks.add(url),
+  refusal: (key, status) => imports.add(`https://example.com/v1/hooks answered ${status}`, { key }),
   payment: (cents) => payments.append(Number(cents)),
   rows: (count) =>
     imports.addMany(

@@ -42,7 +42,7 @@ export interface PageFile {
 export async function readPageFile(folder: string, path: string): Promise<PageFile | undefined> {
   const type = types[extname(path)];
   if (type === undefined) return readDocument(folder, path);
-  const file = /\/(assets\/[\w.-]+|icon\.svg)$/.exec(path)?.[1];
+  const file = /\/(assets\/[\w.-]+)$/.exec(path)?.[1];
   if (file === undefined) return undefined;
   const body = await readFile(join(folder, file), "utf8").catch(() => undefined);
   return body === undefined ? undefined : { type, body };

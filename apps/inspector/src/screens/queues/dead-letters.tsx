@@ -20,7 +20,8 @@ export interface DeadLetters {
 interface BulkChange {
   readonly queue: string;
   readonly kind: "retry" | "remove";
-  readonly total: number;
+  /** It is unknown for the dead letters of a key. */
+  readonly total: number | undefined;
   readonly changed: number;
   readonly leftOut: number;
   readonly state: "running" | "stopping" | "stopped" | "done";
@@ -70,6 +71,20 @@ export function RetryAll(props: DeadLetters) {
   );
 }
 
+/** Retries the dead letters that have a key. */
+export function RetryKey(props: Omit<DeadLetters, "chosen"> & { readonly jobKey: string }) {
+  const { queue, groups, jobKey } = props;
+  if (groups.length === 0) return null;
+  return (
+    <ActionButton
+      label="Retry the failed jobs of this key"
+      question={`This puts the failed jobs with the key “${sanitize(jobKey, 100)}” back into the queue, with all attempts. A workflow keeps its completed steps.`}
+      disabledBecause={whyDisabled()}
+      run={() => changeAll("retry", { queue, groups, chosen: undefined }, jobKey)}
+    />
+  );
+}
+
 /** Removes the dead letters. It belongs in a danger zone. */
 export function RemoveAll(props: DeadLetters) {
   const { total, described } = selectionOf(props);
@@ -97,7 +112,7 @@ export function BulkProgress({ queue }: { readonly queue: string }) {
     <div class={`notice bulk ${error === undefined ? "" : "error"}`}>
       <span role="status">
         {kind === "retry" ? "Retried" : "Removed"} {formatCount(changed)}
-        {state === "done"
+        {state === "done" || total === undefined
           ? ` job${changed === 1 ? "" : "s"}.`
           : ` of ${formatCountOf(total, "job")}.`}
         {leftOut > 0 &&
@@ -106,7 +121,9 @@ export function BulkProgress({ queue }: { readonly queue: string }) {
           (error === undefined ? " Stopped." : ` Stopped: ${sanitize(error, 300)}`)}
         {!isOver && " Keep this page open."}
       </span>
-      {!isOver && <progress aria-label="Progress" max={total} value={changed + leftOut} />}
+      {!isOver && total !== undefined && (
+        <progress aria-label="Progress" max={total} value={changed + leftOut} />
+      )}
       <button type="button" disabled={state === "stopping"} onClick={press}>
         {isOver ? "Hide this message" : "Stop"}
       </button>
@@ -135,10 +152,15 @@ function whyDisabled(): string | undefined {
   );
 }
 
-async function changeAll(kind: BulkChange["kind"], letters: DeadLetters): Promise<void> {
+async function changeAll(
+  kind: BulkChange["kind"],
+  letters: DeadLetters,
+  key?: string,
+): Promise<void> {
   const { queue, chosen } = letters;
-  const { total, untilMs } = selectionOf(letters);
-  const request = { queue, failure: chosen?.id, change: kind, untilMs };
+  const { total: all, untilMs } = selectionOf(letters);
+  const total = key === undefined ? all : undefined;
+  const request = { queue, failure: chosen?.id, key, change: kind, untilMs };
   let progress: BulkChange = { queue, kind, total, changed: 0, leftOut: 0, state: "running" };
   bulk.value = progress;
   try {

@@ -6,7 +6,8 @@ import { Time } from "../../parts/time.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import type { InputOf } from "../../shell/server.ts";
 import { DataStatus } from "../data/states.tsx";
-import { JobLink, State } from "./links.tsx";
+import { JobLink, QueueLink, State } from "./links.tsx";
+import { Waits } from "./waits.tsx";
 
 type Filter = InputOf<"queue.jobs">["filter"];
 
@@ -25,9 +26,10 @@ export function JobList(props: {
   const turn = (to: readonly string[]) => (): void => {
     cursors.value = to;
   };
-  const isSearch = "idPrefix" in filter;
+  const isSearch = "idPrefix" in filter || "key" in filter;
   const isDelayed = "state" in filter && filter.state === "delayed";
-  const hasKeys = jobs.some(({ key }) => key !== undefined);
+  const hasKeys = !("key" in filter) && jobs.some(({ key }) => key !== undefined);
+  const hasWaits = jobs.some(({ waiting }) => waiting);
   const hasReasons = jobs.some(({ reason }) => reason);
   return (
     <>
@@ -41,6 +43,7 @@ export function JobList(props: {
                 <th scope="col">Job</th>
                 {isSearch && <th scope="col">State</th>}
                 {hasKeys && <th scope="col">Key</th>}
+                {hasWaits && <th scope="col">Waits for</th>}
                 {hasReasons && <th scope="col">Last error</th>}
                 <th scope="col">Value</th>
                 <th scope="col" class="number">
@@ -50,41 +53,62 @@ export function JobList(props: {
               </tr>
             </thead>
             <tbody>
-              {jobs.map(({ id, state, key = "", reason = "", value, attempt, atMs }) => (
-                <tr key={id}>
-                  <th scope="row">
-                    <JobLink queue={queue} id={id}>
-                      <SafeText text={id} max={40} />
-                    </JobLink>
-                  </th>
-                  {isSearch && (
+              {jobs.map(
+                ({
+                  id,
+                  state,
+                  key = "",
+                  reason = "",
+                  value,
+                  attempt,
+
+                  atMs,
+                  waiting,
+                }) => (
+                  <tr key={id}>
+                    <th scope="row">
+                      <JobLink queue={queue} id={id}>
+                        <SafeText text={id} max={40} />
+                      </JobLink>
+                    </th>
+                    {isSearch && (
+                      <td>
+                        <State of={state} />
+                      </td>
+                    )}
+                    {hasKeys && (
+                      <td data-title="Key">
+                        {key !== "" && (
+                          <QueueLink queue={queue} show={{ key }}>
+                            <SafeText text={key} max={24} />
+                          </QueueLink>
+                        )}
+                      </td>
+                    )}
+                    {hasWaits && (
+                      <td class="clipped waits" data-title={waiting && "Waits for"}>
+                        {waiting && <Waits of={waiting} />}
+                      </td>
+                    )}
+                    {hasReasons && (
+                      <td class="clipped reason">
+                        <SafeText text={reason} max={300} />
+                      </td>
+                    )}
+                    <td class="clipped">
+                      <code>
+                        <SafeText text={value.text + (value.isCut ? "…" : "")} max={200} />
+                      </code>
+                    </td>
+                    <td class="number" data-title="Attempts">
+                      {formatCount(attempt)}
+                    </td>
                     <td>
-                      <State of={state} />
+                      <Time at={atMs} />
                     </td>
-                  )}
-                  {hasKeys && (
-                    <td data-title="Key">
-                      <SafeText text={key} max={24} />
-                    </td>
-                  )}
-                  {hasReasons && (
-                    <td class="clipped reason">
-                      <SafeText text={reason} max={300} />
-                    </td>
-                  )}
-                  <td class="clipped">
-                    <code>
-                      <SafeText text={value.text + (value.isCut ? "…" : "")} max={200} />
-                    </code>
-                  </td>
-                  <td class="number" data-title="Attempts">
-                    {formatCount(attempt)}
-                  </td>
-                  <td>
-                    <Time at={atMs} />
-                  </td>
-                </tr>
-              ))}
+                  </tr>
+                ),
+              )}
             </tbody>
           </table>
         </div>

@@ -15,6 +15,7 @@ import { JobLink, type JobPlace, QueueLink, State } from "./links.tsx";
 import { ListLink } from "./queue.tsx";
 import { Signals } from "./signals.tsx";
 import { formatDuration, Timeline } from "./timeline.tsx";
+import { Waits } from "./waits.tsx";
 
 type Job = NonNullable<OutputOf<"job.get">>;
 
@@ -44,7 +45,7 @@ export function JobScreen(place: JobPlace) {
       )}
       {job && (
         <>
-          <Facts job={job} />
+          <Facts queue={queue} job={job} />
           <Why job={job} />
           {job.endingAs !== undefined && (
             <p class="notice warning">
@@ -87,14 +88,23 @@ export function JobScreen(place: JobPlace) {
   );
 }
 
-function Facts({ job }: { readonly job: Job }) {
+function Facts({ queue, job }: { readonly queue: string; readonly job: Job }) {
   const { state, atMs, key, priority, parent, restarts, postponements } = job;
   const facts = [
+    ["Added", <Time key="added" at={job.addedAtMs} />],
     [
       state === "delayed" ? "Due" : hasEnded(job) ? "Ended" : "Since",
       <Time key="time" at={atMs} />,
     ],
-    ["Key", key !== undefined && <SafeText key="key" text={key} max={256} />],
+    ["Waits for", job.waiting && <Waits key="waits" of={job.waiting} />],
+    [
+      "Key",
+      key !== undefined && (
+        <QueueLink key="key" queue={queue} show={{ key }}>
+          <SafeText text={key} max={256} />
+        </QueueLink>
+      ),
+    ],
     ["Parent", parent !== undefined && <JobLink key="parent" {...parent} />],
     ["Priority", priority !== 0 && formatCount(priority)],
     ["Postponed", postponements > 0 && formatCountOf(postponements, "time")],

@@ -21,7 +21,7 @@ import { formatTimes, timeColumn } from "../data/columns.tsx";
 import { SpaceBadge } from "../data/spaces.tsx";
 import { DataStatus } from "../data/states.tsx";
 import { ActivityCharts, chosenPeriod, PeriodSelect } from "./activity.tsx";
-import { BulkProgress, FailureGroups, RemoveAll, RetryAll } from "./dead-letters.tsx";
+import { BulkProgress, FailureGroups, RemoveAll, RetryAll, RetryKey } from "./dead-letters.tsx";
 import { JobList } from "./job-list.tsx";
 import { JobLink, QueueLink, State } from "./links.tsx";
 
@@ -116,11 +116,13 @@ function Contents({ queue, report }: { readonly queue: string; readonly report: 
   );
   const tab = tabs.find(({ id }) => id === screenState["tab"])?.id ?? firstTab.current;
   const failure = screenState["failure"];
+  const key = query === "" ? screenState["key"] : undefined;
+  const showsTab = query === "" && key === undefined;
   const { groups = [], retrying } = useRead("queue.failures", { queue }).value ?? {};
   const letters = { queue, groups, chosen: groups.find(({ id }) => id === failure) };
   // Once a chosen group is empty, its buttons must not turn into those for all failed jobs.
   const showsLetters =
-    tab === "failed" && query === "" && (failure === undefined || letters.chosen !== undefined);
+    tab === "failed" && showsTab && (failure === undefined || letters.chosen !== undefined);
   const jobCount = Object.values(status.counts).reduce((a, b) => a + b);
   return (
     <>
@@ -153,7 +155,7 @@ function Contents({ queue, report }: { readonly queue: string; readonly report: 
                 <QueueLink
                   queue={queue}
                   show={{ tab: id, period: chosenPeriod().id }}
-                  current={id === tab && query === ""}
+                  current={id === tab && showsTab}
                 >
                   {title}{" "}
                   <span class={`count ${counts[id] > 0 ? `is-${id}` : ""}`}>
@@ -173,7 +175,15 @@ function Contents({ queue, report }: { readonly queue: string; readonly report: 
         />
       </div>
       <BulkProgress queue={queue} />
-      {query === "" && tab === "failed" && (
+      {key !== undefined && (
+        <header class="part-head">
+          <h2>
+            The jobs with the key <SafeText text={key} max={60} />
+          </h2>
+          <RetryKey queue={queue} groups={groups} jobKey={key} />
+        </header>
+      )}
+      {showsTab && tab === "failed" && (
         <>
           <FailureGroups {...letters} />
           <header class="part-head">
@@ -214,7 +224,18 @@ function TabContents(props: {
   if (query !== "") {
     return (
       <JobList key={`id ${query}`} queue={queue} filter={{ idPrefix: query.slice(0, 256) }}>
-        No job has an id that starts like this. The retention may have removed it.
+        No job has an id that starts like this. The retention may have removed it.{" "}
+        <QueueLink queue={queue} show={{ key: query.slice(0, 256) }}>
+          Look for jobs with this key
+        </QueueLink>
+      </JobList>
+    );
+  }
+  const key = screenState["key"];
+  if (key !== undefined) {
+    return (
+      <JobList key={`key ${key}`} queue={queue} filter={{ key }}>
+        No job has this key.
       </JobList>
     );
   }

@@ -6,7 +6,7 @@ import * as v from "valibot";
 import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { type ShownValue, showValue } from "../show-value.ts";
-import { openQueue } from "./queues.ts";
+import { openQueue, waitsAmong } from "./queues.ts";
 
 /** The most characters of a value that the page keeps reading, and of a value that the user has asked to see in full. */
 const valueLengthMax = 4_000;
@@ -63,6 +63,7 @@ export const jobProcedures = {
         error: attempt.error ? parseErrorChain(attempt.error) : undefined,
       })),
       log,
+      waiting: job.state === "sleeping" ? waitsAmong(steps) : undefined,
       signals: signals.slice(-signalsMax).map((signal) => ({
         ...signal,
         value: showStepValue(signal.value),

@@ -4,15 +4,19 @@ import {
   describeCollection,
   jobStates,
   type NamedQueue,
+  openByName,
   openQueueByName,
   parseErrorChain,
+  parseGroupName,
+  queueLimits,
+  sampleTimeline,
 } from "@mosaik/store/internal";
-import type { QueueMinute } from "mosaik";
+import type { JobStep, QueueMinute } from "mosaik";
 import * as v from "valibot";
 import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
-import { listMatching } from "./inventory.ts";
+import { listMatching, scanInventory } from "./inventory.ts";
 
 /** One call reads the history or the failures of at most this many queues, because each costs a few reads. */
 const detailedMax = 64;
@@ -23,6 +27,9 @@ const barsPerChart = 60;
 const jobsPerPage = 25;
 /** The most characters of a value in a table. */
 const valueLengthMax = 160;
+/** A search lists this many jobs, and a sleeping job names this many of its waits. */
+const foundJobsMax = 8;
+const waitsMax = 3;
 const schedulesMax = 200;
 /** How many delayed jobs are searched for one that waits for its next attempt. */
 const delayedSampleSize = 16;
@@ -74,6 +81,37 @@ export const queueProcedures = {
     }));
   }),
 
+  /** The jobs whose ids begin with a text, and the queues that have jobs with that text as their key. */
+  "queues.find": defineQuery(
+    v.object({ text: v.pipe(v.string(), v.nonEmpty(), v.maxLength(queueLimits.idLength)) }),
+    async ({ text }, context) => {
+      const { signal } = context;
+      const { records, isCut, silentSpaces } = await scanInventory(
+        context,
+        "queues-and-logs",
+        ({ kind, name }) => kind === "queue" && parseGroupName(name) === undefined,
+      );
+      const found = await readEach(context, records, async (queue) => {
+        const [byId, byKey] = await Promise.all([
+          queue.page({ idPrefix: text }, { limit: foundJobsMax, signal }),
+          queue.page({ key: text }, { limit: 1, signal }),
+        ]);
+        const jobs = byId.jobs.map(({ id, state }) => ({ queue: queue.name, id, state }));
+        return { jobs, hasMore: byId.cursor !== undefined, hasKey: byKey.jobs.length > 0 };
+      });
+      const results = [...found.values()];
+      // An exact match comes first, whichever queue has it.
+      const jobs = results.flatMap(({ jobs }) => jobs).sort((a, b) => a.id.length - b.id.length);
+      const hasSkippedQueues = isCut || silentSpaces.length > 0 || records.length > detailedMax;
+      return {
+        jobs: jobs.slice(0, foundJobsMax),
+        withKey: [...found].filter(([, { hasKey }]) => hasKey).map(([queue]) => queue),
+        isCut:
+          hasSkippedQueues || jobs.length > foundJobsMax || results.some(({ hasMore }) => hasMore),
+      };
+    },
+  ),
+
   "queue.get": defineQuery(
     v.object({ queue: v.string(), minutes }),
     async (input, context) => {
@@ -101,6 +139,7 @@ export const queueProcedures = {
       filter: v.union([
         v.strictObject({ state: v.picklist(jobStates) }),
         v.strictObject({ failure: v.string() }),
+        v.strictObject({ key: v.string() }),
         v.strictObject({ idPrefix: v.string() }),
       ]),
       cursor,
@@ -112,14 +151,25 @@ export const queueProcedures = {
       const page = await queue.page(filter, {
         limit: jobsPerPage,
         cursor,
-        reverse: hasEnded || "failure" in filter,
+        reverse: hasEnded || "failure" in filter || "key" in filter,
         signal: context.signal,
       });
+      const sleeping = page.jobs.filter(({ state }) => state === "sleeping").map(({ id }) => id);
+      const waiting = await readWaits(context, name, sleeping);
       const jobs = page.jobs.map(
         ({ id, state, key, atMs, attempt, value, error, declineReason }) => {
           const reason = declineReason ?? (error && summarizeError(error));
           const shown = showValue(value, valueLengthMax, "line");
-          return { id, state, key, atMs, attempt, value: shown, reason };
+          return {
+            id,
+            state,
+            key,
+            atMs,
+            attempt,
+            value: shown,
+            reason,
+            waiting: waiting.get(id),
+          };
         },
       );
       return { jobs, cursor: page.cursor };
@@ -133,7 +183,7 @@ export const queueProcedures = {
   ),
 
   /**
-   * Retries or removes some of the dead letters, or of those of one failure group. The page repeats the call with the
+   * Retries or removes some of the dead letters, or of those of one failure group or key. The page repeats the call with the
    * returned `cursor` until there is none. Jobs that have failed after `untilMs` are left alone, so a job that fails
    * again at once is not retried for ever, and no job is removed that the user has not been told about.
    */
@@ -141,14 +191,16 @@ export const queueProcedures = {
     v.object({
       queue: v.string(),
       failure: v.optional(v.string()),
+      key: v.optional(v.string()),
       change: v.picklist(["retry", "remove"]),
       untilMs: v.number(),
       cursor,
     }),
-    async ({ queue: name, failure, change, untilMs, cursor }, context) => {
+    async ({ queue: name, failure, key, change, untilMs, cursor }, context) => {
       const { signal } = context;
       const queue = await openQueue(context, name);
-      const filter = failure === undefined ? ({ state: "failed" } as const) : { failure };
+      const letters = failure === undefined ? ({ state: "failed" } as const) : { failure };
+      const filter = key === undefined ? letters : { ...letters, key };
       const done = { changed: 0, leftOut: 0, cursor };
       for (let pages = 0; pages < pagesPerChange; pages++) {
         const options = { limit: jobsPerChangedPage, cursor: done.cursor, signal };
@@ -160,8 +212,9 @@ export const queueProcedures = {
             : (await queue.removeMany(ids, { ifState: "failed", signal })).length; // Someone may have retried one just now.
         done.changed += changed;
         done.leftOut += ids.length - changed;
-        // All dead letters are listed by the time of their failure, but those of a group are not.
-        const isPastEnd = failure === undefined && ids.length < page.jobs.length;
+        // All dead letters are listed by the time of their failure, but those of a group or a key are not.
+        const isPastEnd =
+          failure === undefined && key === undefined && ids.length < page.jobs.length;
         done.cursor = isPastEnd ? undefined : page.cursor;
         if (done.cursor === undefined) break;
       }
@@ -169,6 +222,31 @@ export const queueProcedures = {
     },
   ),
 };
+
+/** The latest waits among the steps of a sleeping job. `isCut` says that it may have others. */
+export function waitsAmong(steps: readonly JobStep[], isCut = false) {
+  const waits = steps
+    .filter(({ state }) => state === "waiting")
+    .sort((a, b) => b.startedAt - a.startedAt)
+    .map(({ name, kind, signals, dueAt }) => ({ name, kind, signals, dueAt }));
+  return { waits: waits.slice(0, waitsMax), isCut: isCut || waits.length > waitsMax };
+}
+
+/** The waits of sleeping jobs by their ids. Each job costs one read, however many steps it has. */
+async function readWaits({ node, signal }: ProcedureContext, name: string, ids: readonly string[]) {
+  if (ids.length === 0) return new Map<string, never>();
+  const { client, codec } = await openByName(node.data, name, { signal });
+  const entries = ids.map(async (id) => {
+    const { steps, isCut } = await sampleTimeline(
+      client,
+      { name, kind: "queue", codec },
+      id,
+      signal,
+    );
+    return [id, waitsAmong(steps, isCut)] as const;
+  });
+  return new Map(await Promise.all(entries));
+}
 
 async function listQueues(context: ProcedureContext) {
   const { reports, isCut, silentSpaces } = await listMatching(
@@ -191,7 +269,7 @@ async function listQueues(context: ProcedureContext) {
 /** Reads something of each of the first queues, and returns it by the name of the queue. */
 async function readEach<Found>(
   context: ProcedureContext,
-  queues: readonly { readonly name: string; readonly space: string | undefined }[],
+  queues: readonly { readonly name: string; readonly space?: string | undefined }[],
   read: (queue: NamedQueue) => Promise<Found>,
 ): Promise<Map<string, Found>> {
   const entries = queues.slice(0, detailedMax).map(async ({ name, space = defaultSpace }) => {
