@@ -39,7 +39,7 @@ function addNotice(target: QueueWrite, content: JobContent): void {
     id = encodeKey(`failure-${order}`);
   } while (target.job(id) !== undefined);
   const place = { ...target.dueIn(0), order, addedIn: context.version, dueByMs: 0 };
-  const record = newRecord(content, place);
+  const record = newRecord(content, { ...place, addedAtMs: context.now });
   target.move(id, undefined, record);
   if (record.value === null) table.put(valueKey(record), content.value);
 }
