@@ -28,7 +28,7 @@ async function startPartners() {
   onTestFinished(() => app.close());
   return {
     ...faults,
-    url: await app.listen({ host: "127.0.0.1" }),
+    url: await app.listen({ host: "127.0.0.1", port: 0 }),
     got: (path: string) =>
       [...accepted.values()].flatMap(({ url, text }) => (url === path ? text : [])),
     repeated: () => [...accepted.values()].flatMap(({ times, text }) => (times > 1 ? text : [])),
