@@ -70,7 +70,8 @@ app.get("/invoices/:id/progress", async (request, reply) => {
 
 async function* progressEvents(id: string, signal: AbortSignal) {
   for await (const job of invoices.follow(id, { signal })) {
-    const status = { state: job?.state, progress: job?.progress, error: job?.error };
+    const error = job?.state === "failed" ? job.error?.split("\n")[0] : undefined; // without its stack
+    const status = { state: job?.state, progress: job?.progress, error };
     yield `data: ${JSON.stringify(status)}\n\n`;
   }
 }
