@@ -20,7 +20,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "key-index-forgets",
     bug: "a job that has failed or was replaced cannot be selected by its key",
     needs: ({ keys }) => keys !== undefined,
-    seed: 3,
+    seed: 31,
   },
   {
     name: "successor-lost",
