@@ -59,12 +59,14 @@ export interface JobStatus<Result = unknown> {
    */
   readonly declineReason?: string;
   /**
-   * The last value that the handler passed to `run.progress()`. It is set only while the job is
-   * running.
+   * The last value that the handler passed to `run.progress()`. It stays while the job sleeps or
+   * waits for a retry, and after the job has ended. A restart clears it.
    */
   readonly progress: unknown;
   /** What the handler returned. It is set once the job is completed. */
   readonly result: Result | undefined;
+  /** When the job was added, in milliseconds since 1970. A replacement has its own time. */
+  readonly addedAtMs: number;
   /**
    * When the job entered its state, in milliseconds since 1970. For a delayed job, this is when the
    * job is due.

@@ -29,6 +29,7 @@ import {
   withoutRun,
 } from "./job-record.ts";
 import { holdKey } from "./key-holds.ts";
+import { indexByKey } from "./key-index.ts";
 import { KeyLines } from "./key-lines.ts";
 import { defaultQueueRules, queueLimits } from "./limits.ts";
 import { postNotice } from "./mailbox.ts";
@@ -188,6 +189,7 @@ export class QueueWrite {
     let job = after;
     for (const extension of this.extensions) job = extension.redirect(job, id);
     indexDeadline(this, id, before, job);
+    indexByKey(this.table, id, before, job);
     this.#enter(id, job);
     for (const extension of this.extensions) extension.moved(before, job, after.state, id);
   }
@@ -196,6 +198,7 @@ export class QueueWrite {
   shelve(id: Key, before: JobRecord, after: JobRecord): void {
     this.#leave(id, before);
     indexDeadline(this, id, before, after);
+    indexByKey(this.table, id, before, after);
     this.#enter(id, { ...after, flow: after.flow && { ...after.flow, isShelved: true } });
     for (const extension of this.extensions) extension.moved(before, after, "shelved", id);
   }
@@ -216,6 +219,7 @@ export class QueueWrite {
     this.#discard(job);
     this.#leave(id, job);
     indexDeadline(this, id, job, undefined);
+    indexByKey(this.table, id, job, undefined);
     for (const extension of this.extensions) extension.removed(job, "removed", id);
   }
 
@@ -323,10 +327,10 @@ export class QueueWrite {
     this.table.put(queueKeys.timer, noValue, wakeAt);
   }
 
-  /** Stores the jobs that have completed with a result, so that the results count against the quota. */
+  /** Stores the jobs that have completed with a result or a progress, so that those count against the quota. */
   storeResults(): void {
     for (const [id, job] of this.#changedJobs) {
-      if (job.state !== "completed" || job.output === null) continue;
+      if (job.state !== "completed" || (job.output === null && job.progress === null)) continue;
       this.#storeJob(id, job);
       this.#changedJobs.delete(id);
     }
@@ -393,7 +397,7 @@ export class QueueWrite {
     this.head.counts[state]--;
     if (job.failureGroup !== 0) leaveGroup(this, id, job);
     if (state === "waiting" && isParked(job)) this.head.woken--;
-    // A progress or a result belongs to the state that the job is leaving.
+    // A result belongs to the state that the job is leaving.
     deleteOutput(this.table, id, job);
     if (job.unique !== null) releaseName(this.table, job.unique, job);
     if (key !== null) this.keys.leave(key, id, job);

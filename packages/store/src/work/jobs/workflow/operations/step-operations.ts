@@ -45,6 +45,8 @@ export interface StepPage {
   /** The number of the step log, and the sequence of its latest outcome. */
   readonly stepLog: number;
   readonly sequence: number;
+  /** The sequence that is stored with the job's progress; 0 if it has none. */
+  readonly progressSequence: number;
   /** The number of restarts of the job. */
   readonly generation: number;
   /** The job was retried after the sequence `last`, and its handler had not moved on from the failures since `first`. */
@@ -63,6 +65,7 @@ const stepPageLayout: Layout<StepPage> = layout.struct({
   records: layout.list(layout.tuple(keyLayout, stepLayout)),
   stepLog: counterLayout,
   sequence: counterLayout,
+  progressSequence: counterLayout,
   generation: counterLayout,
   retried: layout.struct({ first: counterLayout, last: counterLayout }),
   hasForeignRecords: layout.flag,
@@ -101,24 +104,29 @@ export const commitStep: WriteOperation<
   },
 });
 
-/** Sends a signal to a job, unless the job can no longer receive one. A duplicate has been sent, whatever has become of its job. */
+/**
+ * Sends a signal to a job. A duplicate has been sent, whatever has become of its job. If the job can no longer receive a
+ * signal, the whole write is refused, so an outbox gets no receipt for a signal whose loss it has yet to report.
+ */
 export const signalJob: WriteOperation<
   { readonly id: Key } & SentSignal,
-  { readonly isSent: boolean; readonly hasOtherValue: boolean }
+  { readonly hasOtherValue: boolean }
 > = defineWrite({
   name: "queue.signal",
   keysOf: ({ id }) => [id],
   needs: (sent, { collection }) => needsToSignal(sent, collection),
   allowance: "reserve",
   input: layout.struct({ id: keyLayout, ...signalFields }),
-  output: layout.struct({ isSent: layout.flag, hasOtherValue: layout.flag }),
+  output: layout.struct({ hasOtherValue: layout.flag }),
   warning: (sent, { hasOtherValue }) =>
     hasOtherValue ? otherSignalWarning(sent.id, sent) : undefined,
   run: (table, { id, ...sent }, context) => {
     const original = findSentSignal(table, context, id, sent);
-    if (original !== undefined) return { isSent: true, hasOtherValue: original.hasOtherValue };
+    if (original !== undefined) return { hasOtherValue: original.hasOtherValue };
     const isSent = change(table, context, (queue) => stepLogsOf(queue).signal(id, sent, false));
-    return { isSent, hasOtherValue: false };
+    if (isSent) return { hasOtherValue: false };
+    const message = "the job has ended or is undoing its steps, so the signal was not sent";
+    throw new MosaikError("REJECTED", message, { data: { reason: "ended" } });
   },
 });
 
@@ -173,6 +181,7 @@ function readStepPage(
     records,
     stepLog,
     sequence,
+    progressSequence: job.progress?.sequence ?? 0,
     generation,
     retried: { first: movedOnAfter + 1, last: retriedAfter },
     hasForeignRecords: flow.records > 0 && flow.recordedBy !== job.worker,
