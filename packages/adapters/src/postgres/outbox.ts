@@ -14,6 +14,7 @@ import {
   prepareEvent,
   prepareJob,
   prepareSignal,
+  receiptsName,
 } from "@mosaik/store/internal";
 import type {
   JobOptions,
@@ -26,7 +27,6 @@ import { tableDefault } from "./config.ts";
 import { checkRelayDatabase, type RelayDatabase } from "./connection.ts";
 import { type Queryable, senderOf } from "./drivers.ts";
 import { presenceOf } from "./presence.ts";
-import { receiptsName } from "./receipts.ts";
 import { ElectedRelay, type OutboxRelay, type RelayOptions } from "./relay.ts";
 import { createStatement, failStatement, insertStatement, parseTableName } from "./table.ts";
 
@@ -108,7 +108,7 @@ export interface Outbox {
    * and the errors are those of `add`.
    *
    * If the job has ended or is compensating by then, the relay logs a warning and drops the signal.
-   * If the queue knows no such job, the row is held until it does.
+   * If the queue knows no such job, or a replacement waits for that job, the row is held for the new job.
    *
    * @param id - the id of the job.
    * @param value - at most 256 KiB when encoded.

@@ -16,7 +16,8 @@ import {
   type KeyspaceClient,
   type OutboxEntry,
   pageEntriesMax,
-  setEntries,
+  receiptsName,
+  storeReceipt,
   targetOfEntry,
 } from "@mosaik/store/internal";
 import * as v from "valibot";
@@ -24,9 +25,6 @@ import { RowId } from "./rows.ts";
 
 /** A key is an outbox and the first row of a write, and its value lists the rows. The key of a claim has no row. */
 export type ReceiptMap = CollectionDefinition<SharedMap<[string, string], string[]>>;
-
-/** The name under which the receipts are attached to their target, and by which grants name them. */
-export const receiptsName = "outbox.receipts";
 
 const receiptSchemas = { key: v.tuple([v.string(), v.string()]), schema: v.array(RowId) };
 
@@ -124,6 +122,5 @@ export class Receipts {
 }
 
 function store(map: ReceiptMap, key: Key, ids: readonly string[]): Call {
-  const entries = [[key, encodeValue(superjsonCodec, ids)]] as const;
-  return call(map, setEntries, { entries, lifetime: "forever" });
+  return call(map, storeReceipt, { key, value: encodeValue(superjsonCodec, ids) });
 }

@@ -236,9 +236,10 @@ describe("a signal", () => {
   const Invoices = defineQueue("invoices", { schema: z.string(), capacity: 1 });
 
   /** Starts a relay, and a worker whose jobs return their first signal. */
-  async function start(definition = Invoices) {
+  async function start(definition = Invoices, options: { readonly quotaBytes?: number } = {}) {
     const logged: string[] = [];
     const node = await createTestNode({
+      ...options,
       log: createLogger((_, __, text) => void logged.push(text)),
     });
     onTestFinished(() => node.close());
@@ -295,6 +296,46 @@ describe("a signal", () => {
     await retryNow();
     await node.advance(1_100);
     expect(received).toEqual(["for a", "for b"]);
+  });
+
+  it("arrives in a full key space, where a job is held", async () => {
+    const { node, outbox, invoices, received, commit, pay } = await start(Invoices, {
+      quotaBytes: 1_048_576,
+    });
+    await invoices.add("first", { id: "a" });
+    await node.advance(1_000);
+    const ballast = await node.open(defineMap("ballast", { schema: z.string() }));
+    for (const length of [100_000, 5_000, 1])
+      await expect(async () => {
+        for (let key = 0; ; key++) await ballast.set(`${length} ${key}`, "x".repeat(length));
+      }).rejects.toMatchObject({ code: "QUOTA_EXCEEDED" });
+    await commit(async (tx) => {
+      await outbox.add(tx, Mails, "x".repeat(50_000));
+      await pay(tx, "a", "cash");
+    });
+    expect(received).toEqual(["cash"]);
+    expect(await rowsLeft()).toMatchObject([{ error: expect.stringMatching(/^QUOTA_EXCEEDED/) }]);
+  });
+
+  it("waits for a replacement whose predecessor is still undoing its steps", async () => {
+    const { node, outbox, commit, lateSignals } = await start();
+    const bills = await node.open(Bills);
+    bills.work(async (_, run) => {
+      await run.step("reserve", () => {}, { compensate: () => node.sleep(5_000) });
+      return (await run.waitForSignal(Paid)).value;
+    });
+    await bills.add("old", { id: "a" });
+    await node.advance(1_000);
+    await bills.cancel("a");
+    await commit(async (tx) => {
+      await outbox.add(tx, Bills, "new", { id: "a", replace: true });
+      await outbox.signal(tx, Bills, "a", Paid, "cash");
+    });
+    await node.advance(5_000);
+    await retryNow();
+    await node.advance(1_100);
+    expect(lateSignals()).toBe(0);
+    expect(await bills.get("a")).toMatchObject({ value: "new", result: "cash" });
   });
 
   it("is held until its job is added, and is not overtaken by the next signal", async () => {

@@ -7,6 +7,7 @@ import { lockKind } from "../engine/lock/operations.ts";
 import type { Kind } from "../engine/operation.ts";
 import { eventLogKind } from "../work/event-log/operations/log-operations.ts";
 import { scheduleKind } from "../work/jobs/schedule/firing-operations.ts";
+import { storeReceipt } from "../work/outbox/receipt-operations.ts";
 import { queueKind } from "../work/queue-kind.ts";
 import { moveKind } from "./mover/copy-operations.ts";
 import { namesKind } from "./names/operations.ts";
@@ -27,7 +28,7 @@ export const builtInKinds: readonly Kind[] = [
   moveKind,
   namesKind,
   // the application's
-  mapKind,
+  { ...mapKind, operations: [...mapKind.operations, storeReceipt] },
   setKind,
   cellKind,
   onceKind,

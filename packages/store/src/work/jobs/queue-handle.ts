@@ -221,7 +221,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
       await this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options);
       return true;
     } catch (error) {
-      if (isMosaikError(error, "REJECTED") && error.data["reason"] === "ended") return false;
+      const reason = isMosaikError(error, "REJECTED") && error.data["reason"];
+      if (reason === "ended" || reason === "replacing") return false;
       throw isMosaikError(error, "NOT_FOUND") ? missingJob(this.name, id) : error;
     }
   }

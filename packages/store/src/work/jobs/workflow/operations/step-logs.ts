@@ -157,8 +157,7 @@ export class StepLogs {
   }
 
   /**
-   * Keeps a signal for a job, and lets the job know. Returns false if there is no such job, or if it has ended or is
-   * undoing its steps.
+   * Keeps a signal for a job, and lets the job know. Returns false if it has ended or is undoing its steps.
    *
    * @param isOwed - whether it has come from `signalOrAdd`.
    * @throws `NOT_FOUND` if there is no such job, and `REJECTED` if the job cannot keep any more.

@@ -126,6 +126,10 @@ export const signalJob: WriteOperation<
     const isSent = change(table, context, (queue) => stepLogsOf(queue).signal(id, sent, false));
     if (isSent) return { hasOtherValue: false };
     const message = "the job has ended or is undoing its steps, so the signal was not sent";
+    if (readJobRecord(table, id)?.successorIn) {
+      const data = { reason: "replacing" };
+      throw new MosaikError("REJECTED", `${message}; its replacement has yet to start`, { data });
+    }
     throw new MosaikError("REJECTED", message, { data: { reason: "ended" } });
   },
 });
