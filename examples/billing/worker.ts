@@ -34,8 +34,9 @@ invoices.work(
 webhooks.work((event, run) => post(`/hooks/${event.customer}`, event, run), { concurrency: 20 });
 
 (await node.open(Failures)).work(async ({ id }) => {
-  // An operator may have retried the workflow since.
-  if ((await invoices.get(id))?.state === "failed") await markFailed(id);
+  // An operator may have removed the dead letter since, or have retried it.
+  const job = await invoices.get(id);
+  if (job === undefined || job.state === "failed") await markFailed(id);
 });
 
 console.log("ready");

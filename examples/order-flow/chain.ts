@@ -9,7 +9,6 @@ export const Order = z.object({
   nonce: z.int().nonnegative(),
   amount: z.int().positive(),
 });
-export type Order = z.infer<typeof Order>;
 
 export const PricedOrder = Order.extend({ fee: z.int() });
 type PricedOrder = z.infer<typeof PricedOrder>;

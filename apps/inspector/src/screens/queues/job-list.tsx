@@ -53,62 +53,50 @@ export function JobList(props: {
               </tr>
             </thead>
             <tbody>
-              {jobs.map(
-                ({
-                  id,
-                  state,
-                  key = "",
-                  reason = "",
-                  value,
-                  attempt,
-
-                  atMs,
-                  waiting,
-                }) => (
-                  <tr key={id}>
-                    <th scope="row">
-                      <JobLink queue={queue} id={id}>
-                        <SafeText text={id} max={40} />
-                      </JobLink>
-                    </th>
-                    {isSearch && (
-                      <td>
-                        <State of={state} />
-                      </td>
-                    )}
-                    {hasKeys && (
-                      <td data-title="Key">
-                        {key !== "" && (
-                          <QueueLink queue={queue} show={{ key }}>
-                            <SafeText text={key} max={24} />
-                          </QueueLink>
-                        )}
-                      </td>
-                    )}
-                    {hasWaits && (
-                      <td class="clipped waits" data-title={waiting && "Waits for"}>
-                        {waiting && <Waits of={waiting} />}
-                      </td>
-                    )}
-                    {hasReasons && (
-                      <td class="clipped reason">
-                        <SafeText text={reason} max={300} />
-                      </td>
-                    )}
-                    <td class="clipped">
-                      <code>
-                        <SafeText text={value.text + (value.isCut ? "…" : "")} max={200} />
-                      </code>
-                    </td>
-                    <td class="number" data-title="Attempts">
-                      {formatCount(attempt)}
-                    </td>
+              {jobs.map(({ id, state, key = "", reason = "", value, attempt, atMs, waiting }) => (
+                <tr key={id}>
+                  <th scope="row">
+                    <JobLink queue={queue} id={id}>
+                      <SafeText text={id} max={40} />
+                    </JobLink>
+                  </th>
+                  {isSearch && (
                     <td>
-                      <Time at={atMs} />
+                      <State of={state} />
                     </td>
-                  </tr>
-                ),
-              )}
+                  )}
+                  {hasKeys && (
+                    <td data-title="Key">
+                      {key !== "" && (
+                        <QueueLink queue={queue} show={{ key }}>
+                          <SafeText text={key} max={24} />
+                        </QueueLink>
+                      )}
+                    </td>
+                  )}
+                  {hasWaits && (
+                    <td class="clipped waits" data-title={waiting && "Waits for"}>
+                      {waiting && <Waits of={waiting} />}
+                    </td>
+                  )}
+                  {hasReasons && (
+                    <td class="clipped reason">
+                      <SafeText text={reason} max={300} />
+                    </td>
+                  )}
+                  <td class="clipped">
+                    <code>
+                      <SafeText text={value.text + (value.isCut ? "…" : "")} max={200} />
+                    </code>
+                  </td>
+                  <td class="number" data-title="Attempts">
+                    {formatCount(attempt)}
+                  </td>
+                  <td>
+                    <Time at={atMs} />
+                  </td>
+                </tr>
+              ))}
             </tbody>
           </table>
         </div>
