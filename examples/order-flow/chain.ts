@@ -29,7 +29,7 @@ const Command = z.discriminatedUnion("kind", [
 ]);
 type Command = z.infer<typeof Command>;
 
-export interface ChainStatus {
+interface ChainStatus {
   /** The number of blocks so far, and of the orders that wait for the next block. */
   readonly height: number;
   readonly pending: number;

@@ -13,7 +13,7 @@ export { inventoryPages } from "./client/keyspace.ts";
 export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./client/offers.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
 export { defineAttachedMap } from "./collections/map/map.ts";
-export { deleteEntries, getTtl, incrementEntry } from "./collections/map/operations.ts";
+export { deleteEntries, getTtl, incrementEntry, setEntries } from "./collections/map/operations.ts";
 export {
   encodedKeyBytesMax,
   pageEntriesMax,
