@@ -41,7 +41,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "batch-is-blamed",
     bug: "the crash of a batch counts against its events",
     needs: ({ burstShare, behaviours }) => burstShare > 0 && behaviours.includes("kills"),
-    seed: 28,
+    seed: 1,
   },
   {
     name: "key-gap-too-short",
