@@ -1,7 +1,9 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
+import { budgets } from "../../src/config.ts";
 import { encodeKey } from "../../src/engine/encoding/key-format.ts";
 import { Values } from "../../src/engine/encoding/values.ts";
+import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import { call } from "../../src/engine/operation.ts";
 import { groupRef } from "../../src/work/event-log/group-names.ts";
 import { defineEventLog, type EventLog, type EventRun } from "../../src/work/event-log/index.ts";
@@ -138,6 +140,20 @@ describe("the limits of a group", () => {
       log.work("g", () => {}, { concurrency: 1_000 });
       await cluster.within(5_000, untilDone(log, cluster));
     }));
+
+  it("keep each write within its budget when large events are discarded", { tags: "slow" }, () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const log = await (await cluster.client()).open(Texts);
+      await log.appendMany(texts(49, 500_000, "k"));
+      log.work("g", hang, { concurrency: 2 });
+      await cluster.sleep(2_000);
+      using apply = vi.spyOn(KeyspaceMachine.prototype, "apply");
+      expect(await log.group("g").discard(range(1, 49))).toEqual(range(1, 49));
+      const costs = apply.mock.results.map(({ value }) => value.cost);
+      expect(Math.max(...costs)).toBeLessThan(budgets.request);
+    }),
+  );
 
   it("cannot be changed by a worker", () =>
     withLog({}, async (log, cluster, node) => {

@@ -121,7 +121,13 @@ export class ConsumerGroup<Value> {
    * @returns The offsets of the events that were given up. Other offsets are ignored.
    */
   async discard(offsets: Iterable<number>, options?: WaitOptions): Promise<number[]> {
-    const removed = await this.#change("discard()", removeJobs, offsets, options);
+    const removed = await this.#change(
+      "discard()",
+      removeJobs,
+      offsets,
+      options,
+      logLimits.discardedEvents,
+    );
     return removed.flat().map(({ id }) => Number(decodeJobId(id)));
   }
 
@@ -169,6 +175,7 @@ export class ConsumerGroup<Value> {
     operation: Operation<JobSelection, Output>,
     offsets: Iterable<number>,
     options: WaitOptions | undefined,
+    itemsMax: number = logLimits.batchEvents,
   ): Promise<Output[]> {
     checkOptions(owner, options, waitOptions);
     checkType(`the offsets of ${owner}`, "a list", offsets, typeof offsets === "object");
@@ -176,10 +183,7 @@ export class ConsumerGroup<Value> {
       checkInteger("an offset", offset, 0);
       return jobIdOf(offset);
     });
-    const batches = inBatches(
-      ids,
-      oneWrite((id) => id.length),
-    );
+    const batches = inBatches(ids, { ...oneWrite((id: Key) => id.length), itemsMax });
     const outputs: Output[] = [];
     await this.#client.runSeries(
       [...batches].map((batch) => call(this.#queue, operation, { ids: batch })),

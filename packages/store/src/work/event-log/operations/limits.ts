@@ -26,6 +26,8 @@ export const logLimits = {
   /** The most events that one write passes because their keys are taken, and the most that it scans for the cursors. */
   passedEvents: 1_024,
   scannedEvents: 4_096,
+  /** The most events that a client discards in one write, which reads each waiting event to learn its key. */
+  discardedEvents: 32,
   /** The number of decoded blocks that one write keeps for a group. */
   cachedBlocks: 32,
   /** A group takes no further event while those that it has started and not finished count this much, in bytes. */
