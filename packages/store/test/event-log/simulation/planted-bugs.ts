@@ -44,6 +44,13 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 28,
   },
   {
+    name: "prefix-not-acknowledged",
+    bug: "a transaction acknowledges its event without the earlier events of its batch",
+    needs: ({ burstShare, behaviours }) =>
+      burstShare > 0 && behaviours.includes("acknowledges-and-kills"),
+    seed: 15,
+  },
+  {
     name: "key-gap-too-short",
     bug: "the gap of a key names only the first event that it has missed",
     needs: (plan) => hasRetention(plan) && plan.hasLowLimits,

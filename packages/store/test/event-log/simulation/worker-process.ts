@@ -2,6 +2,7 @@ import { sleep } from "@mosaik/primitives/internal";
 import type { Process, Program } from "@mosaik/simulator";
 import type { EventRun } from "../../../src/work/event-log/index.ts";
 import { type JobWorker, PermanentError, RetryLaterError } from "../../../src/work/jobs/index.ts";
+import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";
 import { defineLog, Effects, inProcess, type RunFacts, type Stage, type Value } from "./journal.ts";
 import { type GroupName, groupNames, type Release, settings } from "./plan.ts";
@@ -37,6 +38,7 @@ export class WorkerProcess implements Program {
     const { sim, plan, journal } = this.#stage;
     const { node, dice } = this.#process;
     const log = await insist(sim, () => node.open(defineLog(plan, release)));
+    if (plan.behaviours.includes("acknowledges-and-kills")) this.#delayReports();
     for (const group of groupNames) {
       const worker = log.work(group, (value, run) => this.#handle(group, value, run), {
         concurrency: dice.pick([1, 1, 2, 6]),
@@ -50,6 +52,22 @@ export class WorkerProcess implements Program {
       this.#workers.push(worker);
       void this.#watch(group, worker);
     }
+  }
+
+  /**
+   * Lets `run.acknowledge` overtake the reports about the earlier events of its batch. They share a session, which keeps
+   * its order, so faults of the network hardly ever come between them.
+   */
+  #delayReports(): void {
+    const { node, clock } = this.#process;
+    const { client } = node.data;
+    const send = client.run.bind(client);
+    client.run = (request, options) =>
+      request.operation.name === reportRuns.name &&
+      request.collection.name.endsWith(`#${groupNames[0]}`) &&
+      !this.#process.isClosing
+        ? sleep(clock, 100).then(() => send(request, options))
+        : send(request, options);
   }
 
   async #watch(group: GroupName, worker: JobWorker): Promise<void> {
