@@ -216,8 +216,12 @@ describe("failures", () => {
     ["Request failed with status code 404", "Request failed with status code 404"],
     ["https://example.com/v1/hooks answered 401", "# answered 401"],
     ["hook 404 responded with a 500.", "hook # responded with a 500."],
+    [
+      "status_code: 400, a status of 401, API 404: /x",
+      "status_code: 400, a status of 401, API 404: /x",
+    ],
     ["ApiError: 429 slow down", "ApiError: 429 slow down"],
-    ["request failed (502) and returned 250 rows", "request failed (502) and returned # rows"],
+    ["request failed (502) and returned 404 rows", "request failed (502) and returned # rows"],
     ["HTTP 503: order 503 is late", "HTTP 503: order # is late"],
     ['got {"statusCode":429,"id":429}', 'got {"statusCode":429,"id"#}'],
     ["no user with the code 4041, or code 404-17", "no user with the code #, or code #"],

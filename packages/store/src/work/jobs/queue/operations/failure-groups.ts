@@ -122,10 +122,10 @@ const failureStatus = String.raw`(?:30[1278]|4[0-2]\d|431|451|499|5[02]\d)`;
 
 /** The ways in which a message names a status. */
 const statusForms = [
-  // `HTTP 503` and `statusCode: 404`
-  String.raw`(?:status|code|http)[a-z]{0,5}[ :="']{1,4}\d{3}`,
+  // `HTTP 503`, `statusCode: 404` and `a status of 400`
+  String.raw`(?:status|code|http)[a-z_]{0,5}(?: of)?[ :="']{1,4}\d{3}`,
   // `answered 401`, `failed with 500` and `Error: 429 Rate limit reached`
-  String.raw`(?<=(?:answered|responded|response|replied|returned|received|got|failed|error|http/[\d.]{1,3})(?: with)?(?: an?)?[ :(\[]{1,3})${failureStatus}`,
+  String.raw`(?<=(?:answered|responded|response|replied|returned|received|got|failed|error|api|http/[\d.]{1,3})(?: with)?(?: an?)?[ :(\[]{1,3})${failureStatus}(?! (?:rows|items|records|results|bytes))`,
 ];
 
 /** A status, or else a word. */
