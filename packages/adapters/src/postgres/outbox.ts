@@ -107,8 +107,9 @@ export interface Outbox {
    * after the earlier signals for that job, and never before the job's {@link add}. The transaction
    * and the errors are those of `add`.
    *
-   * If the job has ended or is compensating by then, the relay logs a warning and drops the signal.
-   * If the queue knows no such job, or a replacement waits for that job, the row is held for the new job.
+   * If the job has ended or is compensating by then, the relay logs a warning and drops the signal,
+   * unless a replacement is waiting for the id. In that case, and if the queue knows no such job, the
+   * row is held for the new job.
    *
    * @param id - the id of the job.
    * @param value - at most 256 KiB when encoded.

@@ -368,6 +368,15 @@ describe("a signal", () => {
     expect(await rowsLeft()).toEqual([]);
   });
 
+  it("is reported if its job had a generated id and is gone, which a follower is told too", async () => {
+    const Forgetful = defineQueue("invoices", { schema: z.string(), retain: { jobs: 0 } });
+    const { outbox, invoices, commit, pay, lateSignals } = await start(Forgetful);
+    const id = await db.transaction((tx) => outbox.add(tx, Forgetful, "first"));
+    for (const value of ["cash", "late"]) await commit((tx) => pay(tx, id, value));
+    expect([lateSignals(), await rowsLeft()]).toEqual([1, []]);
+    await expect(invoices.follow(id).next()).rejects.toMatchObject({ code: "NOT_FOUND" });
+  });
+
   it("is reported, and not kept for later, if it repeats a signal that its job has discarded", async () => {
     const { invoices, commit, pay, lateSignals } = await start();
     await invoices.pause();

@@ -84,7 +84,8 @@ export function prepareJob(
   if (format === undefined)
     throw new TypeError("the queue of add() must be a definition made by defineQueue()");
   checkOptions("add()", options, jobOptions);
-  const job = format.newJob(value, options, context);
+  // Even a generated id gets a duplicate window, by which `follow` and `signal` tell an ended job from one that is to come.
+  const job = { ...format.newJob(value, options, context), opensWindow: true };
   const id = decodeJobId(job.id);
   const span = context.tracer?.start(format.spans.addInTransaction);
   span?.set(jobIdAttribute, id);

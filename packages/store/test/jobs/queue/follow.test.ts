@@ -28,6 +28,14 @@ it("a job is followed from before it exists to its end, even if the retention re
     await expect(collect(queue.follow("a"))).rejects.toMatchObject({ code: "NOT_FOUND" });
   }));
 
+it("following a job that add() has returned fails if the job is gone, although its id has left no trace", () =>
+  withQueue({ retain: { jobs: 0 } }, async (queue) => {
+    queue.work(() => {});
+    const job = await queue.add(1, { delayMs: 1_000 });
+    expect((await collect(queue.follow(job))).at(-1)).toMatchObject({ state: "completed" });
+    await expect(collect(queue.follow(job))).rejects.toMatchObject({ code: "NOT_FOUND" });
+  }));
+
 it("a slow follower skips to the end of its job, although the id has been used again", () =>
   withQueue({}, async (queue) => {
     const statuses = queue.follow("a");

@@ -258,25 +258,29 @@ export class BaseQueue<Value, Result, Input> {
    * the job, the iteration goes on with it. It outlasts outages of the data nodes, and ends early
    * when the signal aborts or the node closes.
    *
-   * If there is no such job, for example because it is still in an outbox, the first item is
-   * `undefined`, and the iteration waits for the job without a time limit.
-   *
+   * @param job - What `add` has returned, or an id. If the queue does not know an id, for example
+   * because its job is still in an outbox, the first item is `undefined`, and the iteration waits
+   * without a time limit. A job that has long been removed looks the same, so pass a signal.
    * @throws `TypeError` or `RangeError` for a bad id. The iteration throws `NOT_FOUND` if the job is
-   * removed before its end was seen, or if the retention has removed it and its id is still within
-   * the duplicate window. It throws `OVERLOADED` if the node has too many watches.
+   * removed before its end was seen, or if it is gone and you have passed the job itself or an id
+   * within its duplicate window. It throws `OVERLOADED` if the node has too many watches.
    * @example
    * ```ts
    * reports.work((month, run) => run.progress(`adding up ${month}`));
    *
-   * const { id } = await reports.add("May");
-   * for await (const job of reports.follow(id, { signal: AbortSignal.timeout(30_000) })) {
-   *   console.log(job?.state ?? "not added yet", job?.progress);
+   * for await (const job of reports.follow(await reports.add("May"))) {
+   *   console.log(job?.state, job?.progress);
    * }
    * ```
    */
-  follow(id: string, options?: WaitOptions): AsyncIterableIterator<JobStatus<Result> | undefined> {
+  follow(
+    job: string | Pick<JobStatus, "id">,
+    options?: WaitOptions,
+  ): AsyncIterableIterator<JobStatus<Result> | undefined> {
     checkOptions("follow()", options, waitOptions);
-    return followJob(this.#client, this.#queue, this.#format, encodeJobId(id), options?.signal);
+    const mayComeLater = typeof job === "string";
+    const target = { id: encodeJobId(mayComeLater ? job : job?.id), mayComeLater };
+    return followJob(this.#client, this.#queue, this.#format, target, options?.signal);
   }
 
   /**

@@ -17,7 +17,7 @@ export function followJob<Result>(
   client: KeyspaceClient,
   queue: CollectionRef,
   format: JobFormat<unknown, Result>,
-  id: Key,
+  { id, mayComeLater }: { readonly id: Key; readonly mayComeLater: boolean },
   outerSignal: AbortSignal | undefined,
 ): AsyncIterableIterator<JobStatus<Result> | undefined> {
   const stop = new AbortController();
@@ -31,7 +31,7 @@ export function followJob<Result>(
         const reading = call(queue, getJobStatus, id);
         const { output, point } = await readPatiently(client, reading, { signal });
         using changes = new LatestChange(client, queue, id, point.version, signal);
-        let news: News = output.job ?? (output.wasRemoved ? "removed" : "absent");
+        let news: News = output.job ?? (mayComeLater && !output.wasRemoved ? "absent" : "removed");
         for (; news !== "missed"; news = await changes.next()) {
           if (news === "removed" || (news === "absent" && typeof last === "object"))
             throw missingJob(queue.name, decodeJobId(id));

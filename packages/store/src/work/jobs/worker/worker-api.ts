@@ -48,7 +48,7 @@ export interface JobRun extends JobSteps {
    * ended, and a workflow that is replayed does not report the progress of earlier steps again.
    * Calls after the end of the run do nothing.
    *
-   * @param value - Anything that superjson can encode, up to 4 KiB.
+   * @param value - Anything that superjson can encode except `undefined`, up to 4 KiB.
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value.
    * @example
    * ```ts
