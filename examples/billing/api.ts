@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { createInspector } from "@mosaik/cli/inspector";
 import Fastify from "fastify";
+import { isMosaikError } from "mosaik";
 import { drainOnClose } from "mosaik/operations";
 import { z } from "zod";
 import { Invoice, Name } from "./definitions.ts";
@@ -69,10 +70,15 @@ app.get("/invoices/:id/progress", async (request, reply) => {
 });
 
 async function* progressEvents(id: string, signal: AbortSignal) {
-  for await (const job of invoices.follow(id, { signal })) {
-    const error = job?.state === "failed" ? job.error?.split("\n")[0] : undefined; // without its stack
-    const status = { state: job?.state, progress: job?.progress, error };
-    yield `data: ${JSON.stringify(status)}\n\n`;
+  try {
+    for await (const job of invoices.follow(id, { signal })) {
+      const error = job?.state === "failed" ? job.error?.split("\n")[0] : undefined; // without its stack
+      const status = { state: job?.state, progress: job?.progress, error };
+      yield `data: ${JSON.stringify(status)}\n\n`;
+    }
+  } catch (error) {
+    if (!isMosaikError(error, "NOT_FOUND")) throw error;
+    yield "data: {}\n\n"; // the job is gone, so the page shows the status of the row
   }
 }
 
