@@ -29,13 +29,13 @@ const Command = z.discriminatedUnion("kind", [
 ]);
 type Command = z.infer<typeof Command>;
 
-interface ChainStatus {
+type ChainStatus = {
   /** The number of blocks so far, and of the orders that wait for the next block. */
   readonly height: number;
   readonly pending: number;
   /** The oldest block in the outbox. */
   readonly unpublished: Block | undefined;
-}
+};
 
 /** A full block fits into one event, and into one chunk of a snapshot. */
 const blockOrdersMax = 1_000;
