@@ -47,6 +47,17 @@ it("a job that gets another key after it was listed is left alone", () =>
     expect(await valuesOf(queue, { key: "bob" })).toEqual([2]);
   }));
 
+it("ending the jobs of a key never discards a waiting replacement that has another key", () =>
+  withQueue({}, async (queue, cluster) => {
+    queue.work((value) => cluster.sleep(5_000).then(() => value));
+    await queue.add(1, { id: "a", key: "ann" });
+    await cluster.sleep(1_000);
+    const replacement = await queue.add(2, { id: "a", key: "bob", replace: true });
+    await expect(queue.removeMany({ key: "ann" })).rejects.toMatchObject({ code: "REJECTED" });
+    expect(await queue.cancelMany({ key: "ann" })).toBe(1);
+    expect(await queue.waitFor(replacement)).toBe(2);
+  }));
+
 it("one read examines a bounded number of jobs, and none of another key", () => {
   lowerLimits(queueLimits, { examinedJobs: 4 });
   return withQueue({}, async (queue, cluster) => {

@@ -14,7 +14,8 @@ import type { JobSource } from "./operations/listing.ts";
  * - `state`: the jobs in that state.
  * - `failure`: the dead letters in the group of {@link Queue.failures} that has this id.
  * - `key`: the jobs with that key. It can be combined with `state` or `failure`, and the jobs of
- *   other keys are not read.
+ *   other keys are not read. A waiting replacement with another key is not selected until it has
+ *   taken over. Cancelling spares it, and removing fails with `REJECTED` rather than discard it.
  * - `idPrefix`: the jobs whose ids begin with a text. Only a listing accepts an empty text.
  */
 export type JobFilter =

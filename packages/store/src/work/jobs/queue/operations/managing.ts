@@ -1,5 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/internal";
+import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import { defineWrite, keyLayout, type WriteOperation } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
 import { checkRoom } from "./adding.ts";
@@ -20,7 +21,7 @@ import {
 import { type QueueMode, queueModeLayout } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
-import { deleteSuccessor } from "./successors.ts";
+import { deleteSuccessor, readSuccessor } from "./successors.ts";
 
 /** The jobs to change. A change that adds to the unfinished jobs is refused if there would be more than `capacity`. */
 export interface JobSelection {
@@ -97,7 +98,7 @@ export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite({
     change(
       table,
       context,
-      (queue) => idsToEnd(queue, jobs).filter((id) => cancel(queue, id)).length,
+      (queue) => idsToEnd(queue, jobs).filter((id) => cancel(queue, id, jobs.key)).length,
     ),
 });
 
@@ -132,7 +133,7 @@ export const removeJobs: WriteOperation<JobSelection, readonly RemovedJob[]> = d
   ),
   run: (table, jobs: JobSelection, context) =>
     change(table, context, (queue) =>
-      idsToEnd(queue, jobs).flatMap((id) => remove(queue, id) ?? []),
+      idsToEnd(queue, jobs).flatMap((id) => remove(queue, id, jobs.key) ?? []),
     ),
 });
 
@@ -211,23 +212,34 @@ function promote(queue: QueueWrite, id: Key): boolean {
   return true;
 }
 
+/** Whether the successor of a job has another key than the one that was selected, so that nobody has asked to end it. */
+function isSuccessorUnselected({ table }: QueueWrite, id: Key, key: Key | undefined): boolean {
+  return key !== undefined && readSuccessor(table, id).key !== key;
+}
+
 /** Cancels a job and its successor, and returns false if there was nothing to cancel. */
-function cancel(queue: QueueWrite, id: Key): boolean {
+function cancel(queue: QueueWrite, id: Key, key: Key | undefined): boolean {
   const job = queue.job(id);
   if (job === undefined) return false;
-  if (job.successorIn === 0) return queue.cancel(id, job);
+  if (job.successorIn === 0 || isSuccessorUnselected(queue, id, key)) return queue.cancel(id, job);
   queue.dropSuccessor(id, job);
   queue.cancel(id);
   return true;
 }
 
 /** Removes a job and its successor, and frees the id. Returns `undefined` if there was no job. */
-function remove(queue: QueueWrite, id: Key): RemovedJob | undefined {
+function remove(queue: QueueWrite, id: Key, key: Key | undefined): RemovedJob | undefined {
   closeWindow(queue.table, id);
   const job = queue.job(id);
   if (job === undefined) return undefined;
   const { state, flow } = job;
   const hadSuccessor = job.successorIn > 0;
+  if (hadSuccessor && isSuccessorUnselected(queue, id, key)) {
+    const message =
+      `the job "${decodeKey(id)}" was not removed, because a replacement with another key is waiting for its id; ` +
+      "cancel the jobs of the key first, or remove both by that id";
+    throw new MosaikError("REJECTED", message, { data: { reason: "replacing" } });
+  }
   if (hadSuccessor) deleteSuccessor(queue.table, id);
   queue.remove(id, job);
   PLANTED: if (globalThis.plantedBug === "silent-removal" && state === "waiting") return undefined;
