@@ -11,6 +11,7 @@ export interface Patch {
 export const plantable: readonly string[] = [
   `${import.meta.dirname}/../src/`,
   `${import.meta.dirname}/../../primitives/src/storage/`,
+  `${import.meta.dirname}/../../store/src/`,
 ];
 
 /** The environment for a process that plants a bug: it loads the sources, not what was bundled of them. */

@@ -1,12 +1,10 @@
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { seededRandom } from "@mosaik/primitives";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { buildUndoLibrary, Disk } from "./disk.ts";
-
-const canBuild = process.platform === "linux" && spawnSync("cc", ["--version"]).status === 0;
 
 /** Each of these files begins as 2,048 durable letters `a`, and is then changed as its name says. */
 const program = `
@@ -26,7 +24,7 @@ const program = `
   for (const name of names) changes[name.split("-")[0]](fs.openSync(name, "r+"), name);
 `;
 
-describe.runIf(canBuild)("a disk that loses power", () => {
+describe.runIf(process.platform === "linux")("a disk that loses power", () => {
   function createDisk() {
     const folder = mkdtempSync(join(tmpdir(), "mosaik-power-"));
     onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -54,6 +52,18 @@ describe.runIf(canBuild)("a disk that loses power", () => {
     expect(fatesOf("removed")).toEqual(["a", "absent"]);
     const bothNames = (name: string) => `${lettersOf(name)}, ${lettersOf(`${name}.new`)}`;
     expect(fatesOf("renamed", bothNames)).toEqual(["a, absent", "absent, a"]);
+  });
+
+  test("can lose everything that was not synced", () => {
+    const { disk, cwd, run } = createDisk();
+    expect(run().status).toBe(0);
+    disk.loseAllUnsynced();
+    const names = readdirSync(cwd).filter((name) => !name.endsWith(".new"));
+    expect(names).toHaveLength(6 * 40);
+    for (const name of names) {
+      const letter = /^(synced|through)/.test(name) ? "b" : "a";
+      expect(readFileSync(join(cwd, name), "latin1"), name).toBe(letter.repeat(2_048));
+    }
   });
 
   test("can end its process in the middle of a sync", () => {

@@ -74,6 +74,12 @@ export class Disk {
     return harms;
   }
 
+  /** Takes back everything that was not synced, which leaves nothing to chance. Its process must have ended. */
+  loseAllUnsynced(): void {
+    // The lowest draw reverts every name, and every write from the first one on.
+    this.losePower({ next: () => 0, bytes: (length) => new Uint8Array(length) });
+  }
+
   /** Empties it. Its process must have ended. */
   wipe(): void {
     rmSync(this.#path, { recursive: true });
