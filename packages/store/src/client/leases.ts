@@ -58,6 +58,8 @@ export interface LeaseHost {
   wake(): void;
 }
 
+type LeaseContext = Pick<ServiceContext, "peer" | "clock" | "random">;
+
 /** What this node knows about its record at the data nodes. A new epoch needs a new record. */
 interface HolderState {
   readonly id: string;
@@ -72,7 +74,7 @@ interface HolderState {
  * One timer and one renewal serve them all, at the pace of the shortest.
  */
 export class Leases {
-  readonly #context: ServiceContext;
+  readonly #context: LeaseContext;
   readonly #host: LeaseHost;
   readonly #held = new Map<string, HeldLease>();
   /** The same leases by their duration. Each set is in the order in which its leases are granted and run out. */
@@ -88,7 +90,7 @@ export class Leases {
   #timer: Timer | undefined;
   #timerMs = Number.POSITIVE_INFINITY;
 
-  constructor(context: ServiceContext, host: LeaseHost) {
+  constructor(context: LeaseContext, host: LeaseHost) {
     this.#context = context;
     this.#host = host;
     this.#holder = this.#newHolder();

@@ -4,6 +4,7 @@ import { memoryStorage } from "@mosaik/groups/memory";
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { diagnostics } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
+import { queueForLock, waitForTurn } from "../../src/client/lock/acquire.ts";
 import { leasesCollection } from "../../src/engine/lock/lease-operations.ts";
 import { claimLock, locksCollection } from "../../src/engine/lock/operations.ts";
 import { dataNode, keyspaceClient, type Lock } from "../../src/index.ts";
@@ -131,6 +132,20 @@ describe("node.lock", () => {
       expect(await leftovers(server)).toBe(0);
       cut[Symbol.dispose]();
       expect((await next).signal.aborted).toBe(false);
+    }));
+
+  test("takes no late grant, and waits no longer, once the lease of a claim is lost", () =>
+    inCluster(async (cluster) => {
+      const server = await cluster.dataNode(alone);
+      const node = await cluster.client();
+      const { client } = node.data;
+      const { signal } = new AbortController();
+      const request = { collection: locksCollection, key: "invoice", leaseMs: 1_000 };
+      const claim = () => queueForLock(client, request, { mayWait: true, signal });
+      const [granted, waiting] = [await claim(), await claim()];
+      cluster.memory.partition([node.peer], [server.peer]);
+      expect(await cluster.within(1_000, waitForTurn(client, waiting, signal))).toBeUndefined();
+      expect(await waitForTurn(client, granted, signal)).toBeUndefined();
     }));
 
   test("fences a holder whose process was paused", () =>
