@@ -37,6 +37,7 @@ class State {
 class Client {
   readonly sessions: ClientSessions<void>;
   readonly #session: ClientSession<void>;
+  readonly failures: unknown[] = [];
   #sent: Uint8Array | undefined;
 
   constructor() {
@@ -69,13 +70,43 @@ class Client {
   /** Sends a command, and returns the log entry that the leader gets. */
   send(text: string): Uint8Array {
     const ignore = (): void => {};
-    const callbacks = { accepted: ignore, applied: ignore, failed: ignore };
+    const failed = (error: unknown): void => void this.failures.push(error);
+    const callbacks = { accepted: ignore, applied: ignore, failed };
     this.#session.send([Texts.command.codec.encode(text)], callbacks);
+    return this.resend();
+  }
+
+  /** Sends the pending commands to a new leader, and returns the first log entry. */
+  resend(): Uint8Array {
     this.sessions.routeChanged();
     if (this.#sent === undefined) throw new Error("nothing was sent");
     return this.#sent;
   }
 }
+
+describe("a command whose answer was lost", () => {
+  function applyUnanswered() {
+    const [state, client] = [new State(), new Client()];
+    client.moveTo(state);
+    const entry = client.send("once").slice();
+    return { state, client, entry, applied: state.append(entry) };
+  }
+
+  it("is sent again unchanged, applied once, and answered from memory", () => {
+    const { state, client, entry } = applyUnanswered();
+    expect(client.resend()).toEqual(entry);
+    const repeated = state.append(entry);
+    if (repeated) client.sessions.applied(repeated);
+    client.sessions.abandon(); // It would fail the command if that were still pending.
+    expect([state.texts, client.failures]).toEqual(["once", []]);
+  });
+
+  it("has an unknown outcome if the group has forgotten its session", () => {
+    const { client, applied } = applyUnanswered();
+    if (applied) client.sessions.applied({ ...applied, verdict: "stale", outcomes: [] });
+    expect(client.failures).toMatchObject([{ code: "UNKNOWN_OUTCOME" }]);
+  });
+});
 
 describe("a client whose member is replaced", () => {
   it.each([

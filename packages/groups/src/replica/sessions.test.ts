@@ -1,7 +1,13 @@
 import { ByteWriter } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { allAnswersBytesMax, answerBytesMax, sessionsMax, stateChunkBytesMax } from "../config.ts";
+import {
+  allAnswersBytesMax,
+  answerBytesMax,
+  commandsMax,
+  sessionsMax,
+  stateChunkBytesMax,
+} from "../config.ts";
 import { type CommandFrame, writeSession } from "../peers/frames.ts";
 import { Sessions, type SessionsCapture } from "./sessions.ts";
 
@@ -126,6 +132,23 @@ describe("sessions", () => {
     expect(sessions.admit(frame("a", 2), 1)).toBe("gap");
     expect(sessions.admit(frame("a", 1), 2)).toBe("fresh");
     expect(sessions.admit(frame("a", 2), 3)).toBe("fresh");
+  });
+
+  it("a command that is too far ahead of what its client has received is not applied", () => {
+    const sessions = new Sessions();
+    for (let at = 1; at <= commandsMax; at++) sessions.admit(frame("a", at), at);
+    const next = commandsMax + 1;
+    expect(sessions.admit(frame("a", next), next)).toBe("gap");
+    expect(sessions.admit(frame("a", next, 1), next + 1)).toBe("fresh");
+  });
+
+  it("a retry of the last command of a forgotten session is refused, not only of the first", () => {
+    const sessions = new Sessions();
+    sessions.admit(frame("old", 1), 1);
+    const last = frame("old", 2, 1, 1);
+    sessions.admit(last, 2);
+    for (let at = 0; at < sessionsMax; at++) sessions.admit(frame(`s${at}`, 1, 0, 2), at + 3);
+    expect(sessions.admit(last, sessionsMax + 3)).toBe("stale");
   });
 
   it("a command that its client gave up is never applied afterwards", () => {

@@ -1,6 +1,7 @@
 import { MosaikError, seededRandom } from "@mosaik/primitives";
 import { ByteReader, layout, randomInteger } from "@mosaik/primitives/internal";
 import { describe, expect, test } from "vitest";
+import { sessionsMax } from "../../../groups/src/config.ts";
 import { expireEntry } from "../../src/collections/map/operations.ts";
 import { cachedCollectionsMax } from "../../src/config.ts";
 import {
@@ -69,6 +70,7 @@ class Subject {
   readonly failures: unknown[] = [];
   machine = this.#create();
   now = 1_000;
+  peer = "ab".repeat(32);
   #sequence = 0;
 
   constructor() {
@@ -112,7 +114,7 @@ class Subject {
       {
         kind: "frame",
         ...this.#stamp,
-        peer: "ab".repeat(32),
+        peer: this.peer,
         frame,
       },
       position === undefined ? undefined : { position },
@@ -230,6 +232,38 @@ describe("the state machine of the key space", () => {
     subject.load();
     expect(subject.apply(frame)).toEqual(["ok"]);
     expect(subject.read(call(prices, getEntry, "nail")).output?.version).toBe(version);
+  });
+
+  test("refuses a frame that has overtaken an earlier frame of its session", () => {
+    const subject = new Subject();
+    const first = subject.frame([put("nail", 1)]);
+    const second = { ...subject.frame([put("nail", 2)]), settled: 0 };
+    expect([second, first, second].map((frame) => subject.apply(frame))).toEqual([
+      "refused",
+      ["ok"],
+      ["ok"],
+    ]);
+    expect(subject.content()).toEqual([["nail", 2]]);
+  });
+
+  test("does not apply a frame again after it has forgotten the session", () => {
+    const subject = new Subject();
+    const frame = subject.frame([put("nail", 1)]);
+    subject.apply(frame);
+    for (let other = 1; other <= sessionsMax; other++) {
+      const session = new Uint8Array(Uint32Array.of(other, 0).buffer);
+      subject.apply({ ...subject.frame([put("nail", 2)]), session });
+    }
+    expect(subject.apply(frame)).toBe("forgotten");
+    expect(subject.content()).toEqual([["nail", 2]]);
+  });
+
+  test("does not take a frame for a duplicate because another node has the same session id", () => {
+    const subject = new Subject();
+    subject.write(put("nail", 1));
+    subject.peer = "cd".repeat(32);
+    subject.apply({ ...subject.frame([put("nail", 2)]), sequence: 1, settled: 0 });
+    expect(subject.content()).toEqual([["nail", 2]]);
   });
 
   test("undoes a write that exceeds its budget, and defers the rest of its entry", () => {

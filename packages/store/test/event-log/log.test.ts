@@ -7,6 +7,7 @@ import {
   type EventLog,
   type EventStart,
 } from "../../src/work/event-log/index.ts";
+import { predictingLog } from "../../src/work/event-log/predicting-log.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
 import { inCluster, leaderOf } from "../cluster.ts";
 import { collect } from "../jobs/setup.ts";
@@ -41,6 +42,32 @@ describe("appending", () => {
       expect(await log.append(5, { id: "a" })).toEqual({ offset: 3, isNew: true });
       expect(await valuesOf(log)).toEqual([0, 1, 4, 5]);
     }));
+
+  it.each([
+    [
+      60_000,
+      [
+        [true, true, false],
+        [false, true, false],
+      ],
+    ],
+    [0, [[true, true, true]]],
+  ])(
+    "predicts the duplicates of a transaction under a window of %i ms, and again if an id is taken meanwhile",
+    (duplicateWindowMs, expected) =>
+      withLog({ duplicateWindowMs }, async (log, _cluster, node) => {
+        const Predicting = predictingLog(numbers({ duplicateWindowMs }));
+        const predictions: boolean[][] = [];
+        await node.transaction(async (tx) => {
+          const outcomes = await tx
+            .open(Predicting)
+            .appendMany(["a", "b", "b"].map((id) => ({ id, value: 1 })));
+          predictions.push(outcomes.map(({ isNew }) => isNew));
+          await log.append(1, { id: "a" });
+        });
+        expect(predictions).toEqual(expected);
+      }),
+  );
 
   it("appends if and only if a transaction commits, also inside a step", () =>
     withLog({}, async (log, _cluster, node) => {

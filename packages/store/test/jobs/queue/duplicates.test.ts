@@ -76,6 +76,18 @@ describe("the duplicate window", () => {
       expect(await isNew()).toBe(true);
     }));
 
+  it("does not keep a parent from starting a child under the id of a removed job", () =>
+    withQueue({}, async (queue, cluster) => {
+      const Children = defineQueue("children", { schema: z.number(), ...forgetful });
+      const children = await (await cluster.client()).open(Children);
+      children.work(echo);
+      await run(children, 1, "child");
+      queue.work(async (n, run) =>
+        run.waitForChild(await run.startChild("only", Children, n, { id: "child" })),
+      );
+      expect(await cluster.within(1_000, queue.waitFor(await queue.add(2)))).toBe(2);
+    }));
+
   it("does not keep a retried parent from starting a removed child again", () =>
     withQueue({}, async (queue, cluster) => {
       const Children = defineQueue("children", { schema: z.number(), ...forgetful });
@@ -155,6 +167,27 @@ describe("a transaction", () => {
         "a false",
       ]);
       expect(await queue.counts()).toMatchObject({ running: 1, waiting: 1 });
+    }));
+
+  it("learns that the id of a removed job is taken until its duplicate window ends", () =>
+    withQueue({ ...forgetful, duplicateWindowMs: 5_000 }, async (queue, cluster) => {
+      const node = await cluster.client();
+      const add = () => node.transaction((tx) => tx.open(numbers()).add(1, { id: "a" }));
+      queue.work(echo);
+      await run(queue, -1, "a");
+      expect(await queue.get("a")).toBeUndefined();
+      expect(await add()).toMatchObject({ isNew: false });
+      await cluster.sleep(5_000);
+      expect(await add()).toMatchObject({ isNew: true });
+    }));
+
+  it("learns that the id of a waiting job is taken without a duplicate window, as a plain add does", () =>
+    withQueue({ duplicateWindowMs: 0 }, async (queue, cluster) => {
+      const node = await cluster.client();
+      await queue.add(1, { id: "a" });
+      const added = await node.transaction((tx) => tx.open(numbers()).add(1, { id: "a" }));
+      expect(added).toMatchObject({ isNew: false });
+      expect(await queue.add(1, { id: "a" })).toMatchObject({ isNew: false });
     }));
 
   it("runs again if the id of its job is taken before the commit", () =>

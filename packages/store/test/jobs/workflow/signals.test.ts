@@ -399,8 +399,21 @@ describe("a signal with an id", () => {
       await cluster.sleep(6_000);
       await queue.signal("ann", Deposit, 6, { id });
       await queue.signal("ann", Deposit, 7, { id: "payment-2" });
+      await queue.signal("bob", Deposit, 8, { id });
+      await queue.signal("bob", Deposit, 9, { id: "payment-2" });
       expect(await unreceived(queue, "ann")).toEqual([1, 3, 5, 6]);
-      expect(await unreceived(queue, "bob")).toEqual([4]);
+      expect(await unreceived(queue, "bob")).toEqual([4, 8, 9]);
+    }));
+
+  it("keeps its whole window when a later signal gets a shorter window", () =>
+    withQueue({ duplicateWindowMs: 10_000 }, async (queue, cluster) => {
+      await queue.add(1, { id: "ann" });
+      await queue.signal("ann", Deposit, 1, { id: "payment-1" });
+      await queue.configure({ duplicateWindowMs: 1_000 });
+      await queue.signal("ann", Deposit, 2, { id: "payment-2" });
+      await cluster.sleep(2_000);
+      await queue.signal("ann", Deposit, 1, { id: "payment-1" });
+      expect(await unreceived(queue, "ann")).toEqual([1, 2]);
     }));
 
   it("starts no second job with signalOrAdd, even if the first is gone, until the id is removed", () =>
