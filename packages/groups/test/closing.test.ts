@@ -1,6 +1,6 @@
 /** @module-tag slow */
 
-import { describe, expect, inject, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { groupTimings } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, followersOf, inCluster, leaderOf, nodeOf } from "./cluster.ts";
@@ -15,7 +15,7 @@ const groups = [
   ["durable", 5],
 ] as const;
 
-const seeds = [5, 6, 7, 8, 9, 10].slice(0, inject("casesMax"));
+const seeds = [5, 6, 7, 8, 9, 10];
 
 /** A group with default timings, at a random moment after its spares have become steady. */
 async function steadyGroup(cluster: Cluster, kind: (typeof groups)[number][0], count: number) {

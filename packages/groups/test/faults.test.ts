@@ -147,7 +147,7 @@ describe("two instances of one group", () => {
       );
     }));
 
-  it.each([1, 2, 3, 4, 5].slice(0, inject("casesMax")))(
+  it.each([1, 2, 3, 4, 5])(
     "three instances in memory merge, with the commands of all (seed %i)",
     (seed) =>
       inCluster(

@@ -31,28 +31,26 @@ async function durableGroup(cluster: Cluster) {
 }
 
 describe("a group is bootstrapped once", () => {
-  it.each([1, 2, 3, 4, 5, 6].slice(0, inject("casesMax")))(
-    "where three members open it at one moment (seed %i)",
-    (seed) =>
-      inCluster(
-        async (cluster) => {
-          const hub = await cluster.node();
-          const nodes = [hub];
-          for (let count = 0; count < 2; count++) nodes.push(await cluster.node());
-          const members = await Promise.all(
-            nodes.map((node) => cluster.join(node, { timings: groupTimings })),
-          );
-          await Promise.all(members.map((member) => member.when.online()));
-          await Promise.all(members.map((member, index) => member.execute({ add: 10 ** index })));
-          await cluster.until(() => members.every(({ status }) => status.value.settled), 60_000);
-          expect(instancesOf(members)).toHaveLength(1);
-          const answers = await Promise.all(
-            members.map((member) => member.query("total", { consistency: "strong" })),
-          );
-          expect(answers.map(({ value }) => value)).toEqual([111, 111, 111]);
-        },
-        { seed, latencyMs: [1, 400] },
-      ),
+  it.each([1, 2, 3, 4, 5, 6])("where three members open it at one moment (seed %i)", (seed) =>
+    inCluster(
+      async (cluster) => {
+        const hub = await cluster.node();
+        const nodes = [hub];
+        for (let count = 0; count < 2; count++) nodes.push(await cluster.node());
+        const members = await Promise.all(
+          nodes.map((node) => cluster.join(node, { timings: groupTimings })),
+        );
+        await Promise.all(members.map((member) => member.when.online()));
+        await Promise.all(members.map((member, index) => member.execute({ add: 10 ** index })));
+        await cluster.until(() => members.every(({ status }) => status.value.settled), 60_000);
+        expect(instancesOf(members)).toHaveLength(1);
+        const answers = await Promise.all(
+          members.map((member) => member.query("total", { consistency: "strong" })),
+        );
+        expect(answers.map(({ value }) => value)).toEqual([111, 111, 111]);
+      },
+      { seed, latencyMs: [1, 400] },
+    ),
   );
 
   it("only after a node with more groups than its entry holds has said whether it is a member", () =>
@@ -152,7 +150,7 @@ describe("a group is bootstrapped once", () => {
       ),
   );
 
-  it.each([1, 2, 3, 4].slice(0, inject("casesMax")))(
+  it.each([1, 2, 3, 4])(
     "and again, with a later term, if the member that began it in memory leaves at once (seed %i)",
     (seed) =>
       inCluster(
@@ -310,7 +308,7 @@ describe("voters", () => {
 
 describe("scaling in", () => {
   // Every change of the voters takes several round trips, and here four of them are needed.
-  it.each([1, 2, 3].slice(0, inject("casesMax")))(
+  it.each([1, 2, 3])(
     "can close most members at once, including voters (seed %i)",
     { tags: "slow" },
     (seed) =>

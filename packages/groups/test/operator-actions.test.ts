@@ -4,7 +4,7 @@ import { encodeUtf8, sha256 } from "@mosaik/primitives/internal";
 import { World } from "@mosaik/testing";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
-import { expect, inject, test } from "vitest";
+import { expect, test } from "vitest";
 import {
   downloadSnapshot,
   groups,
@@ -124,7 +124,7 @@ const totalsOf = async (members: readonly CounterGroup[]): Promise<number[]> => 
   return (await Promise.all(answers)).map(({ value }) => value);
 };
 
-test.each([1, 2, 3, 4, 5].slice(0, inject("casesMax")))(
+test.each([1, 2, 3, 4, 5])(
   "after a split brain all members join the instance that an operator keeps (seed %i)",
   async (seed) => {
     const network = new InspectedNetwork(seed);
@@ -173,7 +173,7 @@ test.each([1, 2, 3, 4, 5].slice(0, inject("casesMax")))(
   },
 );
 
-test.each([1, 2, 3, 4, 5].slice(0, inject("casesMax")))(
+test.each([1, 2, 3, 4, 5])(
   "after a permanent loss of most voters, an operator continues the group (seed %i)",
   async (seed) => {
     const network = new InspectedNetwork(seed);

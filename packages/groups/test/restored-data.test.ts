@@ -102,29 +102,27 @@ it("a follower that restarts with its data is settled, although nothing is writt
   }));
 
 describe("a member whose folder was restored to an older state", () => {
-  it.each([1, 2, 3, 4, 5].slice(0, inject("casesMax")))(
-    "comes back as a new member, and nothing is lost (seed %i)",
-    (seed) =>
-      inCluster(
-        async (cluster) => {
-          const members = new Members(cluster);
-          await members.begin();
-          await members.write(10);
-          const place = members.handles.indexOf(leaderOf(members.handles));
-          const backup = at(members.disks, place).fork();
-          await members.write(30);
-          const before = at(members.handles, place).me;
-          members.kill(place);
-          await members.electedWithout(place);
-          at(members.disks, place).restore(backup);
-          await members.start(place);
-          await members.settled();
-          expect(at(members.handles, place).status.value.members).toHaveLength(3);
-          expect(at(members.handles, place).me).not.toBe(before);
-          expect(await members.totals()).toEqual([40, 40, 40]);
-        },
-        { seed },
-      ),
+  it.each([1, 2, 3, 4, 5])("comes back as a new member, and nothing is lost (seed %i)", (seed) =>
+    inCluster(
+      async (cluster) => {
+        const members = new Members(cluster);
+        await members.begin();
+        await members.write(10);
+        const place = members.handles.indexOf(leaderOf(members.handles));
+        const backup = at(members.disks, place).fork();
+        await members.write(30);
+        const before = at(members.handles, place).me;
+        members.kill(place);
+        await members.electedWithout(place);
+        at(members.disks, place).restore(backup);
+        await members.start(place);
+        await members.settled();
+        expect(at(members.handles, place).status.value.members).toHaveLength(3);
+        expect(at(members.handles, place).me).not.toBe(before);
+        expect(await members.totals()).toEqual([40, 40, 40]);
+      },
+      { seed },
+    ),
   );
 
   it("loses nothing if it was the leader and is back at once", () =>

@@ -1,6 +1,6 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import type { MosaikError, PeerId } from "@mosaik/primitives";
-import { describe, expect, inject, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { defineMachine, type GroupKey, noMachine } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import {
@@ -38,27 +38,25 @@ describe("bonds", () => {
       expect(a.groups.joined.length).toBe(2);
     }));
 
-  it.each([1, 2, 3, 4].slice(0, inject("casesMax")))(
-    "are made once between any two, however they dial (seed %i)",
-    (seed) =>
-      inCluster(
-        async (cluster) => {
-          const nodes = await cluster.nodes(4);
-          const joined = await Promise.all(nodes.map((node) => cluster.join(node)));
-          const all = (): boolean =>
-            joined.every(({ status: { value } }) => value.bonds.length === 3);
-          await cluster.until(all);
-          let lost = 0;
-          for (const { status } of joined) {
-            status.subscribe(({ bonds }) => {
-              if (bonds.length < 3) lost++;
-            });
-          }
-          await cluster.sleep(5_000);
-          expect(lost).toBe(0);
-        },
-        { seed },
-      ),
+  it.each([1, 2, 3, 4])("are made once between any two, however they dial (seed %i)", (seed) =>
+    inCluster(
+      async (cluster) => {
+        const nodes = await cluster.nodes(4);
+        const joined = await Promise.all(nodes.map((node) => cluster.join(node)));
+        const all = (): boolean =>
+          joined.every(({ status: { value } }) => value.bonds.length === 3);
+        await cluster.until(all);
+        let lost = 0;
+        for (const { status } of joined) {
+          status.subscribe(({ bonds }) => {
+            if (bonds.length < 3) lost++;
+          });
+        }
+        await cluster.sleep(5_000);
+        expect(lost).toBe(0);
+      },
+      { seed },
+    ),
   );
 
   it("depend on key and machine, but not on the storage of the log", () =>

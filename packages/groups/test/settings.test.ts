@@ -1,4 +1,4 @@
-import { describe, expect, inject, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { type GroupSettings, groupTimings, lanTimings } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, type CounterGroup, followersOf, inCluster, logInto } from "./cluster.ts";
@@ -39,7 +39,7 @@ describe("the settings of a group", () => {
       ]);
     }));
 
-  it.each([1, 2, 3, 4].slice(0, inject("casesMax")))(
+  it.each([1, 2, 3, 4])(
     "are the same everywhere if the founders have different options (seed %i)",
     (seed) =>
       inCluster(
