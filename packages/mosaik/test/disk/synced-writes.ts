@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { archiveDirectory, openDirectory, openIdentity } from "@mosaik/primitives/storage/node";
 import { FileLogBackend } from "../../../groups/src/storage/backend.ts";
 import { fileStorage } from "../../../groups/src/storage/node/file-storage.ts";
@@ -74,7 +75,7 @@ export const syncedWrites: Readonly<Record<string, SyncedWrite>> = {
     write: async (path) => {
       const journal = await openJournal(path);
       writeFileSync(join(path, "log-1"), Uint8Array.of(0, 0, 0, bytes.length, ...bytes));
-      await Array.fromAsync(journal.records());
+      await Readable.from(journal.records()).toArray();
       await journal.resume(1, 1);
     },
     read: (path) => closing(openJournal(path), (journal) => journal.recordsOf(1)),

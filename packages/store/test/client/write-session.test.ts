@@ -16,6 +16,7 @@ async function sendFirstWrite() {
   const link: Pick<KeyspaceLink, "send"> = {
     send: (message) => {
       if (message.kind === "write") sent.push(message.frame);
+      return true;
     },
   };
   const session = new WriteSession(
