@@ -1,5 +1,6 @@
 import { defineConfig, mergeConfig, type TestUserConfig } from "vitest/config";
 import shared from "./tooling/config/vitest.shared.ts";
+import { LongestFirst } from "./tooling/scripts/longest-first.ts";
 
 // The name of a test file says when it runs. CONTRIBUTING.md explains the tiers.
 const named = (suffix: string): string => `{apps,examples,packages,tooling}/**/*${suffix}`;
@@ -53,6 +54,7 @@ export default defineConfig({
       }),
       project({ name: "nightly", include: [nightly], env: { NODE_OPTIONS: "" } }),
     ],
+    sequence: { sequencer: LongestFirst },
     coverage: { provider: "v8", include: ["packages/*/src/**"] },
     reporters: ["minimal", "./tooling/scripts/count-reporter.ts"],
   },

@@ -186,10 +186,6 @@ describe("in a route handler of Next.js", () => {
     next = command(cwd, "next");
   }, timeout);
 
-  it("runs with next dev", { timeout }, async () => {
-    expect(await askServer(cwd, [next, "dev", "--hostname", "127.0.0.1"])).toBe(expected);
-  });
-
   it.each(["--turbopack", "--webpack"])(
     "keeps a shared node across the reloads of next dev %s, and runs only the new code",
     { timeout },
@@ -198,6 +194,7 @@ describe("in a route handler of Next.js", () => {
       const source = await readFile(file, "utf8");
       onTestFinished(() => writeFile(file, source));
       const get = await startServer(cwd, [next, "dev", bundler, "--hostname", "127.0.0.1"]);
+      if (bundler === "--turbopack") expect(await get("/check")).toBe(expected);
       const ask = async () => JSON.parse(await get("/reload"));
       const { peer } = await ask();
       for (const edition of [2, 3]) {
@@ -215,26 +212,26 @@ describe("in a route handler of Next.js", () => {
     },
   );
 
-  it.each(["--turbopack", "--webpack"])(
-    "runs after next build %s",
-    { timeout },
-    async (bundler) => {
-      await run(next, ["build", bundler], { cwd, env: { ...env, NODE_ENV: "production" } });
-      expect(await askServer(cwd, [next, "start", "--hostname", "127.0.0.1"])).toBe(expected);
-    },
-  );
-
-  it("runs the application of the guide, with its worker", { timeout }, async () => {
-    const [port, seed] = [await freePort(), `127.0.0.1:${await freePort()}`];
-    const url = `http://127.0.0.1:${port}`;
+  describe.each(["--turbopack", "--webpack"])("after next build %s", (bundler) => {
     const production = { NEXT_TELEMETRY_DISABLED: "1", NODE_ENV: "production" };
-    await run(next, ["build"], { cwd, env: production });
-    const dataNode = { MOSAIK_DATA: "memory", MOSAIK_LISTEN: seed, MOSAIK_MDNS: "false" };
-    const worker = startProgram(["worker.mts"], dataNode, cwd);
-    const client = { ...production, PORT: String(port), MOSAIK_SEED: seed };
-    const server = startProgram([next, "start", "--hostname", "127.0.0.1"], client, cwd);
-    await checkRoutes(url, server, worker);
-    await checkShutdown(url, server);
+    beforeAll(async () => {
+      await run(next, ["build", bundler], { cwd, env: { ...env, ...production } });
+    }, timeout);
+
+    it("runs", { timeout }, async () => {
+      expect(await askServer(cwd, [next, "start", "--hostname", "127.0.0.1"])).toBe(expected);
+    });
+
+    it("runs the application of the guide, with its worker", { timeout }, async () => {
+      const [port, seed] = [await freePort(), `127.0.0.1:${await freePort()}`];
+      const url = `http://127.0.0.1:${port}`;
+      const dataNode = { MOSAIK_DATA: "memory", MOSAIK_LISTEN: seed, MOSAIK_MDNS: "false" };
+      const worker = startProgram(["worker.mts"], dataNode, cwd);
+      const client = { ...production, PORT: String(port), MOSAIK_SEED: seed };
+      const server = startProgram([next, "start", "--hostname", "127.0.0.1"], client, cwd);
+      await checkRoutes(url, server, worker);
+      await checkShutdown(url, server);
+    });
   });
 });
 

@@ -38,6 +38,8 @@ interface Outcome {
 const root = join(import.meta.dirname, "..", "..");
 const colors = process.stdout.isTTY ? "force" : "off"; // it minds no environment variable
 const bundled = join(root, "node_modules", ".cache", "bundled");
+/** It builds a copy of the repository, so it can run beside the tests that build the repository itself. */
+const rehearsal = "tooling/release/rehearsal.integration.test.ts";
 
 const vitest = (name: string, ...args: readonly string[]): Step => ({
   name,
@@ -73,6 +75,12 @@ const bundle: Step = {
   command: "node",
   args: ["tooling/scripts/processes/bundle.ts", bundled],
 };
+/** Tests that run side by side need the built packages and the inspector's page, and must not each build them. */
+const build: Step = {
+  name: "build",
+  command: "turbo",
+  args: ["run", "build", "--filter=./packages/*"],
+};
 
 /** The stages of a tier run one after the other, and the steps of a stage run side by side. */
 function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
@@ -98,10 +106,14 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
       ];
     case "--integration":
       return [
-        [bundle],
+        [bundle, build],
         [vitest("integration tests", "--project=integration")],
-        [vitest("release tests", "--project=release")],
-        [browserTests],
+        // Each of these runs one file at a time, and often waits.
+        [
+          vitest("release tests", "--project=release", `--exclude=${rehearsal}`),
+          vitest("rehearsed release", "--project=release", rehearsal),
+          browserTests,
+        ],
       ];
     case "--nightly":
       return [[bundle], [vitest("nightly tests", "--project=nightly")]];
