@@ -196,13 +196,11 @@ export class Bootstrap {
     const nowMs = clock.monotonic();
     if (nowMs - redials.askedAtMs > redialQuietMs) redials.count = 0;
     redials.askedAtMs = nowMs;
-    PLANTED: if (globalThis.plantedBug === "redials-without-backoff") redials.count = 0;
     if (redials.count > 0 && nowMs < redials.nextAtMs) return;
     redials.nextAtMs = nowMs + backoffMs(redialBackoff, ++redials.count, random);
     for (const contact of this.#contacts.values()) {
       const { peer, addresses, failures } = contact;
       if (!isSeed(contact) || failures?.refusal) continue;
-      PLANTED: if (globalThis.plantedBug === "keeps-old-addresses" && contact.isResolved) continue;
       contact.nextAtMs = 0;
       const announced = peer && this.#listener.addressesOf(peer);
       if (announced) contact.isDirect = areAmong(addresses, announced);

@@ -219,8 +219,6 @@ const retryableCodes: ReadonlySet<ErrorCode> = new Set([
 
 /** Whether a call that has failed in this way may succeed later, and repeating it cannot apply it twice. */
 export function isRetryable(code: ErrorCode, detail: ErrorDetail | undefined): boolean {
-  PLANTED: if (globalThis.plantedBug === "timeouts-are-retryable" && code === "TIMEOUT")
-    return true;
   // A timeout is also the reason of signals, such as that of a job, and so ends calls that are already under way.
   return retryableCodes.has(code) || detail === "no-effect";
 }

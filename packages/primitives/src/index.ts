@@ -6,8 +6,6 @@
  * @module
  */
 
-/// <reference path="./planted-bug.d.ts" />
-
 export type { Clock, Timer } from "./clock.ts";
 export { cborCodec } from "./codec/cbor.ts";
 export { type Codec, jsonCodec, rawCodec } from "./codec/codec.ts";

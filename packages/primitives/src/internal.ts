@@ -5,8 +5,6 @@
  * @module
  */
 
-/// <reference path="./planted-bug.d.ts" />
-
 export { type AsyncVariable, createAsyncVariable } from "./async-variable.ts";
 export { type BackoffPolicy, backoffMs } from "./backoff.ts";
 export { type BatchLimits, inBatches } from "./batches.ts";

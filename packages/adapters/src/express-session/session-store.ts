@@ -260,7 +260,6 @@ export class SessionStore extends expressSession.Store {
     const changed = changedFields(before, text);
     let firstRead: string | undefined;
     return this.#update(id, ttlMs, (stored) => {
-      PLANTED: if (globalThis.plantedBug === "revives-session" && stored === undefined) return text;
       if (stored === undefined) return undefined;
       firstRead ??= stored;
       // As in `#replace`, a field that was written since our first attempt counts as written after ours.

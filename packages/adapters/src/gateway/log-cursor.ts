@@ -97,7 +97,6 @@ export class LogCursor {
         // The obstacle may be from a page that a slow client has held since before a drop, which `next` would hide.
         await this.check(position);
         position = next;
-        PLANTED: if (globalThis.plantedBug === "gateway-hides-gap") continue;
         yield { kind, json: JSON.stringify(facts), next };
       }
     }

@@ -262,7 +262,6 @@ export class KeyvStore {
       for (const key of keys) this.#stale.succeed(key, write);
       return result;
     } catch (error) {
-      PLANTED: if (globalThis.plantedBug === "keeps-replaced-value") throw error;
       const isRefusal = isRefusalOfValue(error);
       const marks = keys.map((key) => this.#stale.fail(key, write, isRefusal));
       if (marks.includes(undefined)) {

@@ -134,7 +134,6 @@ export class RelayBond {
       return `it belongs to the network "${bond.network}", and this is "${network}"`;
     const recorded = Object.keys(bond.origins);
     if (recorded.length === 0) return undefined;
-    PLANTED: if (globalThis.plantedBug === "trusts-network-name") return undefined;
     if (recorded.includes(space))
       return `it belongs to a network that is also named "${network}", but has other data in the space "${space}"`;
     // A new space belongs to the table's data if it shares a network with one of the recorded spaces.

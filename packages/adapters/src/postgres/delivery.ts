@@ -57,11 +57,8 @@ export function sortOut(page: readonly Row[]): { candidates: SendableRow[]; unse
   const lines = new Map<string, string>();
   const candidates: SendableRow[] = [];
   for (const row of page) {
-    let waitsForJob = row.jobRow !== null;
-    PLANTED: if (globalThis.plantedBug === "signal-overtakes-job") waitsForJob = false;
-    if (waitsForJob) continue;
-    let line = row.previous === null ? row.id : lines.get(row.previous);
-    PLANTED: if (globalThis.plantedBug === "overtakes-held-row") line ??= row.id;
+    if (row.jobRow !== null) continue; // a signal waits for its job
+    const line = row.previous === null ? row.id : lines.get(row.previous);
     if (line === undefined) continue;
     const entry =
       row.payload === null

@@ -251,7 +251,6 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
       });
     } catch (error) {
       // The caller may ignore this error or not be waiting for it, and must not commit without its row.
-      PLANTED: if (globalThis.plantedBug === "forgets-failed-call") throw error;
       const reason = error instanceof Error ? error.message : "its value could not be checked";
       await send(failStatement(table, reason)).catch(() => {});
       throw error;

@@ -75,7 +75,6 @@ export class Receipts {
       if (key[0] === outbox && ids.length > 0) receipts.#own.set(encodeKey(key), ids);
       added.push(...ids);
     }
-    PLANTED: if (globalThis.plantedBug === "no-receipt") added.length = 0;
     return { receipts, added };
   }
 

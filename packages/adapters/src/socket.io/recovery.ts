@@ -228,7 +228,6 @@ export class Recovery {
       if (content?.kind !== "broadcast") return undefined;
       missed.push({ id, parts: content.parts });
     }
-    PLANTED: if (globalThis.plantedBug === "lost-in-transit") missed.length = 0;
     const own = new Set<Room>(rooms);
     for (const message of later) {
       const isBeforeMark = message.server === mark.server && message.number < mark.number;

@@ -102,7 +102,6 @@ export class StorageWatch {
 
   /** How much of a wait that lasts until now is the fault of the disk. */
   #diskShareMs(waitedMs: number): number {
-    PLANTED: if (globalThis.plantedBug === "stalls-blame-the-disk") return waitedMs;
     return waitedMs - sum(this.#eventLoop.stalls(waitedMs));
   }
 
@@ -137,7 +136,6 @@ export class StorageWatch {
   }
 
   async #probeIfIdle(): Promise<void> {
-    PLANTED: if (globalThis.plantedBug === "idle-disk-is-not-probed") return;
     const { clock, storage, writingMs } = this.#init;
     const fromMs = clock.monotonic();
     const isBusy = writingMs() > 0 || this.#isProbing;

@@ -27,7 +27,6 @@ export class AdaptiveTimeout {
 
   /** Makes the shortest timeout twice as long as the silence that such a delay of another member would cause. */
   allowFor(delayMs: number): void {
-    PLANTED: if (globalThis.plantedBug === "timeouts-never-adapt") return;
     const { heartbeatMs, electionMinMs, electionMaxMs, timeoutFactorMax } = this.#core.limits;
     // A delay that no timeout would survive was a failure, not load.
     if (delayMs >= electionMaxMs * timeoutFactorMax) return;

@@ -25,8 +25,6 @@ import { type Core, type Fetching, install } from "./state.ts";
  * leader.
  */
 function acceptsLeader(core: Core, from: MemberId, term: number): boolean {
-  PLANTED: if (globalThis.plantedBug === "late-leader-earns-patience")
-    core.adaptiveTimeout.allowFor(core.now - core.leaderContactMs);
   // A deposed leader must neither change our log nor delay our election (R15).
   if (term < core.term) return false;
   // A term has at most one leader, so a second claim is a bug or an attack. Following both would

@@ -276,7 +276,6 @@ function isHeldUp(core: Core, leader: Leader): boolean {
  * hands over, unless the others are slow too.
  */
 export function onLeaderPaused(core: Core, leader: Leader, pauseMs: number): void {
-  PLANTED: if (globalThis.plantedBug === "starved-leader-stays") return;
   const { electionMinMs, heartbeatMs } = core.limits;
   if (pauseMs < starvedLeader.firstPause * electionMinMs) return;
   const isRepeated = core.now - leader.pausedAtMs < starvedLeader.heartbeatsBetween * heartbeatMs;

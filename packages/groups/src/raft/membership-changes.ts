@@ -235,7 +235,6 @@ function isDismissed({ placement }: Leader, id: MemberId): boolean {
 /** True if a member is dismissed, and the group has all its voters without it (R23). */
 export function isReplaced(core: Core, leader: Leader, id: MemberId): boolean {
   if (!isDismissed(leader, id)) return false;
-  PLANTED: if (globalThis.plantedBug === "dismissed-before-successor-votes") return true;
   const current = core.membership.latest;
   const staying = current.members.filter(
     (member) =>

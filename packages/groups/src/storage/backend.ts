@@ -285,9 +285,7 @@ export class FileLogBackend implements LogBackend {
   #file(name: string): Promise<OpenFile> {
     const known = this.#open.get(name);
     if (known) return known;
-    let writes: "through" | "buffered" =
-      name.startsWith("log-") || name === "probe" ? "through" : "buffered";
-    PLANTED: if (globalThis.plantedBug === "unsynced-journal") writes = "buffered";
+    const writes = name.startsWith("log-") || name === "probe" ? "through" : "buffered";
     const open = this.#directory.open(name, writes);
     this.#open.set(name, open);
     open.catch(() => this.#open.delete(name)); // callers of `open` handle it

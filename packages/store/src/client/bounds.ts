@@ -186,7 +186,6 @@ export async function followDefinition(
 
 /** The defaults of the bounds by which another definition has made a collection delete more than it would by default. */
 function omittedBounds(kind: string, { bounds, configured }: StoredBounds): Bounds {
-  PLANTED: if (globalThis.plantedBug === "omitted-bound-unreported") return {};
   const evicts = bounds["limit.whenFull"] === whenFullValues.evict;
   const deletes = (name: BoundName): boolean =>
     name.startsWith("limit.") ? evicts && name !== "limit.whenFull" : name !== "duplicateWindowMs";

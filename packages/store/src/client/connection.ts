@@ -131,7 +131,6 @@ export class DataNodeConnection {
   /** Asks all linked data nodes for a sign of life. Call it at regular intervals while the client has work. */
   ping(isStalled: boolean): void {
     this.#isStalled = isStalled;
-    PLANTED: if (globalThis.plantedBug === "trusts-own-data-node") this.#isStalled = false;
     this.#versionAtPing = Math.max(0, ...this.#usable().map(({ status }) => status?.version ?? 0));
     for (const candidate of this.#candidates.values()) {
       if (candidate.link === undefined) continue;

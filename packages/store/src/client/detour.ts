@@ -58,7 +58,6 @@ export class Detour {
 
   /** Whether a write must not overtake those that wait here. */
   holdsUp(write: RoutedWrite): boolean {
-    PLANTED: if (globalThis.plantedBug === "overtakes-detour") return false;
     return (
       this.#subjects.size > 0 && subjectsOf(write).some((one) => this.#subjects.has(unitOf(one)))
     );
@@ -142,7 +141,6 @@ export class Detour {
   }
 
   #noteProgress(progressAt: number): void {
-    PLANTED: if (globalThis.plantedBug === "writes-ignore-progress") return;
     if (progressAt === this.#progressAt) return;
     this.#progressAt = progressAt;
     const nowMs = this.#host.clock.monotonic();

@@ -206,8 +206,6 @@ export class Places implements Disposable {
       // The other spaces may have come back during that wait.
       if (isAlone() && seen.length + missingSpaces.length === 0) return declared;
     }
-    PLANTED: if (globalThis.plantedBug === "asks-every-space")
-      await Promise.all(this.#served.map((space) => this.#ask(space, subject)));
     if (declared === defaultSpace) return (await this.#lookUp(subject)).owner ?? declared;
     const askOwn = async (): Promise<string | undefined> => {
       const { output } = await this.#ask(declared, subject);

@@ -99,7 +99,6 @@ export class UnfinishedWrites {
   /** Resolves when the writes have ended that a call must see. It returns no promise if there are none. */
   before(call: Call): Promise<unknown> | undefined {
     if (this.#isEmpty) return undefined;
-    PLANTED: if (globalThis.plantedBug === "read-overtakes-write") return undefined;
     let writes: Write[] | undefined;
     for (const lane of this.#lanes) {
       const line = lane.get(call.collection.name);

@@ -123,13 +123,10 @@ export function areValidBounds(kind: string, bounds: Bounds): boolean {
 
 /** Those bounds of a definition that take the place of the stored bounds, because they keep more. */
 export function raisedBounds(kind: string, stored: StoredBounds, stated: Bounds): Bounds {
-  const isRaised = ([name, value]: readonly [BoundName, number]): boolean => {
-    if (value === none) return false;
-    PLANTED: if (globalThis.plantedBug === "definition-keeps-less") return true;
-    PLANTED: if (globalThis.plantedBug === "definition-undoes-configure")
-      return value > boundOf(kind, stored.bounds, name);
-    return !stored.configured.includes(name) && value > boundOf(kind, stored.bounds, name);
-  };
+  const isRaised = ([name, value]: readonly [BoundName, number]): boolean =>
+    value !== none &&
+    !stored.configured.includes(name) &&
+    value > boundOf(kind, stored.bounds, name);
   return Object.fromEntries(entriesOf(stated).filter(isRaised));
 }
 

@@ -437,8 +437,7 @@ export class KeyspaceMachine
    */
   #distrustRecords(isNamedSpace: boolean, spaces: readonly string[]): void {
     const head = this.#head;
-    let awaited = isNamedSpace ? [] : spaces;
-    PLANTED: if (globalThis.plantedBug === "trusts-restored-records") awaited = [];
+    const awaited = isNamedSpace ? [] : spaces;
     // A restore may also bring back a note, whose claim has been replaced since.
     head.names = { ...head.names, isNamedSpace, awaited, read: [], voidedAt: head.version };
   }
@@ -528,18 +527,8 @@ export class KeyspaceMachine
       { session, sequence, settled, sentAfterPosition },
       position,
     );
-    PLANTED: if (globalThis.plantedBug === "overtakes-deferred" && verdict === "gap")
-      return { outcomes: this.#applyOwnWrites(splitParts(frame.writes)) };
     if (verdict === "gap") return "refused";
     if (verdict === "stale") return "forgotten";
-    PLANTED: if (globalThis.plantedBug === "repeated-write-referred" && verdict === "duplicate") {
-      // Nothing is applied, unless the writes are outside the set or the move has been called off.
-      const context = () => this.#context(peer, true, { limits, placedAfter: frame.placedAfter });
-      const runAgain = (writer: ByteWriter): void => {
-        for (const write of splitParts(frame.writes)) this.#applyWrite(write, context(), writer);
-      };
-      if (this.moves.past.changedAt > sentAfterPosition) return { outcomes: writeBytes(runAgain) };
-    }
     if (verdict === "duplicate") return { outcomes: this.#answerAgain(session, frame) };
     const writes = new ByteReader(frame.writes);
     const origin = { limits, placedAfter: frame.placedAfter };

@@ -133,7 +133,6 @@ export class Quota {
   setCapacities(all: readonly Capacity[], overheadBytes = this.#head.quota.overheadBytes): void {
     const before = Math.max(this.limitBytes, this.#head.quota.inheritedBytes);
     const capacities = all.toSorted((a, b) => a.bytes - b.bytes || compareKeys(a.peer, b.peer));
-    PLANTED: if (globalThis.plantedBug === "largest-capacity") capacities.reverse();
     this.#head.quota = { capacities, overheadBytes, inheritedBytes: before };
     this.followData();
   }

@@ -96,13 +96,11 @@ export class Reservations {
   /** The reservations that are held on any of these keys. */
   inTheWayOf(changed: KeysByCollection): Reservation[] {
     const { now } = this.#head;
-    PLANTED: if (globalThis.plantedBug === "reservation-is-ignored") return [];
     return this.held.filter(({ until, keys }) => until > now && changed.overlaps(keys));
   }
 
   /** Notes that a write is waiting for a reservation. */
   holdUp(reservation: Reservation): void {
-    PLANTED: if (globalThis.plantedBug === "reservations-never-rest") return;
     if (!reservation.hasHeldUp) this.#replace(reservation, { hasHeldUp: true });
   }
 

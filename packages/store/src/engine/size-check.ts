@@ -93,10 +93,12 @@ export class SizeCheck {
     if (growth.reserve > 0 && quota.exceeds(scheduledReserveShare))
       throw quota.refusal(growth.reserve);
     if (growth.names > 0 && quota.lacksRoomForNames) throw quota.refusal(growth.names);
-    if (growth.locks > 0 && quota.storedBytes > quota.limitBytes) {
-      PLANTED: if (globalThis.plantedBug === "endless-locks") return;
-      if (quota.coordinationBytes > quota.reserveBytes) throw tooManyLeases(quota);
-    }
+    if (
+      growth.locks > 0 &&
+      quota.storedBytes > quota.limitBytes &&
+      quota.coordinationBytes > quota.reserveBytes
+    )
+      throw tooManyLeases(quota);
   }
 
   #lacksRoom(): boolean {
@@ -111,7 +113,6 @@ export class SizeCheck {
     const bytes = this.#ticketGrowth;
     if (bytes <= 0) return;
     const usedBytes = this.#quota.sizeOf(this.#store.accounts.balanceOf(peer));
-    PLANTED: if (globalThis.plantedBug === "ticket-limits-one-write" && bytes <= quotaBytes) return;
     const reserveBytes = this.#growth.quota > 0 ? 0 : reserveAbove(quotaBytes);
     if (usedBytes + bytes <= quotaBytes + reserveBytes) return;
     const message =

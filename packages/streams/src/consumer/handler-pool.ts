@@ -272,7 +272,6 @@ export class HandlerPool<Item> implements MemberListener {
     parcel.run?.overdue?.cancel();
     parcel.run = undefined;
     if (settlements.isOver) return;
-    PLANTED: if (globalThis.plantedBug === "throw-acknowledges") outcome = "done";
     if (outcome !== "done") return this.#giveBack(parcel, outcome);
     this.counts.done++;
     parcel.at++;

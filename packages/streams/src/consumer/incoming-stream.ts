@@ -599,7 +599,6 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
       // Compare durations, because the clocks of two machines may differ. The answer took some time
       // to get here, so if in doubt, the consumer counts as older than the producer and reports the
       // gap.
-      PLANTED: if (globalThis.plantedBug === "first-items-no-gap") return 0;
       return this.#waitedMs >= ageMs ? sequence : 0;
     }
     // Whatever a group member missed since its last subscription went to the other members.

@@ -184,7 +184,6 @@ export class PresenceReplica implements SubscriberListener {
     }
     owner.expiry?.cancel();
     this.#owners.delete(peer);
-    PLANTED: if (globalThis.plantedBug === "ghost-of-crash" && reason.name === "lost") return;
     this.#drop(owner, ">", () => true);
   }
 

@@ -93,7 +93,6 @@ export class LateJoiners {
     if (this.#recent === undefined) return undefined;
     const waiting = this.#recent.batchesFrom(sequence);
     const items = waiting.reduce((sum, batch) => sum + batch.items, 0);
-    PLANTED: if (globalThis.plantedBug === "recent-out-of-order") waiting.reverse();
     const all = { kind: "recent", batches: waiting, items, selected: items } as const;
     if (choice === undefined && version === this.definition.version) {
       this.#environment.backlogs.charge(peer, waiting.length * itemCost(0)); // batches are only shared

@@ -173,8 +173,6 @@ export class LiveGroup implements MemberOwner {
       item.unreadableFor ??= new WeakSet();
       item.unreadableFor.add(member);
     }
-    PLANTED: if (globalThis.plantedBug === "lost-keys-not-held" && reason === "lost")
-      reason = "not-begun";
     const { lane } = item;
     if (reason === "failed") {
       item.failures++;

@@ -483,7 +483,6 @@ export class ConnectionManager {
     // The dial may hang while the peer connects in another way, such as through a load balancer.
     const { promise, resolve, reject } = Promise.withResolvers<ManagedConnection>();
     using _ = this.#open.subscribe(() => {
-      PLANTED: if (globalThis.plantedBug === "waits-for-own-dial") return;
       const connected = this.#admitted.get(peer)?.[0];
       if (connected !== undefined) resolve(connected);
     });

@@ -50,7 +50,6 @@ export class StopCheck {
       this.#writes.clear();
       return unready;
     }
-    PLANTED: if (globalThis.plantedBug === "stop-trusts-readiness") return undefined;
     // A node stays ready for the first seconds in which its disk hangs, so each has to show that it still writes.
     return groups.flatMap((group) => {
       const whyNot = (voter: ObservedMember) =>

@@ -29,7 +29,6 @@ export interface QueuedClaim {
 /** Returns the option `leaseMs` or its default. @throws `RangeError` if it is out of range. */
 export function checkLeaseMs(leaseMs: number = leaseMsDefault): number {
   checkInteger("leaseMs", leaseMs, leaseMsMin, leaseMsMax);
-  PLANTED: if (globalThis.plantedBug === "short-default-lease") return Math.min(leaseMs, 4_000);
   return leaseMs;
 }
 

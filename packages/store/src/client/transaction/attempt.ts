@@ -238,7 +238,6 @@ export class Attempt implements TransactionExecutor {
   /** Makes the postponed writes due whose keys a run has touched, and returns whether there are any. */
   #makeDue(accessLog: AccessLog): boolean {
     if (this.#postponed.size === 0) return false;
-    PLANTED: if (globalThis.plantedBug === "increment-is-not-seen") return false;
     for (const [table, { start, end }] of accessLog.touched()) {
       const all = this.#postponed.get(table) ?? [];
       const isTouched = ({ key }: PostponedCall): boolean => key >= start && key < end;

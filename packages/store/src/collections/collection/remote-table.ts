@@ -119,7 +119,6 @@ export class RemoteTable {
       return sum;
     };
     if (parts.length <= 1) return writeAll(this);
-    PLANTED: if (globalThis.plantedBug === "write-overtakes-batch") return writeAll(this);
     return this.inSteps(keyOf && items.map(keyOf), writeAll, "series");
   }
 

@@ -135,9 +135,6 @@ export class UpdateLine {
     return runAttempts(this.#client, callback, options, [], {
       conflicted: () => {
         for (const waiting of batch.members) waiting.conflicts++;
-        PLANTED: if (globalThis.plantedBug === "update-fails-unvalidated")
-          for (const [waiting, outcome] of batch.outcomes)
-            if (!outcome.ok) this.#end(waiting, outcome);
         this.#discardOutcomes(batch);
       },
     });
@@ -200,8 +197,6 @@ export class UpdateLine {
 
   #endIfOverdue(waiting: Waiting): void {
     if (!waiting.deadline.aborted) return;
-    PLANTED: if (globalThis.plantedBug === "update-gives-up-in-commit")
-      this.#end(waiting, fail(timedOut(waiting)));
     // An update that is a part of a commit waits for it, so that its outcome is known.
     if (!this.#batch?.outcomes.has(waiting)) this.#end(waiting, fail(timedOut(waiting)));
   }

@@ -153,7 +153,6 @@ export class UnknownFields {
   restoreTaken(value: unknown, next: Uint8Array, key: CollectionKey | undefined): Uint8Array {
     const origin = this.#experience.origins.get(value as object); // a primitive is simply not found
     if (origin === undefined) return next;
-    PLANTED: if (globalThis.plantedBug === "moved-without-unknown-fields") return next;
     const problem =
       "The value was removed with them and has been changed in a way that would lose them, so it was not added " +
       "again. Its encoded form is in data.bytes of this error. Add it without that change, or remove and add it in " +
@@ -181,7 +180,6 @@ export class UnknownFields {
       const again = this.#read(bytes);
       if (again !== undefined && looksTheSame(again.read, intended.value)) return bytes;
     }
-    PLANTED: if (globalThis.plantedBug === "fallback-written-back") return next;
     throw refusal(restored.ok ? fields : restored.error);
   }
 

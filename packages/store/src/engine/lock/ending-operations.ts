@@ -98,8 +98,6 @@ export const revokeLease: WriteOperation<
   run: (table, { id, reason, force }, context) => {
     if (table.get(id) === undefined) return false;
     const notices = context.table(noticesCollection);
-    PLANTED: if (globalThis.plantedBug === "revoked-at-once")
-      endLease(table, id, "lost", context, reason);
     // Even a lease that ends now leaves a notice, because its holder may go on renewing its other leases.
     if (force) endLease(table, id, "lost", context, reason);
     else if (notices.get(id) === undefined) {

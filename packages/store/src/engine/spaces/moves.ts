@@ -135,7 +135,6 @@ export class Moves {
     if (isHeldUp) return movingError(subject);
     const { movedTo, thawedAt } = this.placeOf(subject);
     if (movedTo !== undefined) return movingError(subject, movedTo);
-    PLANTED: if (globalThis.plantedBug === "stale-frame-passes") return undefined;
     return placedAfter < thawedAt ? movingError(subject) : undefined;
   }
 
@@ -185,7 +184,6 @@ export class Moves {
 
   /** Makes sure that neither versions nor the time fall for what arrives from a space with these. */
   catchUpWith({ version, now }: Pick<Head, "version" | "now">): void {
-    PLANTED: if (globalThis.plantedBug === "target-keeps-version") return;
     const head = this.#head;
     head.version = Math.max(head.version, version);
     // The holders from before a restore do not stop any sooner because the time jumps.

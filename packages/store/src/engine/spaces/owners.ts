@@ -86,11 +86,7 @@ export class Owners implements NameWrites {
     const { isNamedSpace, awaited } = this.#head.names;
     if (awaited.length > 0)
       return { kind: "absent", claim: "unknown", recorded: recorded?.space, awaited };
-    if (entry?.state === "wanted") {
-      PLANTED: if (globalThis.plantedBug === "note-is-overlooked")
-        return { kind: "absent", claim: "needed" };
-      return { kind: "absent", claim: "wanted" };
-    }
+    if (entry?.state === "wanted") return { kind: "absent", claim: "wanted" };
     if (!isNamedSpace && recorded === undefined) return found;
     return { kind: "absent", claim: "needed", recorded: recorded?.space };
   }

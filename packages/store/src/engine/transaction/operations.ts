@@ -85,7 +85,6 @@ export const checkReads: WriteOperation<ReadSet, void> = defineWrite({
       throw new MosaikError("CONFLICT", "the key space was restored after the transaction read it");
     }
     const isOld = (key: Key) => (table.get(key)?.version ?? Number.POSITIVE_INFINITY) <= version;
-    PLANTED: if (globalThis.plantedBug === "lost-update") return;
     for (const key of present) if (!isOld(key)) throw conflict("an entry", key);
     for (const key of absent)
       if (table.get(key) !== undefined) throw conflict("an absent key", key);

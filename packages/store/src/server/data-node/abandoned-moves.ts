@@ -41,10 +41,7 @@ export class AbandonedMoves {
     return group.overview.value.role === "leader" ? move : undefined;
   }
 
-  #isSilent({ progressAt, phase }: Move): boolean {
-    PLANTED: if (globalThis.plantedBug === "abandoned-move-stays") return false;
-    PLANTED: if (globalThis.plantedBug === "committed-move-stays" && phase === "moved")
-      return false;
+  #isSilent({ progressAt }: Move): boolean {
     const stamp = this.#member.clock.stamp();
     return stamp !== undefined && stamp.now >= progressAt + moveAbandonedMs;
   }

@@ -328,7 +328,6 @@ export class ClientLink implements FrameSource {
 
   /** Waits until the state has every write that was acknowledged before; false if no majority confirms that. */
   async #barrier(): Promise<boolean> {
-    PLANTED: if (globalThis.plantedBug === "stale-read") return this.#server.member.hasBegun;
     try {
       await this.#server.member.group.readBarrier();
       return this.#server.member.hasBegun && !this.#link.closed;

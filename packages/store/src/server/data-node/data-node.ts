@@ -414,7 +414,6 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
 
   /** Whether this data node in memory discards its key space for another. It never discards a confirmed write. */
   givesWay(isOtherOlder: boolean): boolean {
-    PLANTED: if (globalThis.plantedBug === "younger-key-space-is-dropped") return isOtherOlder;
     return this.hasBegun && !this.machine.hasBeenWritten && this.#others.mayGiveWay(isOtherOlder);
   }
 

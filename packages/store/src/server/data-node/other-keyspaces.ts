@@ -176,7 +176,6 @@ export class OtherKeyspaces implements Disposable {
   /** True if every data node of the space in the catalog is a member of this instance. A lone process knows that at once. */
   #knowsAllDataNodes({ members }: GroupStatus): boolean {
     const { discovery, isDurable, mayBeSeed } = this.#init;
-    PLANTED: if (globalThis.plantedBug === "seed-serves-at-once") return true;
     // After a restart, the others are not in the catalog until they have dialled this node again.
     if (mayBeSeed && !isDurable) return false;
     const { kind, id } = spaceOffer(this.#init.space);

@@ -228,7 +228,6 @@ export class RunningDataNode implements DataNode {
     const { context, discovery, storage } = this.#init;
     if (this.#state !== "open" || !storage.durable) return;
     if (this.#replicas.stateOf(defaultSpace) === "founded") return;
-    PLANTED: if (globalThis.plantedBug === "newcomers-ask-only-holders") return;
     const peers = dataNodesOffering(context, discovery, foundedOffer);
     const asking = peers
       .filter((peer) => !this.#asked.has(peer))

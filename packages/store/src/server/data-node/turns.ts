@@ -70,7 +70,6 @@ export class Turns {
     peer.activeAtMs = this.#clock.monotonic();
     if (cost > turnLimits.smallCost) peer.asksLittle = false;
     if (cost <= turnLimits.politeCost) return;
-    PLANTED: if (globalThis.plantedBug === "no-turns") return;
     peer.busyUntilMs = this.#clock.monotonic() + turnLimits.busyMs;
     this.#polite.delete(peer);
   }

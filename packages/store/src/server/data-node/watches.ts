@@ -176,8 +176,6 @@ export class Watches {
     const refusal = moves.refusal(subject, "read");
     // A watch that has seen all changes before the freeze goes on at the target without a gap.
     if (watch.cursor >= arrival.frozenAt) watch.cursor = Math.max(watch.cursor, arrival.movedAt);
-    PLANTED: if (globalThis.plantedBug === "gap-of-move-hidden" && refusal === undefined)
-      watch.cursor = Math.max(watch.cursor, arrival.movedAt);
     const { cursor, prefix } = watch;
     const { log } = this.#machine.store;
     const isCovered =

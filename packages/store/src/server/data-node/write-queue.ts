@@ -156,7 +156,6 @@ export class PeerWriteQueue {
     else {
       const writes = rest.writes.subarray(bytes);
       queued.rest = { ...rest, sequence: rest.sequence + count, writes };
-      PLANTED: if (globalThis.plantedBug === "rest-keeps-number") queued.rest = { ...rest, writes };
       queued.state = "waiting";
       queued.heldUpBy = result.heldUpBy;
     }

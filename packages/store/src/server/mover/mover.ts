@@ -326,7 +326,6 @@ class Mover {
     const { force, drainMs } = this.#options;
     const [first] = busy;
     if (first === undefined || this.#client.context.clock.monotonic() < endMs) return false;
-    PLANTED: if (globalThis.plantedBug === "move-interrupts") return true;
     if (force) return true;
     const what = `${describeSubject(first)} ${first.sort === "lock" ? "was still held" : "still had running jobs"}`;
     const message = `the set was not moved, because ${what} after ${drainMs} ms. Try again later, allow more time, or use force to interrupt that work`;

@@ -86,7 +86,6 @@ export function takeOver<Value>(value: Value & object, owned: WeakSet<object>): 
       if (!owned.has(part) && owned.has(object)) holders.add(object);
     }
   }
-  PLANTED: if (globalThis.plantedBug === "view-keeps-constant") return value;
   if (holders.size === 0 && owned.has(value)) return value;
   // Only what is new is copied, unless it is in a map, a set or a frozen object.
   const inPlace = [...holders].every(

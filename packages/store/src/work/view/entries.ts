@@ -113,7 +113,6 @@ export class Entries<Value> {
     if (isPrimitive(slot.value)) return slot.value;
     if (slot.frozen !== undefined) return slot.frozen;
     const { value, freezable } = copyOf(this.#definition, key, slot.value);
-    PLANTED: if (globalThis.plantedBug === "view-shares-values" && !freezable) return slot.value;
     if (freezable === undefined) return value;
     for (const object of freezable) Object.freeze(object);
     slot.frozen = value;

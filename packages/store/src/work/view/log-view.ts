@@ -167,9 +167,7 @@ export class LogView<Value> extends View<Value> {
     const progress = checkpoint?.progress ?? this.#progress;
     const gap = Math.max(0, first - progress.nextOffset);
     const missed = progress.missed + gap;
-    let mustStop = missed > 0 && !acceptPartial;
-    PLANTED: if (globalThis.plantedBug === "view-ignores-gap") mustStop = false;
-    if (mustStop) {
+    if (missed > 0 && !acceptPartial) {
       const message =
         `it lacks ${missed} events, which the retention of "${from.name}" has removed and no checkpoint covers; ` +
         "give it acceptPartial: true if an answer without them will do";

@@ -244,7 +244,6 @@ export class Publisher {
     let waits: Promise<void>[] | undefined;
     for (const { links } of this.#interests.match(subject)) {
       for (const link of links) {
-        PLANTED: if (globalThis.plantedBug === "once-per-pattern") link.lastMessage = 0;
         if (link.lastMessage === number) continue;
         link.lastMessage = number;
         let wait: Promise<void> | undefined;

@@ -367,7 +367,6 @@ export class Source implements LinkListener<LinkMessage> {
 
   /** Tells the subscriptions that had begun before the publisher learned of them, if it has published since then. */
   #tellLate(patterns: readonly string[], idleMs: number | undefined): void {
-    PLANTED: if (globalThis.plantedBug === "silent-latecomer") return;
     if (idleMs === undefined) return;
     // The answer took time to arrive, so the last message was published at this time or earlier.
     const publishedAt = this.#subscriber.environment.context.clock.monotonic() - idleMs;

@@ -35,7 +35,6 @@ export function withReportedProblems(
   snapshot: NetworkSnapshot,
   checked: readonly FoundProblem[],
 ): FoundProblem[] {
-  PLANTED: if (globalThis.plantedBug === "problem-stays-on-its-node") return [...checked];
   const reports = snapshot.nodes.flatMap(reportsOf).filter((one) => !isExpected(snapshot, one));
   // A reader that has just started need not wait to see whether a problem lasts if a node knows that it has.
   const hasLasted = (problem: FoundProblem): boolean =>

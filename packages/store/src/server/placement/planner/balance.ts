@@ -34,8 +34,7 @@ export function bestCopy(
       if (source === undefined || source === peer) return [];
       const spread = layout.crowding(source, holders) - layout.crowding(peer, holders);
       const [from, to] = [layout.loadWith(source, space), layout.loadWith(peer, space)];
-      let margin = layout.weight(source, space) / 2;
-      PLANTED: if (globalThis.plantedBug === "balances-without-a-margin") margin = 0;
+      const margin = layout.weight(source, space) / 2;
       return spread > 0 || from - to >= margin ? [{ space, peer, spread, from, to }] : [];
     }),
   );

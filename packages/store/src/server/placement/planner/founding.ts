@@ -36,16 +36,7 @@ export function planFounding({ layout, reports, silent, records }: FoundingInput
       holds.some((replica) => replica.space === space && !replica.isBlank),
     );
     if (isHeld || record?.state === "retired") continue;
-    let isFounded = record?.state === "founded";
-    PLANTED: if (
-      globalThis.plantedBug === "missing-space-is-founded-again" &&
-      isFounded &&
-      record
-    ) {
-      founded.push({ ...record, generation: record.generation + 1, state: "wanted" });
-      isFounded = false;
-    }
-    if (isFounded) {
+    if (record?.state === "founded") {
       blame(
         `is missing: no data node that answers has its data. Start its data nodes. If they are lost, run \`mosaik data refound ${space}\` and restore a backup, or \`mosaik data retire ${space}\``,
       );

@@ -80,7 +80,6 @@ export class Layout {
   roomBeside(peer: string, { name }: LedSpace): number {
     const node = this.nodes.get(peer);
     if (node === undefined) return 0;
-    PLANTED: if (globalThis.plantedBug === "room-is-not-checked") return Number.MAX_SAFE_INTEGER;
     const needs = new Map(node.holds.map((replica) => [replica.space, replica.neededBytes]));
     for (const space of this.spaces.values())
       if (needs.has(space.name) || this.#counts(peer, space))

@@ -156,9 +156,7 @@ export class Planner {
       return order(plan, leader, { kind: "resize", space: name, replicas });
     const absentMs = (peer: string): number =>
       nowMs - (this.#absentSinceMs.get(`${name} ${peer}`) ?? nowMs);
-    let isDead = (peer: string): boolean => absentMs(peer) >= this.#replaceAfterMs;
-    PLANTED: if (globalThis.plantedBug === "restarting-holder-is-replaced")
-      isDead = (peer) => !isPresent(peer, space, layout);
+    const isDead = (peer: string): boolean => absentMs(peer) >= this.#replaceAfterMs;
     const isUnwanted = (peer: string): boolean =>
       layout.isDrained(peer) || isOutgrown(peer, space, layout);
     const staying = holders.filter((peer) => !isUnwanted(peer) && !isDead(peer));
@@ -251,7 +249,6 @@ export class Planner {
   }
 
   #isReceiving(peer: string, layout: Layout, nowMs: number): boolean {
-    PLANTED: if (globalThis.plantedBug === "many-copies-to-one-target") return false;
     // Only its leader knows of a copy, and that may just be silent. A space that stays without one must not stop repairs.
     const mayBeArriving = ([space, sinceMs]: [string, number]): boolean =>
       nowMs - sinceMs < placement.calmMs && layout.replicaOf(peer, space)?.isOnline === false;
@@ -296,10 +293,8 @@ export class Planner {
         this.#planned.get(name)?.peer === peer ||
         (space.holders.length < space.replicas && layout.candidates(space).includes(peer));
       if (isWanted) continue;
-      let { isComplete } = space;
-      PLANTED: if (globalThis.plantedBug === "files-are-deleted-early") isComplete = true;
       if (replica.isBlank) order(plan, peer, { kind: "release", space: name });
-      else if (isComplete && replica.instance === instance)
+      else if (space.isComplete && replica.instance === instance)
         order(plan, peer, {
           kind: "release",
           space: name,

@@ -372,7 +372,6 @@ export class GroupFeed {
   /** Returns whether a key is taken. If so, its cursor is sure to get a turn when that may have changed. */
   #awaitKey(key: Key): boolean {
     const { keys } = this.#queue;
-    PLANTED: if (globalThis.plantedBug === "loan-holds-no-key") return keys.isInUse(key);
     const { loans } = this.#record;
     const keyHash = hashOf(key);
     this.#keyHashes ??= new Set(loans.map((loan) => loan.keyHash));
@@ -519,7 +518,6 @@ export class GroupFeed {
     this.#record.missed++;
     const open = this.#openGap(cursor);
     if (open !== undefined) {
-      PLANTED: if (globalThis.plantedBug === "key-gap-too-short") return;
       const [id, job, gap] = open;
       return this.#queue.change(id, {
         ...job,
@@ -582,7 +580,6 @@ export class GroupFeed {
     this.#record.missed += gapEnd - cursor;
     this.#record.cursor = gapEnd;
     this.#record.closedBefore = gapEnd;
-    PLANTED: if (globalThis.plantedBug === "silent-gap") return;
     const gap = { atMs, bytes: logLimits.overheadBytes, gapEnd };
     this.#addJob({ offset: cursor, event: { value: noValue }, facts: gap }, undefined);
   }

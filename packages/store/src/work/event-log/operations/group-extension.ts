@@ -112,19 +112,16 @@ export class GroupExtension implements QueueExtension {
 /** The record of an event whose run in a batch has ended without success. From now on, it runs alone. */
 function leaveBatch(job: JobRecord): JobRecord {
   const event = job.settings?.event;
-  const alone = {
+  return {
     ...job,
     // A late report must not complete it, because an earlier event of the batch may have run again by then.
     ...withoutRun,
     settings: { event: event && { ...event, batch: undefined } },
     // Waiting jobs that hold a key would all start together.
     holdsKey: job.holdsKey && job.state !== "waiting",
+    // Nobody knows which event of a batch was running when its worker was lost.
+    losses: 0,
   };
-  PLANTED: if (globalThis.plantedBug === "batch-is-blamed") return alone;
-  PLANTED: if (globalThis.plantedBug === "batch-repeats-together")
-    return { ...alone, holdsKey: job.holdsKey, losses: 0 };
-  // Nobody knows which event of a batch was running when its worker was lost.
-  return { ...alone, losses: 0 };
 }
 
 /** Counts a job in or out of what its group holds. */

@@ -56,8 +56,6 @@ export function beginMove(table: Table, context: WriteContext, start: Start): Co
       nextKey: "",
       next: "",
     };
-    PLANTED: if (globalThis.plantedBug === "rewind-drops-pending")
-      feed.sweep = { ...feed.sweep, skips: true };
     continueMove(queue);
     return { from, to, discarded: Math.max(0, to - from) + (skips ? unfinished : 0) };
   });

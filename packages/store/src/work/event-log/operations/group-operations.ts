@@ -194,7 +194,6 @@ function acknowledge(queue: QueueWrite, id: Key, job: JobRecord): void {
 function earlierInBatch(queue: QueueWrite, { worker, token, settings }: JobRecord): Key[] {
   const batch = settings?.event?.batch ?? token;
   if (batch === token) return [];
-  PLANTED: if (globalThis.plantedBug === "prefix-not-acknowledged") return [];
   const prefix = runningPrefix(worker);
   // A range must not end within a page of the index.
   const range = { ...prefixRange(prefix), start: prefix + counterKey(batch) };

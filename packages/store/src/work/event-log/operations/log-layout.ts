@@ -194,7 +194,6 @@ function isUnchangedBefore(
   head: LogHead,
   { offset, version }: { readonly offset: number; readonly version: number },
 ): boolean {
-  PLANTED: if (globalThis.plantedBug === "position-unchecked") return offset <= head.next;
   if (offset > head.next || (offset > 0 && head.createdIn > version)) return false;
   if (offset > head.first) return findBlock(table, offset - 1).version <= version;
   return offset < head.first || head.trimmedVersion <= version;

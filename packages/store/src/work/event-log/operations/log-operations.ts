@@ -132,7 +132,6 @@ function takeId(
 ): Appended | undefined {
   if (id === undefined) return undefined;
   const entry = table.get(logKeys.id + id);
-  PLANTED: if (globalThis.plantedBug === "duplicate-event" && entry !== undefined) return undefined;
   if (entry !== undefined) {
     const original = layout.decode(originalLayout, entry.value);
     const differs = opensWindow && differsFrom(original.fingerprint, value, context);

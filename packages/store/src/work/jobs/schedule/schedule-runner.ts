@@ -141,7 +141,6 @@ export class ScheduleRunner {
 
     const at = new Date(atMs);
     const identity = [this.#client.context.network, this.#terms.name, atMs];
-    PLANTED: if (globalThis.plantedBug === "key-per-schedule") identity.pop();
     const idempotencyKey = idempotencyKeyOf(identity);
     const fromMs = this.#client.at(this.#records).time().wallMs;
     this.#running = Promise.withResolvers();

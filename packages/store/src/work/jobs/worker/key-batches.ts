@@ -44,8 +44,6 @@ export class KeyBatches {
     this.#waiting.delete(token + 1);
     if (this.#waiting.size === 0) this.clear();
     if (startNext === undefined) return;
-    PLANTED: if (globalThis.plantedBug === "batch-passes-failure")
-      return microtasks.soon(startNext);
     // The run that has ended has yet to free its slot.
     if (hasCompleted) microtasks.soon(startNext);
     else this.#host.giveBack(token + 1);

@@ -14,8 +14,7 @@ export class RunProgress {
   /** Takes a value, and returns false if an earlier run has come further. */
   set(value: Uint8Array, stepLog: StepLog | undefined, isInStep: boolean): boolean {
     const { handedSequence = 0, progressSequence = 0 } = stepLog ?? {};
-    let isRepeated = !isInStep && handedSequence < progressSequence;
-    PLANTED: if (globalThis.plantedBug === "progress-replayed") isRepeated = false;
+    const isRepeated = !isInStep && handedSequence < progressSequence;
     this.#ignored = isRepeated ? value : undefined;
     if (isRepeated) return false;
     // A replay skips the function of a step, and is past this call once it has the outcome of that step.

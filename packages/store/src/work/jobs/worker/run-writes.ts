@@ -49,7 +49,6 @@ export class RunWrites {
   /** Call it when the handler has returned or thrown. @throws the first error that the handler has not handled. */
   async finish(): Promise<void> {
     this.handlerEnded();
-    PLANTED: if (globalThis.plantedBug === "write-not-awaited") return;
     while (this.isBusy) await this.settled();
     this.#hasEnded = true;
     this.#failures.throwIfUnhandled();

@@ -466,7 +466,6 @@ export class Run<Value> {
   #identity(): readonly unknown[] {
     const { client, queue } = this.#init;
     const { settings, stepLog } = this.#assignment;
-    PLANTED: if (globalThis.plantedBug === "key-per-id") return [queue.name, this.#id];
     // After a restore, a schedule may add the job for one time again.
     const origin = settings?.scheduledMs ?? stepLog;
     // A job that was restarted has a step log, which is loaded before its handler is called.

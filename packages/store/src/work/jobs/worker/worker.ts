@@ -808,7 +808,6 @@ export class Worker<Value> implements JobWorker {
     facts: { readonly id: string; readonly step: string },
     returned: Promise<void>,
   ): void {
-    PLANTED: if (globalThis.plantedBug === "step-timeout-frees-key") return;
     const { client, queue, leaseMs } = this.#init;
     const forget = (): void => {
       if (!this.#overdueSteps.delete(overdue)) return;

@@ -447,7 +447,6 @@ export class StepLog {
 
   /** Gives the job up at no cost, because this release cannot continue it. */
   decline(message: string, cause?: unknown): never {
-    PLANTED: if (globalThis.plantedBug === "declining-fails") this.fail(message, cause);
     const reason = new Error(message, cause === undefined ? undefined : { cause });
     this.#init.decline(reason);
     throw reason;

@@ -303,7 +303,6 @@ export class Steps {
 
   /** A recorded step never runs again, so no later run would finish what its function has begun. */
   #keepOuterStepOpen({ released }: Beginning, ended: Promise<void>): void {
-    PLANTED: if (globalThis.plantedBug === "inner-step-outlives-outer") return;
     const outer = this.#callingAttempt;
     if (outer === undefined || outer.writes === "ended") return;
     outer.writes ??= new RunWrites(this.#init.client.context.clock);
@@ -801,7 +800,6 @@ export class Steps {
     const { queue, id, stepLogNumber } = this.#init;
     const generation = attempt.before?.generation ?? this.#stepLog.generation;
     const identity = [queue.name, id, stepLogNumber, generation, attempt.step.name];
-    PLANTED: if (globalThis.plantedBug === "key-per-attempt") identity.push(attempt.number);
     return new StepContext(attempt, identity, (callback, options) => {
       if (attempt.writes === "ended" || attempt.writes?.hasEnded)
         return Promise.reject(lateWrite("step.transaction()", "step"));

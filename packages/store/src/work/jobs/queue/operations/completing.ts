@@ -99,7 +99,6 @@ export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number 
     input: layout.struct(runFields),
     output: layout.nothing,
     run: (table, run, { peer }) => {
-      PLANTED: if (globalThis.plantedBug === "unfenced-transaction") return;
       heldJob(table, run, peer);
     },
   });

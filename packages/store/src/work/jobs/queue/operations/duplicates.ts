@@ -131,7 +131,6 @@ export function findSentSignal(
   job: Key,
   { signal, signalId, value }: SentSignal,
 ): { readonly version: number; readonly hasOtherValue: boolean } | undefined {
-  PLANTED: if (globalThis.plantedBug === "signal-id-forgotten") return undefined;
   if (signalId === null) return undefined;
   const head = table.get(queueKeys.signalWindow + job);
   if (head === undefined) return undefined;

@@ -14,7 +14,6 @@ export function sendFailureNotices({ table, relay, deadLetters }: QueueWrite): v
   const route = readFailureRoute(table);
   if (route === undefined) return;
   for (const { id, job } of deadLetters) {
-    PLANTED: if (globalThis.plantedBug === "notice-needs-throw" && job.failures === 0) continue;
     const notice: FailureNotice = {
       queue: route.source,
       id: String(decodeKey(id)),

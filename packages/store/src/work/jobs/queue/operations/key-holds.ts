@@ -48,7 +48,6 @@ const holdLayout: Layout<{ readonly key: Key; readonly leaseMs: number }> = layo
 /** Lets the run of a running job keep the job's key, if it has one, whatever becomes of the job. */
 export function holdKey(queue: HoldsHost, { key, worker, token }: JobRecord): void {
   if (key === null) return;
-  PLANTED: if (globalThis.plantedBug === "abort-frees-key") return;
   const entryKey = holdsOf(worker) + counterKey(token);
   const { leaseMs, hasLeft } = queue.workers.get(worker);
   // A worker that has left got the holds for all its handlers at that moment.

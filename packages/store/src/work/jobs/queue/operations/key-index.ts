@@ -28,7 +28,6 @@ export function indexByKey(
   const to = entryOf(after);
   if (from === to) return;
   if (from !== undefined) table.delete(from);
-  PLANTED: if (globalThis.plantedBug === "key-index-forgets" && from !== undefined) return;
   if (to !== undefined) table.put(to, layout.encode(keyLayout, id));
 }
 

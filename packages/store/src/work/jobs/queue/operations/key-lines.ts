@@ -313,8 +313,6 @@ export class KeyLines {
     const first = this.#firstPlace(line);
     if (first === undefined || line.holders + line.holds < keyConcurrency) return first;
     if (this.#awaitsHandlers(line)) return undefined;
-    PLANTED: if (globalThis.plantedBug === "key-concurrency" && line.holders === keyConcurrency)
-      return first;
     // A job that runs again needs no further share of the key, and the others are waiting for it to end.
     return first.entry < lineRange(line).holdersEnd ? first : undefined;
   }

@@ -242,7 +242,6 @@ function remove(queue: QueueWrite, id: Key, key: Key | undefined): RemovedJob | 
   }
   if (hadSuccessor) deleteSuccessor(queue.table, id);
   queue.remove(id, job);
-  PLANTED: if (globalThis.plantedBug === "silent-removal" && state === "waiting") return undefined;
   const hadStepsToUndo = hasEnded(state) ? hasStepsInEffect(job) : (flow?.compensations ?? 0) > 0;
   return { id, state, hadSuccessor, signals: flow?.signals ?? 0, hadStepsToUndo };
 }

@@ -248,7 +248,6 @@ export class QueueWrite {
 
   /** Replaces a job with its successor. */
   startSuccessor(id: Key, job: JobRecord): void {
-    PLANTED: if (globalThis.plantedBug === "successor-lost") return this.dropSuccessor(id, job);
     if (job.state === "failed") {
       const message =
         "a dead letter was deleted, because its replacement or next round was waiting for its id";

@@ -88,7 +88,6 @@ export function readStall(
 }
 
 function isPaused(table: ReadonlyTable, { pausedUntil }: QueueHead, now: number): boolean {
-  PLANTED: if (globalThis.plantedBug === "pause-raises-alarm") return false;
   return pausedUntil > now || decodeMode(table.get(queueKeys.mode)?.value) === "paused";
 }
 

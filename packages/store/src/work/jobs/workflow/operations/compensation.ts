@@ -63,8 +63,6 @@ export function applyCompensations(table: Table, job: JobRecord, now: number): J
   if (flow === null) return job;
   if (flow.ending === null) {
     if (flow.compensations === 0 || (state !== "failed" && state !== "cancelled")) return job;
-    PLANTED: if (globalThis.plantedBug === "cancel-undoes-nothing" && state === "cancelled")
-      return job;
     const cause: Cause = { error, failures, losses, sequence: flow.sequence };
     table.put(sectionPrefix(flow.stepLog, "cause"), layout.encode(causeLayout, cause));
     // The job has used up its attempts or its losses, and the compensations need their own.

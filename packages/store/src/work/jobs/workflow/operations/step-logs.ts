@@ -96,8 +96,6 @@ export class StepLogs {
 
   #report(worker: number, { id, token, change }: StepReport): StepReceipt {
     const job = this.#host.job(id);
-    PLANTED: if (globalThis.plantedBug === "unfenced-record" && job !== undefined)
-      return this.record(id, change);
     // Like a result, the step of a run whose lease has ended counts until another run has started.
     if (job === undefined || job.token !== token || job.worker !== worker)
       return { outcome: "stale" };
@@ -257,7 +255,6 @@ export class StepLogs {
   carryOver(id: Key, replaced: JobRecord): void {
     const { stepLog, inbox, signals, inboxBytes, owedSignals, ...flow } = flowOf(replaced);
     if (signals === 0) return this.discard(replaced);
-    PLANTED: if (globalThis.plantedBug === "round-loses-signals") return this.discard(replaced);
     this.#discard(stepLog);
     // The counters go on, so that all that happens to the new job comes after these signals.
     const { sequence, nextNumber } = flow;
@@ -398,7 +395,6 @@ export class StepLogs {
   }
 
   #countAttempt(job: JobRecord, before: StepRecord | undefined, step: StepRecord): void {
-    PLANTED: if (globalThis.plantedBug === "uncounted-step-failure") return;
     const { head } = this.#host;
     const earlierAttempts = before?.attempts ?? 0;
     if (step.state === "completed") {
@@ -490,7 +486,6 @@ export class StepLogs {
   #reset(id: Key, name: Key, step: StepRecord): void {
     if (step.kind === "child")
       return this.#replace(id, name, step, { ...step, attempts: 0, wasThrown: false });
-    PLANTED: if (globalThis.plantedBug === "retry-keeps-failure" && step.kind === "step") return;
     if (!hasAttempts(step.kind)) return;
     const added = Number(step.hasCompensation) - mayNeedUndoing(step);
     this.#changeFlow(id, { compensations: this.#flow(id).compensations + added });
