@@ -24,6 +24,5 @@ export default defineConfig({
     target: "es2024",
     assetsInlineLimit: 0,
     chunkSizeWarningLimit: 1_000,
-    rolldownOptions: { transform: { dropLabels: ["PLANTED"] } }, // the planted bugs of the simulator
   },
 });

@@ -22,11 +22,6 @@ export const listBundled: Plugin = {
   },
 };
 
-/** Leaves the planted bugs of the simulator out of the build. */
-export const dropPlantedBugs: NonNullable<Options["esbuildOptions"]> = (options) => {
-  options.dropLabels = ["PLANTED"];
-};
-
 /**
  * Prepares the sources, so that a process starts with less work.
  *
@@ -87,7 +82,6 @@ export function library(entry: Entries, together?: readonly (readonly string[])[
     clean: true,
     splitting: true,
     treeshake: false,
-    esbuildOptions: dropPlantedBugs,
     esbuildPlugins: [lightSources(together), listBundled],
     onSuccess: () => buildTypes(entry),
   };

@@ -64,16 +64,6 @@ describe.each([...packages.keys()])("%s as it is published", (name) => {
     expect(others.filter((path) => path !== "CHANGELOG.md")).toEqual([]);
     expect(paths.filter((path) => path.includes(".test."))).toEqual([]);
   });
-
-  it("has no planted bug in its code or its types", async () => {
-    const { file, paths } = tarball(name);
-    const unpacked = await mkdtemp(join(folder, "unpacked-"));
-    await run("tar", ["-xzf", file, "-C", unpacked, "--strip-components=1"]);
-    for (const path of paths.filter((path) => /\.[cm]?[jt]s$/.test(path))) {
-      const text = await readFile(join(unpacked, path), "utf8");
-      expect(text.includes("plantedBug"), path).toBe(false);
-    }
-  });
 });
 
 describe("the SBOMs of a release", () => {

@@ -56,7 +56,6 @@ function configOf(entry: string, ...plugins: readonly Plugin[]): InlineConfig {
       rolldownOptions: {
         input: virtual,
         preserveEntrySignatures: "strict",
-        transform: { dropLabels: ["PLANTED"] }, // as in the published packages
       },
     },
   };

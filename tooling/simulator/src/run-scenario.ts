@@ -1,19 +1,19 @@
-import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { problemsOf, runSeeds } from "./campaign.ts";
-import { hunt, listBugs } from "./hunt.ts";
+import { hunt } from "./hunt.ts";
+import { findBug } from "./planted-bugs.ts";
 import { scenarios } from "./scenarios.ts";
 import { simulate } from "./simulate.ts";
-import type { PlantedBug, Workload } from "./workload.ts";
+import type { Workload } from "./workload.ts";
 
 const usage = `usage: pnpm sim ${[...scenarios.keys()].join("|")} [options]
 
   --seeds 200 [--from 1]  run many seeds
   --seed 7 [--trace]      run one seed
   --seed 7 --stacks       give errors their stacks, which may change the course of the seed
-  --bug NAME              switch on a planted bug
+  --bug NAME              plant a bug
 
-pnpm sim planted [--bug A,B] [--seeds 200] gives a new seed to each planted bug that its seed no longer shows.`;
+pnpm sim planted --bug NAME [--seeds 200] searches for a seed in which the model catches a planted bug.`;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const note = (line: string): void => void process.stderr.write(`${line}\n`);
@@ -24,7 +24,7 @@ export async function runScenario(
   args: string[],
   separate: readonly string[],
 ): Promise<number> {
-  if (name === "planted") return (await huntAll(args)) ? 0 : 1;
+  if (name === "planted") return (await huntBug(args)) ? 0 : 1;
   const workloads = scenarios.get(name);
   if (workloads !== undefined) return (await run(workloads, args)) ? 0 : 1;
   note(usage);
@@ -42,13 +42,10 @@ async function run(workloads: readonly Workload[], args: string[]): Promise<bool
       seed: { type: "string" },
       stacks: { type: "boolean", default: false },
       trace: { type: "boolean", default: false },
-      bug: { type: "string" },
+      bug: { type: "string" }, // main.ts has planted it
     },
   });
   const seeds = { from: wholeNumber(values.from), count: wholeNumber(values.seeds) };
-  const bugs = workloads.flatMap(({ plantedBugs }) => plantedBugs);
-  if (values.bug !== undefined) checkBugName(values.bug, bugs);
-  globalThis.plantedBug = values.bug;
   if (values.seed === undefined) {
     const tally = await runSeeds(workloads, seeds, note);
     say(JSON.stringify(tally));
@@ -64,29 +61,16 @@ async function run(workloads: readonly Workload[], args: string[]): Promise<bool
   return problemsOf(outcome).length === 0;
 }
 
-/** Returns whether every bug was caught. */
-async function huntAll(args: string[]): Promise<boolean> {
+/** Returns whether the bug was caught. */
+async function huntBug(args: string[]): Promise<boolean> {
   const { values } = parseArgs({
     args,
     options: { seeds: { type: "string", default: "200" }, bug: { type: "string" } },
   });
-  const all = await listBugs(join(import.meta.dirname, "../../../packages"));
-  const bugs = all.map(({ bug }) => bug);
-  const names = values.bug?.split(",") ?? bugs.map(({ name }) => name);
-  for (const name of names) checkBugName(name, bugs);
-  const caught: string[] = [];
-  const missed: string[] = [];
-  for (const listed of all.filter(({ bug }) => names.includes(bug.name))) {
-    const isCaught = await hunt(listed, wholeNumber(values.seeds), note);
-    (isCaught ? caught : missed).push(listed.bug.name);
-  }
-  say(JSON.stringify({ caught, missed }));
-  return missed.length === 0;
-}
-
-function checkBugName(name: string, bugs: readonly PlantedBug[]): void {
-  if (bugs.some((bug) => bug.name === name)) return;
-  throw new RangeError(`"${name}" is none of the bugs ${bugs.map((bug) => bug.name).join(", ")}`);
+  if (values.bug === undefined) throw new RangeError("name a planted bug with --bug");
+  const detection = await hunt(await findBug(values.bug), wholeNumber(values.seeds), note);
+  say(JSON.stringify(detection ?? null));
+  return detection !== undefined;
 }
 
 function wholeNumber(text: string): number {

@@ -1,6 +1,7 @@
 import type { Conditions } from "./conditions.ts";
 import type { Dice } from "./dice.ts";
 import type { FaultName } from "./faults/index.ts";
+import type { Patch } from "./plant.ts";
 import type { Simulation } from "./simulation.ts";
 
 /**
@@ -17,6 +18,7 @@ export interface Workload<Plan = unknown> {
   conditions(plan: Plan): Partial<Conditions>;
   /** Faults that the model cannot judge, such as a restore that takes acknowledged writes back. */
   readonly excludedFaults?: readonly FaultName[];
+  /** At most two, from a `planted-bugs.ts` that imports nothing of the product but types. */
   readonly plantedBugs: readonly PlantedBug<Plan>[];
   /** Prepares a run. The machines of the data nodes exist by now, but have not started. */
   create(sim: Simulation, plan: Plan, dice: Dice): WorkloadRun;
@@ -37,13 +39,16 @@ export interface WorkloadRun {
   check(): Iterable<string>;
 }
 
-/** A bug in the product's source that can be switched on, to show that the model finds it. */
+/** A bug that a test patches into the sources as they load, to show that the model finds it. */
 export interface PlantedBug<Plan = unknown> {
   readonly name: string;
   /** What goes wrong, in a sentence. */
   readonly bug: string;
-  /** Chooses the seeds in which the bug can show, to shorten the search for a new seed. Default: all. */
+  readonly patches: readonly Patch[];
+  /** Matches the violation that the model must report, so that a patch which merely breaks the code does not count. */
+  readonly violation: RegExp;
+  /** Chooses the seeds in which the bug can show, to shorten the search. Default: all. */
   needs?(plan: Plan, conditions: Conditions): boolean;
-  /** A seed in which the model catches the bug. A test runs it, and `pnpm sim planted` replaces it if it has drifted. */
+  /** A seed in which the model has caught the bug. The search begins there. */
   readonly seed: number;
 }

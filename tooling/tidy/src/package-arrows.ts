@@ -63,6 +63,7 @@ function checkImports(
       const problem = `'${specifier}' is a file of another package`;
       found.push({ ...place, problem, fix: "import the package by its name" });
     }
+    if (inTests && specifier === "@mosaik/simulator/plant") continue; // it imports no package
     const name = packageOf(specifier);
     // A workload sits beside its feature, but runs on whole nodes. The soak test runs workloads in real processes.
     const isForWorkloads = name === "mosaik" || name === "@mosaik/simulator";

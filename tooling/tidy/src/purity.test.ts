@@ -32,11 +32,6 @@ describe("pure-code", () => {
     }
   });
 
-  it("lets a planted bug ask whether it is on", () => {
-    const text = 'PLANTED: if (globalThis.plantedBug === "lost") a();';
-    expect(brokenAt(pureCode, { [pure]: text })).toEqual([]);
-  });
-
   it("takes a property of such a name for what it is", () => {
     const text = "const a = { process: 1, crypto() {} };\na.process; interface B { console: C }";
     expect(brokenAt(pureCode, { [pure]: text })).toEqual([]);

@@ -1,5 +1,4 @@
 import ts from "typescript";
-import { readsPlantedBug } from "./planted-bugs.ts";
 import { lineOf, type SourceModule, visit } from "./repository.ts";
 import type { Rule, Violation } from "./violation.ts";
 
@@ -69,7 +68,6 @@ function impurityOf(node: ts.Node): string | undefined {
   if (ts.isForOfStatement(node) && node.awaitModifier) return "for await";
   if (isCallOf(node, "Math.random")) return "Math.random";
   if (!ts.isIdentifier(node) || !impureNames.has(node.text)) return undefined;
-  if (readsPlantedBug(node.parent)) return undefined; // it never changes during a run
   return isReference(node) ? node.text : undefined;
 }
 

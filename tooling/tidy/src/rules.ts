@@ -5,7 +5,6 @@ import { claimsTested, linksLead } from "./links.ts";
 import { numberedRules } from "./numbered-rules.ts";
 import { packageArrows } from "./package-arrows.ts";
 import { placeImports, placesExist } from "./place-imports.ts";
-import { plantedBugs } from "./planted-bugs.ts";
 import { publicImports } from "./public-imports.ts";
 import { portedTime, pureCode } from "./purity.ts";
 import type { Rule } from "./violation.ts";
@@ -18,7 +17,6 @@ export const rules: Readonly<Record<string, Rule>> = {
   "listed places exist": placesExist,
   "pure code is synchronous and deterministic": pureCode,
   "time and randomness come in through ports": portedTime,
-  "planted bugs are labelled, and a workload lists each": plantedBugs,
   "pages, examples and templates import only public names": publicImports,
   "whatever a package exports is documented": documented,
   "error codes are documented and thrown, and no other code is named": errorCodes,

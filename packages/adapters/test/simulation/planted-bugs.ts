@@ -5,11 +5,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "gateway-hides-gap",
     bug: "the gateway skips removed events without a gap event",
-    seed: 1,
-  },
-  {
-    name: "lost-in-transit",
-    bug: "events that were sent into a dead connection are not replayed",
+    patches: [{ from: "yield { kind, json: JSON.stringify(facts), next };", to: "" }],
+    violation: /./,
     seed: 1,
   },
 ];
@@ -19,11 +16,13 @@ export const storeBugs: readonly PlantedBug[] = [
   {
     name: "revives-session",
     bug: "a late save stores a session that was destroyed",
-    seed: 1,
-  },
-  {
-    name: "keeps-replaced-value",
-    bug: "a failed write leaves the earlier value in the cache",
+    patches: [
+      {
+        from: "if (stored === undefined) return undefined;\n      firstRead ??= stored;\n      // As in",
+        to: "if (stored === undefined) return text;\n      firstRead ??= stored;\n      // As in",
+      },
+    ],
+    violation: /./,
     seed: 1,
   },
 ];

@@ -1,4 +1,4 @@
-import type { Patch } from "../plant.ts";
+import type { Patch } from "@mosaik/simulator/plant";
 
 /** A bug, and the patches that plant it in the sources. */
 export interface Bug {

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { plant } from "../plant.ts";
+import { plant } from "@mosaik/simulator/plant";
 import { mutants } from "./mutants.ts";
 import type { SimPlan } from "./simulation.ts";
 

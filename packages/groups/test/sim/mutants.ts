@@ -1,4 +1,4 @@
-import type { Patch } from "../plant.ts";
+import type { Patch } from "@mosaik/simulator/plant";
 import { type Bug, coreBugs } from "../raft/bugs.ts";
 import type { FaultKind, Swarm } from "./swarm.ts";
 

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { withSources } from "@mosaik/simulator/plant";
 import { describe, expect, it } from "vitest";
-import { withSources } from "../plant.ts";
 
 /** Runs `pnpm sim raft` with a planted bug. */
 function withBug(name: string, ...options: readonly string[]): string {

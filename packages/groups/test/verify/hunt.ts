@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { withSources } from "../plant.ts";
+import { withSources } from "@mosaik/simulator/plant";
 
 /** The result of the search for a planted bug. */
 export interface Hunted {

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { plant } from "../plant.ts";
+import { plant } from "@mosaik/simulator/plant";
 import { type Hunted, hunt } from "./hunt.ts";
 import { mutants } from "./mutants.ts";
 import { longPlans, plans } from "./plans.ts";

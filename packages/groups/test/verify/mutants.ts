@@ -1,4 +1,4 @@
-import type { Patch } from "../plant.ts";
+import type { Patch } from "@mosaik/simulator/plant";
 import { type Bug, coreBugs } from "../raft/bugs.ts";
 import { bootstrap, reading, reelected, reverting, small } from "./plans.ts";
 import type { WorldPlan } from "./world.ts";

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "@mosaik/primitives";
 import { randomInteger } from "@mosaik/primitives/internal";
+import { withSources } from "@mosaik/simulator/plant";
 import { freePort, type ProcessReaper } from "@mosaik/testing/internal/processes";
 import { createNode, isMosaikError, type Node } from "mosaik";
 import { processEnv } from "../../../../tooling/scripts/processes/env.ts";
@@ -73,7 +74,7 @@ export class Cluster {
     random: Random,
     reaper: ProcessReaper,
     setup: Setup,
-    planted: string | undefined,
+    planted: Launch["planted"],
   ) {
     this.folder = folder;
     this.random = random;
@@ -405,7 +406,7 @@ export class Host {
       execArgv: ["--conditions=mosaik-source"],
       env: {
         NODE_COMPILE_CACHE: processEnv["NODE_COMPILE_CACHE"],
-        ...process.env,
+        ...(launch.planted === undefined ? process.env : withSources()),
         ...this.#disk?.env,
       },
       stdio: ["ignore", output, output, "ipc"],

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { seededRandom } from "@mosaik/primitives";
+import { misfits } from "@mosaik/simulator/plant";
 import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { plantedBugs } from "../../../store/test/simulation/planted-bugs.ts";
 import { audit, checkAlways } from "./audit.ts";
@@ -51,13 +52,18 @@ if (faults.some((name) => !story.faults.includes(name)))
 const megabytes = Number(values.megabytes);
 if (!Number.isSafeInteger(megabytes) || megabytes < 0)
   throw new RangeError(`--megabytes must be a whole number, got ${values.megabytes}`);
-if (values.planted !== undefined && !plantedBugs.some(({ name }) => name === values.planted)) {
+const planted = plantedBugs.find(({ name }) => name === values.planted);
+if (values.planted !== undefined && planted === undefined) {
   throw new RangeError(`unknown planted bug "${values.planted}": see planted-bugs.ts`);
 }
+if (planted !== undefined && misfits([planted]).length > 0)
+  throw new Error(
+    `the patches of "${planted.name}" no longer fit the sources: mend them in planted-bugs.ts`,
+  );
 
 const folder = mkdtempSync(join(tmpdir(), "mosaik-soak-"));
 const reaper = createProcessReaper("soak of shared data", folder);
-const cluster = new Cluster(folder, seededRandom(seed), reaper, story, values.planted);
+const cluster = new Cluster(folder, seededRandom(seed), reaper, story, planted?.patches);
 const { violations } = cluster.journal;
 const say = (line: string): void =>
   void process.stderr.write(`${(cluster.now / 1_000).toFixed(1)} s, ${line}\n`);

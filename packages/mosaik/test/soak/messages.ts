@@ -1,3 +1,4 @@
+import type { Patch } from "@mosaik/simulator/plant";
 import type { Effect } from "../../../store/test/jobs/workflow/simulation/shop/books.ts";
 import type { Event } from "../../../store/test/simulation/events.ts";
 import type { Role } from "../../../store/test/simulation/program.ts";
@@ -13,8 +14,8 @@ export type Launch = {
   readonly originMs: number;
   /** The ports that it cannot reach at its start. */
   readonly blocked: readonly number[];
-  /** The name of a bug of `planted-bugs.ts` to plant. */
-  readonly planted: string | undefined;
+  /** The patches of a bug to plant. */
+  readonly planted: readonly Patch[] | undefined;
   readonly life: number;
   readonly seed: number;
 } & Part;

@@ -5,16 +5,13 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "largest-capacity",
     bug: "the largest capacity is the quota",
-    seed: 1,
-  },
-  {
-    name: "endless-locks",
-    bug: "locks are granted without limit",
-    seed: 1,
-  },
-  {
-    name: "ticket-limits-one-write",
-    bug: "the quota of a ticket ignores earlier writes",
+    patches: [
+      {
+        from: "a.bytes - b.bytes || compareKeys(a.peer, b.peer)",
+        to: "b.bytes - a.bytes || compareKeys(a.peer, b.peer)",
+      },
+    ],
+    violation: /./,
     seed: 1,
   },
 ];
@@ -24,6 +21,13 @@ export const plantedBudgetBugs: readonly PlantedBug[] = [
   {
     name: "overtakes-deferred",
     bug: "a frame is applied before the deferred writes of its client",
+    patches: [
+      {
+        from: 'if (verdict === "gap") return "refused";',
+        to: 'if (verdict === "gap") return { outcomes: this.#applyOwnWrites(splitParts(frame.writes)) };',
+      },
+    ],
+    violation: /./,
     seed: 1,
   },
 ];

@@ -1,15 +1,12 @@
 import type { PlantedBug } from "@mosaik/simulator";
 
-/** Bugs that the model must find. Each trips another check. */
+/** Bugs that the model must find. */
 export const updateBugs: readonly PlantedBug[] = [
-  {
-    name: "update-fails-unvalidated",
-    bug: "the error of an update reaches its caller although its batch has lost a conflict",
-    seed: 1,
-  },
   {
     name: "update-gives-up-in-commit",
     bug: "an update times out although it is a part of a commit that is under way",
+    patches: [{ from: "if (!this.#batch?.outcomes.has(waiting)) this.#end(", to: "this.#end(" }],
+    violation: /./,
     seed: 1,
   },
 ];

@@ -14,7 +14,7 @@ function play(steps: readonly Step[]) {
 
 const grow = (count: number): Step => ({ kind: "grow", machines: Array(count).fill("large") });
 
-// More seeds: pnpm sim placement --seeds 200. The planted bugs run the seeds without faults.
+// More seeds: pnpm sim placement --seeds 200.
 // In seed 36, the leader of a space is paused during a copy, while the planner moves.
 test.each([9, 11, 36].slice(0, inject("casesMax")))(
   "placement keeps its rules under faults in seed %i",
@@ -31,6 +31,14 @@ test("twelve spaces spread from three machines to six and drain back, and no cal
   expect(outcome).toMatchObject({ violations: [], errors: [], counts: { drains: 3 } });
   const { busiestBytesOf3 = 0, busiestBytesOf6 = 0 } = outcome.counts;
   expect(busiestBytesOf6 / busiestBytesOf3).toBeLessThanOrEqual(0.6);
+});
+
+test.each([
+  { trial: "a dead holder that returns", seed: 2 },
+  { trial: "new machines that reach no holder", seed: 21 },
+  { trial: "a space whose holders are all dead", seed: 4 },
+])("placement keeps its rules with $trial", async ({ seed }) => {
+  expect(await simulate([placement], seed)).toMatchObject({ violations: [], errors: [] });
 });
 
 test("thirty machines settle", async () => {

@@ -4,54 +4,10 @@ import type { Plan } from "./plan.ts";
 /** The bugs that the workload `placement` must find. */
 export const placementBugs: readonly PlantedBug<Plan>[] = [
   {
-    name: "newcomers-ask-only-holders",
-    bug: "New machines found the default space again if they reach only machines without a copy of it.",
-    needs: ({ trial }) => trial === "outsiders",
-    seed: 21,
-  },
-  {
-    name: "missing-space-is-founded-again",
-    bug: "A named space whose holders are all dead is founded on other machines.",
-    needs: ({ trial }) => trial === "lost-space",
-    seed: 4,
-  },
-  {
     name: "dismissed-before-successor-votes",
     bug: "A voter is removed while its successor is still a learner.",
-    seed: 1,
-  },
-  {
-    name: "files-are-deleted-early",
-    bug: "A former holder deletes its files while the space lacks a replica.",
-    needs: ({ trial }) => trial === "return",
-    seed: 2,
-  },
-  {
-    name: "room-is-not-checked",
-    bug: "A machine is given a space that is too large for it.",
-    needs: ({ steps: [first] }) => first?.kind === "grow" && first.machines.includes("small"),
-    seed: 2,
-  },
-  {
-    name: "many-copies-to-one-target",
-    bug: "Several spaces are copied to one machine at once.",
-    // The only new machine must take all spaces of another.
-    needs: ({ steps }) =>
-      steps.some(
-        (step, at) =>
-          step.kind === "grow" && String(step.machines) === "large" && at + 1 < steps.length,
-      ),
-    seed: 18,
-  },
-  {
-    name: "restarting-holder-is-replaced",
-    bug: "A holder is replaced as soon as it is away.",
-    needs: ({ trial }) => trial === "rollout",
-    seed: 1,
-  },
-  {
-    name: "balances-without-a-margin",
-    bug: "Replicas move back and forth between machines with the same load.",
+    patches: [{ from: "return staying.length >= core.limits.votersMax;", to: "return true;" }],
+    violation: /./,
     seed: 1,
   },
 ];

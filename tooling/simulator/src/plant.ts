@@ -1,4 +1,7 @@
+// This module is loaded before the sources that it patches, so it must not import any of them.
+import { globSync, readFileSync } from "node:fs";
 import { registerHooks } from "node:module";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
 /** Text that stands in one place of the sources, and what to put there instead. */
@@ -7,11 +10,12 @@ export interface Patch {
   readonly to: string;
 }
 
-/** The sources that can have planted bugs of groups. */
-export const plantable: readonly string[] = [
-  `${import.meta.dirname}/../src/`,
-  `${import.meta.dirname}/../../primitives/src/storage/`,
-];
+/** The folder of the packages. */
+export const packagesFolder: string = join(import.meta.dirname, "../../../packages");
+
+const sourceFolders = globSync("*/src", { cwd: packagesFolder }).map((folder) =>
+  join(packagesFolder, folder, "/"),
+);
 
 /** The environment for a process that plants a bug: it loads the sources, not what was bundled of them. */
 export const withSources = (): NodeJS.ProcessEnv => ({ ...process.env, NODE_OPTIONS: "" });
@@ -22,7 +26,7 @@ export const withSources = (): NodeJS.ProcessEnv => ({ ...process.env, NODE_OPTI
  * each patch fitted in exactly one place.
  */
 export function plant(patches: readonly Patch[]): () => void {
-  const roots = plantable.map((folder) => pathToFileURL(folder).href);
+  const roots = sourceFolders.map((folder) => pathToFileURL(folder).href);
   const places = patches.map((patch) => ({ patch, files: [] as string[] }));
   registerHooks({
     load: (url, context, nextLoad) => {
@@ -43,4 +47,21 @@ export function plant(patches: readonly Patch[]): () => void {
       throw new Error(`a patch fits in ${files.length} places (${files.join()}): ${patch.from}`);
     }
   };
+}
+
+/** The patches of these bugs that do not fit in exactly one place of the sources. */
+export function misfits(
+  bugs: readonly { readonly name: string; readonly patches: readonly Patch[] }[],
+): { name: string; from: string; places: number }[] {
+  const sources = sourceFolders
+    .flatMap((folder) => globSync("**/*.ts", { cwd: folder }).map((file) => folder + file))
+    .filter((file) => !file.endsWith(".test.ts"))
+    .map((file) => readFileSync(file, "utf8"));
+  const placesOf = (text: string): number =>
+    sources.reduce((sum, source) => sum + source.split(text).length - 1, 0);
+  return bugs
+    .flatMap(({ name, patches }) =>
+      patches.map(({ from }) => ({ name, from, places: placesOf(from) })),
+    )
+    .filter(({ places }) => places !== 1);
 }
