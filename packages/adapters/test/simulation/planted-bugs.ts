@@ -6,7 +6,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "gateway-hides-gap",
     bug: "the gateway skips removed events without a gap event",
     patches: [{ from: "yield { kind, json: JSON.stringify(facts), next };", to: "" }],
-    violation: /./,
+    violation: /expected the offset/,
     seed: 1,
   },
 ];
@@ -22,7 +22,7 @@ export const storeBugs: readonly PlantedBug[] = [
         to: "if (stored === undefined) return text;\n      firstRead ??= stored;\n      // As in",
       },
     ],
-    violation: /./,
+    violation: /has brought the login .* back/,
     seed: 1,
   },
 ];

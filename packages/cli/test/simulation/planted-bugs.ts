@@ -11,7 +11,7 @@ export const plantedBugs: readonly PlantedBug[] = [
         to: "return false;",
       },
     ],
-    violation: /./,
+    violation: /false alarm: .*paused/,
     seed: 1,
   },
 ];

@@ -15,7 +15,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "stale-read",
     bug: "a data node answers a read from its own state, without asking a majority",
     patches: [{ from: "await this.#server.member.group.readBarrier();", to: "" }],
-    violation: /./,
+    violation: /no state .* explains/,
     needs: seedsWith(["registers"], ["isolate-leader-with-client", "pause-leader", "partition"]),
     seed: 48,
   },
@@ -28,7 +28,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
         to: '"buffered"',
       },
     ],
-    violation: /./,
+    violation: /no state .* explains|its former data was set aside/,
     needs: (plan, conditions) =>
       conditions.isDurable &&
       seedsWith(["registers", "counter"], ["crash-data-nodes", "crash-everything"])(

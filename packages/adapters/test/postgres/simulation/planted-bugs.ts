@@ -6,7 +6,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "no-receipt",
     bug: "a new relay adds the rows that the last relay could not delete",
     patches: [{ from: "return { receipts, added };", to: "return { receipts, added: [] };" }],
-    violation: /./,
+    violation: /got \[.*\], and \[.*\] were reported/,
     seed: 1,
   },
 ];

@@ -6,7 +6,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: "definition-undoes-configure",
     bug: "a definition raises a bound that was configured",
     patches: [{ from: "!stored.configured.includes(name) &&", to: "" }],
-    violation: /./,
+    violation: /but its bound is at most/,
     seed: 3,
   },
 ];

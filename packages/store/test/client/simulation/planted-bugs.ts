@@ -11,7 +11,7 @@ export const reconnectBugs: readonly PlantedBug[] = [
         to: "!isSeed(contact) || failures?.refusal || contact.isResolved",
       },
     ],
-    violation: /./,
+    violation: /not true that the data nodes have met/,
     needs: (_, { seeds }) => seeds === "name",
     seed: 2,
   },

@@ -11,7 +11,7 @@ export const plantedBugs: readonly PlantedBug[] = [
         to: "b.bytes - a.bytes || compareKeys(a.peer, b.peer)",
       },
     ],
-    violation: /./,
+    violation: /\d+ !== \d+/,
     seed: 1,
   },
 ];
@@ -27,7 +27,7 @@ export const plantedBudgetBugs: readonly PlantedBug[] = [
         to: 'if (verdict === "gap") return { outcomes: this.#applyOwnWrites(splitParts(frame.writes)) };',
       },
     ],
-    violation: /./,
+    violation: /has \d+ after \d+/,
     seed: 1,
   },
 ];

@@ -9,7 +9,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     patches: [
       { from: "const entry = table.get(logKeys.id + id);", to: "const entry = undefined;" },
     ],
-    violation: /./,
+    violation: /has the offsets \d+ and \d+/,
     seed: 2,
   },
 ];
@@ -25,7 +25,7 @@ export const groupOutputBugs: readonly PlantedBug[] = [
         to: "return;",
       },
     ],
-    violation: /./,
+    violation: /the block \d+ is at offset/,
     seed: 2,
   },
 ];

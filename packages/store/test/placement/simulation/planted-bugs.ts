@@ -7,7 +7,7 @@ export const placementBugs: readonly PlantedBug<Plan>[] = [
     name: "dismissed-before-successor-votes",
     bug: "A voter is removed while its successor is still a learner.",
     patches: [{ from: "return staying.length >= core.limits.votersMax;", to: "return true;" }],
-    violation: /./,
+    violation: /has lost its vote/,
     seed: 1,
   },
 ];

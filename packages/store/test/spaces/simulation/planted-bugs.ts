@@ -7,7 +7,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "target-keeps-version",
     bug: "the target does not raise its version above that of the source",
     patches: [{ from: "head.version = Math.max(head.version, version);", to: "" }],
-    violation: /./,
+    violation: /gets version \d+ after/,
     seed: 24,
   },
 ];
@@ -23,7 +23,7 @@ export const isolationBugs: readonly PlantedBug[] = [
         to: "await Promise.all(this.#served.map((space) => this.#ask(space, subject))); if (declared === defaultSpace) return (await",
       },
     ],
-    violation: /./,
+    violation: /open of .* takes more than/,
     seed: 1,
   },
 ];
@@ -34,7 +34,7 @@ export const nameBugs: readonly PlantedBug[] = [
     name: "trusts-restored-records",
     bug: "a restored default space gives names away before it has read those of the other spaces",
     patches: [{ from: "isNamedSpace ? [] : spaces", to: "[]" }],
-    violation: /./,
+    violation: /exists in \S+ and/,
     seed: 1,
   },
 ];
@@ -45,7 +45,7 @@ export const raceBugs: readonly PlantedBug[] = [
     name: "stale-frame-passes",
     bug: "after a call-off, the source accepts a write that was sent behind one that it has refused",
     patches: [{ from: "placedAfter < thawedAt ?", to: "false ?" }],
-    violation: /./,
+    violation: /pushes have left the list/,
     seed: 1,
   },
 ];
@@ -56,7 +56,7 @@ export const promiseBugs: readonly PlantedBug[] = [
     name: "move-interrupts",
     bug: "a move ends the leases of running jobs and held locks without being forced",
     patches: [{ from: "if (force) return true;", to: "return true;" }],
-    violation: /./,
+    violation: /a move beside .* has ended with \{/,
     seed: 1,
   },
 ];

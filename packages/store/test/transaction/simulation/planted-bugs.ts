@@ -8,7 +8,7 @@ export const contentionBugs: readonly PlantedBug[] = [
     name: "reservation-is-ignored",
     bug: "writes do not wait for a reservation",
     patches: [{ from: "until > now && changed.overlaps(keys)", to: "false" }],
-    violation: /./,
+    violation: /has needed \d+ attempts/,
     needs: isCalm,
     seed: 3,
   },

@@ -7,7 +7,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "once-per-pattern",
     bug: "a message is sent once for each pattern that it matches",
     patches: [{ from: "if (link.lastMessage === number) continue;", to: "" }],
-    violation: /./,
+    violation: /got message \d+ twice/,
     seed: 1,
   },
 ];

@@ -12,7 +12,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
         to: "line.holders + line.holds <= keyConcurrency",
       },
     ],
-    violation: /./,
+    violation: /has started while .* had the key/,
     needs: ({ keys }) => keys !== undefined,
     seed: 3,
   },

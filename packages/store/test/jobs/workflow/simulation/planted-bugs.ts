@@ -7,7 +7,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "signal-id-forgotten",
     bug: "a signal that is repeated with its id is sent again",
     patches: [{ from: "table.get(sentSignalKey(number, signal, signalId))", to: "undefined" }],
-    violation: /./,
+    violation: /has accepted the signals .* but has booked/,
     seed: 1,
   },
 ];

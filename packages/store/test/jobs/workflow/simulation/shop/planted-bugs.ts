@@ -12,7 +12,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
         to: "generation, attempt.step.name, attempt.number]",
       },
     ],
-    violation: /./,
+    violation: /with [2-9] of charge/,
     seed: 2,
   },
 ];
