@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { join, resolve } from "node:path";
 import { rolldown } from "rolldown";
+import { type ESTree, parseSync } from "rolldown/utils";
 import { dts } from "rolldown-plugin-dts";
 import type { Options } from "tsup";
 import { recordBundled } from "./bundled.ts";
@@ -35,9 +36,7 @@ export function lightSources(together: readonly (readonly string[])[] = []): Plu
       build.onLoad({ filter: /\.ts$/ }, ({ path }) => {
         // V8 keeps the text of every module in memory, with two bytes for each character if a single one needs
         // them. The declarations keep the docstrings, and every line stays where it is.
-        const code = readFileSync(path, "utf8").replaceAll(/^ *\/\*\*.*?\*\//gms, (docstring) =>
-          docstring.replaceAll(/.+/g, ""),
-        );
+        const code = withoutDocstrings(path, readFileSync(path, "utf8"));
         // esbuild writes a file for each set of entry points that reach some code, and a file costs a start as much
         // as 20 kB of code. Entry points that import each other reach the same code.
         const others = lists.find((list) => list.includes(path))?.filter((one) => one !== path);
@@ -55,18 +54,72 @@ export function lightSources(together: readonly (readonly string[])[] = []): Plu
  */
 export const lazyBuiltins = {
   name: "lazy-builtins",
-  renderChunk: (code: string) => ({
-    code: code.replaceAll(/^import (.+) from "(.+)";$/gm, (line, clause: string, id: string) => {
-      // A namespace, as in `* as name`, is not the same object as the module.
-      if (!isBuiltin(id) || clause.includes("*")) return line;
-      // The clause is `name`, `{ one, other as name }`, or both.
-      const targets = clause.replaceAll(" as ", ": ").match(/\{.*\}|[\w$]+/g) ?? [];
-      const module = `globalThis.process.getBuiltinModule("${id}")`;
-      return `const ${targets.map((target) => `${target} = ${module}`).join(", ")};`;
-    }),
-    map: null, // every line stays where it is
-  }),
+  renderChunk(code: string) {
+    const edits = parse("chunk.mjs", code).program.body.flatMap((node) =>
+      node.type === "ImportDeclaration" ? (asLazyImport(node) ?? []) : [],
+    );
+    return { code: applyEdits(code, edits), map: null }; // every line stays where it is
+  },
 };
+
+/** A range of code, and the single line of text that replaces it. */
+interface Edit {
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
+}
+
+function asLazyImport({
+  source,
+  specifiers,
+  start,
+  end,
+}: ESTree.ImportDeclaration): Edit | undefined {
+  if (!isBuiltin(source.value) || specifiers.length === 0) return undefined;
+  const module = `globalThis.process.getBuiltinModule("${source.value}")`;
+  const bindings: string[] = [];
+  const properties: string[] = [];
+  for (const specifier of specifiers) {
+    // A namespace, as in `* as name`, is not the same object as the module.
+    if (specifier.type === "ImportNamespaceSpecifier") return undefined;
+    const { name } = specifier.local;
+    const imported = specifier.type === "ImportSpecifier" ? nameOf(specifier.imported) : "default";
+    if (imported === "default") bindings.push(name);
+    else properties.push(imported === name ? name : `${imported}: ${name}`);
+  }
+  if (properties.length > 0) bindings.push(`{ ${properties.join(", ")} }`);
+  return { start, end, text: `const ${bindings.map((one) => `${one} = ${module}`).join(", ")};` };
+}
+
+function nameOf(node: ESTree.ModuleExportName): string {
+  return node.type === "Literal" ? node.value : node.name;
+}
+
+function withoutDocstrings(path: string, code: string): string {
+  const edits = parse(path, code)
+    .comments.filter(({ type, value }) => type === "Block" && value.startsWith("*"))
+    .map(({ start, end }) => ({ start, end, text: "" }));
+  return applyEdits(code, edits);
+}
+
+function parse(path: string, code: string) {
+  const parsed = parseSync(path, code);
+  const [error] = parsed.errors;
+  if (error !== undefined) throw new SyntaxError(`${path}: ${error.message}`);
+  return parsed;
+}
+
+/** Applies edits that are in the order of the code, and keeps the line breaks of what they replace. */
+function applyEdits(code: string, edits: readonly Edit[]): string {
+  let edited = "";
+  let at = 0;
+  for (const { start, end, text } of edits) {
+    const lineBreaks = code.slice(start, end).split("\n").length - 1;
+    edited += code.slice(at, start) + text + "\n".repeat(lineBreaks);
+    at = end;
+  }
+  return edited + code.slice(at);
+}
 
 /**
  * The build of a platform-neutral package: one module and one declaration file per entry point. It is never
