@@ -1,7 +1,7 @@
 // A data node that writes until its first steps are only in SQLite and its last step is only in the journal. It then
 // prints the number of that step and kills itself. Its arguments are its folder, and patches to the sources as JSON.
 import { globSync, writeSync } from "node:fs";
-import { plant } from "../../../groups/test/plant.ts";
+import { plant } from "@mosaik/simulator/plant";
 
 const [dir = "", patches = "[]"] = process.argv.slice(2);
 const checkPatches = plant(JSON.parse(patches));
