@@ -17,13 +17,13 @@ import { bootstrapLimits } from "./config.ts";
  * seeds, which may resolve to several seeds. A `remembered` contact is a peer from an earlier run.
  * A `discovered` contact was found by the transport.
  */
-type Origin = "seed" | "name" | "remembered" | "discovered";
+type ContactOrigin = "seed" | "name" | "remembered" | "discovered";
 
 /** Addresses to dial. */
 interface Contact {
   /** Possible addresses of one peer, tried in turn. */
   readonly addresses: readonly string[];
-  readonly origin: Origin;
+  readonly origin: ContactOrigin;
   /** The DNS name that a seed was resolved from. */
   readonly name: string | undefined;
   /** True for a seed that was added at run time. */
@@ -276,7 +276,7 @@ export class Bootstrap {
     if (contact.origin === "name") this.#replaceSeeds(key, []);
   }
 
-  #add(addresses: readonly string[], origin: Origin, more: Partial<Contact> = {}): void {
+  #add(addresses: readonly string[], origin: ContactOrigin, more: Partial<Contact> = {}): void {
     const key = addresses.join(" ");
     if (addresses.length === 0 || this.#contacts.has(key)) return;
     if (origin === "discovered" && !this.#makeRoomForDiscovered()) return;
@@ -354,7 +354,7 @@ export class Bootstrap {
     return !isGiven && this.#listener.areKnown(addresses);
   }
 
-  #isFound(peer: PeerId, origin: Origin): boolean {
+  #isFound(peer: PeerId, origin: ContactOrigin): boolean {
     // The catalog still lists a seed that has crashed, while a new node may already listen at its address.
     const needsConnection = this.#staysConnected && origin === "seed";
     if (needsConnection && !this.#context.connections.value.has(peer)) return false;

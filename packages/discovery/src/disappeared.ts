@@ -3,7 +3,7 @@ import { disappearedLimits } from "./config.ts";
 import type { CatalogChange, PeerEntry } from "./discovery.ts";
 
 /** A peer that disappeared. */
-interface DisappearedPeer {
+interface DisappearedRecord {
   /** Its last entry. */
   readonly entry: PeerEntry;
   /** When the peer was found missing, in milliseconds since 1970. */
@@ -19,7 +19,7 @@ interface DisappearedPeer {
 
 /** The peers that disappeared without a leave message in the last hour, and have not returned. */
 export class DisappearedPeers {
-  readonly #peers = new Map<PeerId, DisappearedPeer>();
+  readonly #peers = new Map<PeerId, DisappearedRecord>();
   readonly #aliveAt = new Map<PeerId, number>();
 
   /** Records that a peer in the catalog was still alive at a wall-clock time. */
@@ -55,7 +55,7 @@ export class DisappearedPeers {
   }
 
   /** The peers, in the order in which they disappeared. */
-  get all(): readonly DisappearedPeer[] {
+  get all(): readonly DisappearedRecord[] {
     return [...this.#peers.values()];
   }
 }

@@ -506,13 +506,13 @@ function once(undo: () => void): Disposable {
   };
 }
 
-type Page = { readonly from: string; readonly limit: number };
+type CatalogPageQuery = { readonly from: string; readonly limit: number };
 
 /** Creates the value of {@link CatalogSection}. */
 function describeCatalog(
   store: CatalogStore,
   neighbours: readonly PeerId[],
-  page: Page | undefined,
+  page: CatalogPageQuery | undefined,
 ): Infer<typeof CatalogSection.value> {
   const { me, peers } = store.catalog;
   const ids = [...peers.keys()].sort();

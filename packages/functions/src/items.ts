@@ -151,7 +151,7 @@ export class ItemSender {
   }
 }
 
-interface Reader {
+interface PendingNext {
   resolve(result: IteratorResult<unknown>): void;
   reject(error: unknown): void;
 }
@@ -171,7 +171,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
   readonly #window: SharedWindow;
   readonly #credit: ReceiveCredit;
   readonly #waiting = new BoundedQueue<Uint8Array>(itemsWindowBytes / itemCost(0) + 1);
-  readonly #readers: Reader[] = [];
+  readonly #readers: PendingNext[] = [];
   #end: { readonly error?: unknown } | undefined;
 
   /** `stop` is called if the application stops reading before the end. */
@@ -243,7 +243,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
     this.#window.onUnread?.(this.#credit.waiting);
   }
 
-  #deliver(bytes: Uint8Array, reader: Reader | undefined): void {
+  #deliver(bytes: Uint8Array, reader: PendingNext | undefined): void {
     const due = this.#credit.take(itemCost(bytes.byteLength));
     if (due > 0 && this.#end === undefined) this.#returnCredit(due);
     try {

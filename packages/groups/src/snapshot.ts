@@ -266,13 +266,13 @@ export async function readSnapshot<Command, Result, Query, Answer>(
   return { head, machine };
 }
 
-function checkMachine(head: SnapshotHead, { name, signature }: Signed): void {
+function checkMachine(head: SnapshotHead, { name, signature }: MachineIdentity): void {
   if (head.signature === signature) return;
   const other = head.machine === name ? `another version of '${name}'` : `'${head.machine}'`;
   throw bad(`the snapshot is of ${other}`);
 }
 
-type Signed = Pick<MachineDefinition, "name" | "signature">;
+type MachineIdentity = Pick<MachineDefinition, "name" | "signature">;
 
 async function* framesOf(file: SnapshotFile): AsyncGenerator<Uint8Array> {
   const joiner = new RecordJoiner();

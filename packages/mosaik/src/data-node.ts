@@ -129,7 +129,7 @@ export interface LocalRegistration {
   close(): Promise<void>;
 }
 
-type Founding = Pick<DataNodeWiring, "founders" | "remedy">;
+type FoundingOptions = Pick<DataNodeWiring, "founders" | "remedy">;
 type Dependencies = { discovery: Discovery; groups: Groups };
 
 const tuningNames: OptionNames<DataTuning> = { timings: true, replaceAfterMs: true, group: true };
@@ -209,7 +209,7 @@ export function dataNodeOf(
   const hasSeeds = seeds.length > 0;
   const isOnLaptop =
     founders === undefined && !hasSeeds && checkSecrets(options.secret).length === 0;
-  const withFounders = (start: Pick<DataNodeWiring, keyof Founding | "foundingBySpace">) => {
+  const withFounders = (start: Pick<DataNodeWiring, keyof FoundingOptions | "foundingBySpace">) => {
     const common: DataNodeWiring = {
       ...start,
       space,
@@ -267,7 +267,7 @@ export function dataNodeOf(
 }
 
 /** Who starts the key space, given the other data nodes of this machine. */
-function startOf({ holder }: LocalRegistration): Founding {
+function startOf({ holder }: LocalRegistration): FoundingOptions {
   if (holder === undefined) return { founders: "this-node" };
   // Data in memory can vanish. This node joins the running key space, and starts one only if no member has it any more.
   if (holder.dir === undefined) return { founders: 1 };

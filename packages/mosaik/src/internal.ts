@@ -43,8 +43,8 @@ export {
   formatDrain,
   formatHeld,
   type HeldReplica,
-  type Machine,
   type ObservedPlacement,
+  type PlacementMachine,
   placementOf,
 } from "./operations/snapshot/placement.ts";
 export {

@@ -75,7 +75,7 @@ export function optionsFromEnv(
   const named = [env["MOSAIK_SECRET_ENV"] ?? "", env["MOSAIK_READ_KEY_ENV"] ?? ""];
   const variables = variableNames.map((name) => `MOSAIK_${name}`);
   checkVariables(env, variables, named);
-  const read = new Reader(env);
+  const read = new EnvReader(env);
   const diagnostics = withoutUndefined({
     readKey: read.secret("READ_KEY"),
     loopback: read.boolean("BEHIND_PROXY") ? false : undefined,
@@ -117,7 +117,7 @@ export function optionsFromEnv(
 }
 
 /** Reads variables by their names without the prefix `MOSAIK_`. */
-class Reader {
+class EnvReader {
   readonly #env: Variables;
 
   constructor(env: Variables) {
@@ -204,7 +204,7 @@ function expecting(expected: string, isValid: (item: string) => boolean): (item:
 }
 
 function networkOf(
-  read: Reader,
+  read: EnvReader,
   { network: defaultName, transport }: Partial<NodeOptions>,
 ): Pick<NodeOptions, "network" | "seeds"> {
   const given = read.text("NETWORK");
@@ -229,7 +229,7 @@ function networkOf(
 }
 
 function dataOf(
-  read: Reader,
+  read: EnvReader,
   dir: string | undefined,
   defaultData: NodeOptions["data"],
 ): NodeOptions["data"] {
@@ -243,7 +243,7 @@ function dataOf(
   return undefined;
 }
 
-function secretKeyOf(read: Reader): Uint8Array | undefined {
+function secretKeyOf(read: EnvReader): Uint8Array | undefined {
   const text = read.file("KEY_FILE");
   if (text === undefined) return undefined;
   const key = parseSecretKey(text);

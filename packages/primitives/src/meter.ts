@@ -171,7 +171,7 @@ const labelsMax = 1_024;
 
 /** A meter that keeps its numbers in memory. */
 export class InMemoryMeter implements Meter {
-  readonly #kept = new Map<string, Kept>();
+  readonly #kept = new Map<string, MetricValues>();
 
   /** The numbers of all metrics so far. */
   get snapshots(): readonly MetricSnapshot[] {
@@ -225,7 +225,7 @@ export class InMemoryMeter implements Meter {
     return cell;
   }
 
-  #keep(metric: Metric): Kept {
+  #keep(metric: Metric): MetricValues {
     const kept = this.#kept.get(metric.name);
     if (kept !== undefined) return kept;
     const made = { metric, cells: new Map(), histograms: new Map() };
@@ -234,7 +234,7 @@ export class InMemoryMeter implements Meter {
   }
 }
 
-interface Kept {
+interface MetricValues {
   readonly metric: Metric;
   readonly cells: Map<string, { value: number }>;
   readonly histograms: Map<string, { count: number; sum: number; atMost: number[] }>;

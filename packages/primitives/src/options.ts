@@ -5,12 +5,12 @@ import { checkType, MosaikError } from "./error.ts";
  * missing or misspelt. A switch is marked `"boolean"` and every other option `true`.
  */
 export type OptionNames<Options> = {
-  readonly [Name in NamesOf<Options>]: MarkOf<NonNullable<ValueOf<Options, Name>>>;
+  readonly [Name in NamesOf<Options>]: MarkOf<NonNullable<OptionValue<Options, Name>>>;
 };
 
 // Options may be a union of several forms, so these two types look at each of them.
 type NamesOf<Options> = Options extends unknown ? keyof Options : never;
-type ValueOf<Options, Name> = Options extends unknown ? Options[Name & keyof Options] : never;
+type OptionValue<Options, Name> = Options extends unknown ? Options[Name & keyof Options] : never;
 
 type MarkOf<Value> = [Value] extends [never] ? true : [Value] extends [boolean] ? "boolean" : true;
 

@@ -36,16 +36,16 @@ export interface Watch<Value> {
   changes(options?: { readonly signal?: AbortSignal }): AsyncIterable<Value>;
 }
 
-interface Subscription<Value> {
+interface WatchListener<Value> {
   readonly changed: (value: Value) => void;
   readonly closed: (() => void) | undefined;
 }
 
 /** A change that is being announced. */
-interface Change<Value> {
+interface ValueChange<Value> {
   readonly value: Value;
   /** The subscriptions that have not been told of it yet. */
-  readonly remaining: Iterator<Subscription<Value>, undefined>;
+  readonly remaining: Iterator<WatchListener<Value>, undefined>;
 }
 
 /**
@@ -57,9 +57,9 @@ export class WatchSource<Value> implements Watch<Value> {
   /** Computes the value when it is next read. See `setLater`. */
   #make: ((before: Value) => Value) | undefined;
   #closed = false;
-  readonly #subscriptions = new Set<Subscription<Value>>();
+  readonly #subscriptions = new Set<WatchListener<Value>>();
   /** Oldest first. There are several if a listener has set another value. */
-  readonly #changes: Change<Value>[] = [];
+  readonly #changes: ValueChange<Value>[] = [];
 
   constructor(value: Value) {
     this.#value = value;

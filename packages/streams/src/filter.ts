@@ -39,7 +39,7 @@ export interface FieldFilter<Value = FilterValue> {
 }
 
 /** The type of a field's value, or the type of its elements if the field is an array. */
-type ValueOf<Field> = Extract<
+type FieldElement<Field> = Extract<
   Field extends readonly (infer Element)[] ? Element : Field,
   FilterValue
 >;
@@ -48,7 +48,11 @@ type ValueOf<Field> = Extract<
 type FieldsOf<Item> = unknown extends Item
   ? { readonly [field: string]: FilterValue | FieldFilter }
   : Item extends object
-    ? { readonly [Field in keyof Item]?: ValueOf<Item[Field]> | FieldFilter<ValueOf<Item[Field]>> }
+    ? {
+        readonly [Field in keyof Item]?:
+          | FieldElement<Item[Field]>
+          | FieldFilter<FieldElement<Item[Field]>>;
+      }
     : never;
 
 /**

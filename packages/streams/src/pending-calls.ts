@@ -1,5 +1,5 @@
 /** A call that waits for its result. */
-interface PendingCall<Call, Result> {
+interface AwaitedCall<Call, Result> {
   readonly call: Call;
   /** Removes the call and resolves its promise. */
   resolve(result: Result): void;
@@ -9,7 +9,7 @@ interface PendingCall<Call, Result> {
 
 /** Calls that wait for their results, in the order in which they were made. Each can be aborted. */
 export class PendingCalls<Call, Result = void> {
-  readonly #calls = new Set<PendingCall<Call, Result>>();
+  readonly #calls = new Set<AwaitedCall<Call, Result>>();
   #weight = 0;
 
   /** The total weight of the calls. */
@@ -22,7 +22,7 @@ export class PendingCalls<Call, Result = void> {
   }
 
   /** The calls from the oldest to the newest. They may be resolved while iterating. */
-  [Symbol.iterator](): IterableIterator<PendingCall<Call, Result>> {
+  [Symbol.iterator](): IterableIterator<AwaitedCall<Call, Result>> {
     return this.#calls.values();
   }
 
@@ -35,7 +35,7 @@ export class PendingCalls<Call, Result = void> {
         if (this.#calls.delete(pending)) this.#weight -= weight;
         signal?.removeEventListener("abort", abort);
       };
-      const pending: PendingCall<Call, Result> = {
+      const pending: AwaitedCall<Call, Result> = {
         call,
         resolve: (result) => {
           remove();

@@ -44,14 +44,14 @@ export type Linearizability<Input, Output> =
   /** The search gave up after `stepsMax` steps. */
   | { readonly state: "undecided" };
 
-interface Node<Input, Output> {
+interface HistoryNode<Input, Output> {
   readonly operation: ClientOperation<Input, Output>;
   readonly at: number;
   /** For a call, the node of its return. It is `undefined` in a return. */
-  readonly returns: Node<Input, Output> | undefined;
+  readonly returns: HistoryNode<Input, Output> | undefined;
   readonly number: number;
-  previous: Node<Input, Output> | undefined;
-  following: Node<Input, Output> | undefined;
+  previous: HistoryNode<Input, Output> | undefined;
+  following: HistoryNode<Input, Output> | undefined;
 }
 
 /**
@@ -79,7 +79,7 @@ export function checkLinearizable<State, Input, Output>(
   const head = linked(history);
   const taken = new Uint32Array((history.length >> 5) + 1);
   const seen = new Set<string>();
-  const stack: { call: Node<Input, Output>; state: State }[] = [];
+  const stack: { call: HistoryNode<Input, Output>; state: State }[] = [];
   let mustReturn = history.filter((operation) => operation.returnedAt !== undefined).length;
   let state = model.initial;
   let node = head.following;
@@ -129,19 +129,19 @@ function firstOf<Input, Output>(
  */
 function linked<Input, Output>(
   history: readonly ClientOperation<Input, Output>[],
-): { following: Node<Input, Output> | undefined } {
-  const nodes: Node<Input, Output>[] = [];
+): { following: HistoryNode<Input, Output> | undefined } {
+  const nodes: HistoryNode<Input, Output>[] = [];
   for (const [number, operation] of history.entries()) {
     const links = { operation, number, previous: undefined, following: undefined };
     const end = operation.returnedAt ?? Number.POSITIVE_INFINITY;
-    const returns: Node<Input, Output> = { ...links, at: end, returns: undefined };
+    const returns: HistoryNode<Input, Output> = { ...links, at: end, returns: undefined };
     nodes.push({ ...links, at: operation.calledAt, returns }, returns);
   }
-  const isCall = (node: Node<Input, Output>): number => (node.returns ? 0 : 1);
+  const isCall = (node: HistoryNode<Input, Output>): number => (node.returns ? 0 : 1);
   nodes.sort((a, b) => (a.at === b.at ? isCall(a) - isCall(b) : a.at < b.at ? -1 : 1));
   const [first] = nodes;
   if (!first) return { following: undefined };
-  const head: Node<Input, Output> = { ...first, returns: undefined };
+  const head: HistoryNode<Input, Output> = { ...first, returns: undefined };
   let last = head;
   for (const node of nodes) {
     node.previous = last;
@@ -151,14 +151,17 @@ function linked<Input, Output>(
   return head;
 }
 
-function lift<Input, Output>(call: Node<Input, Output>, returns: Node<Input, Output>): void {
+function lift<Input, Output>(
+  call: HistoryNode<Input, Output>,
+  returns: HistoryNode<Input, Output>,
+): void {
   for (const node of [call, returns]) {
     if (node.previous) node.previous.following = node.following;
     if (node.following) node.following.previous = node.previous;
   }
 }
 
-function unlift<Input, Output>(call: Node<Input, Output>): void {
+function unlift<Input, Output>(call: HistoryNode<Input, Output>): void {
   for (const node of [call.returns, call]) {
     if (node?.previous) node.previous.following = node;
     if (node?.following) node.following.previous = node;

@@ -10,7 +10,7 @@ export const migrationProtocol = "/mosaik/move/1";
 /** The length of a migration's token: the first bytes on its channel. */
 export const migrationTokenBytes = 16;
 
-type Take = (channel?: Channel, home?: LinkOwner) => void;
+type TakeChannel = (channel?: Channel, home?: LinkOwner) => void;
 
 /**
  * Moves a link that this node opened to another connection. If that fails, the link stays where it
@@ -34,8 +34,8 @@ export async function migrateLink(
 /** The inbound migrations: matches links with their new channels, whichever comes first. */
 export class LinkMigrations {
   readonly #clock: Clock;
-  readonly #links = new Map<string, Take>();
-  readonly #channels = new Map<string, (take: Take) => void>();
+  readonly #links = new Map<string, TakeChannel>();
+  readonly #channels = new Map<string, (take: TakeChannel) => void>();
   /** Bytes that wait for a link, by peer. */
   readonly #kept = new Map<PeerId, number>();
 
@@ -44,7 +44,7 @@ export class LinkMigrations {
   }
 
   /** A link waits for the channel that begins with a token. */
-  linkArrived(peer: PeerId, token: Uint8Array, take: Take): void {
+  linkArrived(peer: PeerId, token: Uint8Array, take: TakeChannel): void {
     const name = nameOf(peer, token);
     const give = this.#channels.get(name);
     if (give !== undefined) return give(take);
@@ -76,7 +76,7 @@ export class LinkMigrations {
       },
       named: (token) => {
         name = nameOf(peer, token);
-        const give = (take: Take): void => {
+        const give = (take: TakeChannel): void => {
           forget();
           take(arriving, home);
         };

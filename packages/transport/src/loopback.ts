@@ -56,7 +56,7 @@ export class Loopbacks {
   }
 }
 
-type Call<Value> = (listener: LinkListener<Value>) => void;
+type ListenerCall<Value> = (listener: LinkListener<Value>) => void;
 
 class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Reasons> {
   readonly peer: PeerId;
@@ -73,7 +73,7 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
   readonly #log: Logger;
   #listener: LinkListener<Value> | undefined;
   #reason: CloseReason | undefined;
-  #waiting: Call<Value>[] = [];
+  #waiting: ListenerCall<Value>[] = [];
   readonly #delivery: OncePerTurn;
 
   constructor(
@@ -122,7 +122,7 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
   }
 
   /** Calls the listener, a turn later. */
-  deliver(call: Call<Value>): void {
+  deliver(call: ListenerCall<Value>): void {
     this.#waiting.push(call);
     this.#schedule();
   }
@@ -167,7 +167,7 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
   }
 
   /** Calls the listener. As on a link to another node, an error of the listener ends only this link. */
-  #tell(call: Call<Value>): void {
+  #tell(call: ListenerCall<Value>): void {
     if (this.#listener === undefined) return;
     try {
       call(this.#listener);

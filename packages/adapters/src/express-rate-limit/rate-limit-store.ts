@@ -4,7 +4,7 @@ import type { ClientRateLimitInfo, Options, Store } from "express-rate-limit";
 import { defaultNames } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
 import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
-import { type Access, createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
+import { createTimeLimit, type StoreAccess, type TimeLimit } from "../stores/time-limit.ts";
 import { type Count, type Counters, defineCounters } from "./counters.ts";
 
 /** Options of {@link RateLimitStore}. */
@@ -157,7 +157,7 @@ export class RateLimitStore implements Store {
   }
 
   #use<Result>(
-    access: Access,
+    access: StoreAccess,
     work: (counters: Counters, wait: WaitOptions) => Promise<Result>,
   ): Promise<Result> {
     return this.#withinTime(access, async (wait) => work(await this.#open(), wait));

@@ -29,7 +29,7 @@ export function formatProblemEvent(problem: HttpProblem): string {
   return `event: problem\ndata: ${problem.reply().body}\n\n`;
 }
 
-interface EventStreamInit {
+interface ServerSentEventsInit {
   readonly clock: Clock;
   /** Ends the stream, with its reason as the last event. */
   readonly signal: AbortSignal;
@@ -45,7 +45,7 @@ interface EventStreamInit {
  */
 export function createEventStream(
   { events, opening = ": open\n\n" }: ServerEvents,
-  { clock, signal, report, onEnd }: EventStreamInit,
+  { clock, signal, report, onEnd }: ServerSentEventsInit,
 ): ReadableStream<Uint8Array> {
   let controller!: ReadableStreamDefaultController<Uint8Array>;
   const stream = new ReadableStream<Uint8Array>(

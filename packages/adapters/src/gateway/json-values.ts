@@ -3,7 +3,7 @@ import { copyValue, decodeUtf8, isBinary, validate, viewBytes } from "@mosaik/pr
 import { decodeBase64, encodeBase64 } from "hono/utils/encode";
 import { fieldErrorsMax } from "./config.ts";
 import { bigintPattern, type Components, type JsonSchema, type NativeType } from "./json-schema.ts";
-import { fieldProblem, invalidRequest, type Place } from "./problem.ts";
+import { fieldProblem, invalidRequest, type RequestLocation } from "./problem.ts";
 
 /**
  * Writes a value as plain JSON: a date as RFC 3339 text, a bigint as decimal text, bytes as base64, a set as an array
@@ -42,7 +42,7 @@ function replaceNative(this: Record<string, unknown>, key: string, value: unknow
  *
  * @throws a problem if it is malformed or too deep, or has a key such as `__proto__` or a number that would change.
  */
-export function decodeJson(bytes: Uint8Array, place: Place): unknown {
+export function decodeJson(bytes: Uint8Array, place: RequestLocation): unknown {
   const decoded = jsonCodec.decode(bytes);
   if (!decoded.ok) throw invalidRequest({ ...place, message: decoded.error.message });
   const text = decodeUtf8(bytes);
@@ -95,18 +95,18 @@ export class InputShape {
    *
    * @throws a problem that names the fields.
    */
-  read(json: unknown, place: Place): unknown {
+  read(json: unknown, place: RequestLocation): unknown {
     const value = this.restore(json, place);
     if (this.#schema !== undefined) checkValue(this.#schema, value, place);
     return value;
   }
 
   /** Only restores the types that JSON lacks. It is for a part of a value, which the schema would refuse. */
-  restore(json: unknown, place: Place): unknown {
+  restore(json: unknown, place: RequestLocation): unknown {
     return this.#restore(this.json, json, place);
   }
 
-  #restore(reference: JsonSchema, json: unknown, place: Place): unknown {
+  #restore(reference: JsonSchema, json: unknown, place: RequestLocation): unknown {
     const schema = this.#components.resolve(reference);
     const native = schema["x-mosaik-type"];
     if (native !== undefined) {
@@ -173,7 +173,11 @@ export class InputShape {
 }
 
 /** Returns the output of a schema. @throws a problem that names the fields which do not fit. */
-export function checkValue<Output>(schema: Schema<Output>, value: unknown, place: Place): Output {
+export function checkValue<Output>(
+  schema: Schema<Output>,
+  value: unknown,
+  place: RequestLocation,
+): Output {
   // Some validators change their argument.
   const result = validate(schema, copyValue(value));
   if (result.ok) return result.value;

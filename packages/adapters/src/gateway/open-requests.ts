@@ -9,11 +9,11 @@ export interface OpenRequest {
   end(): void;
 }
 
-type Kind = "requests" | "streams";
+type RequestKind = "requests" | "streams";
 
 /** The requests that a gateway is working on. It limits their number, and lets them drain. */
 export class OpenRequests {
-  readonly #limits: Readonly<Record<Kind, number>>;
+  readonly #limits: Readonly<Record<RequestKind, number>>;
   /** The requests are kept too: in Node.js, the signal of a request stops working once the request is collected. */
   readonly #open = {
     requests: new Map<AbortController, Request>(),
@@ -24,7 +24,7 @@ export class OpenRequests {
   #refusesStreams = false;
   #drained: PromiseWithResolvers<void> | undefined;
 
-  constructor(limits: Readonly<Record<Kind, number>>) {
+  constructor(limits: Readonly<Record<RequestKind, number>>) {
     this.#limits = limits;
   }
 
@@ -33,7 +33,7 @@ export class OpenRequests {
    *
    * @throws a problem if the limit is reached, or the gateway is closing.
    */
-  begin(kind: Kind, space: string, request: Request): OpenRequest {
+  begin(kind: RequestKind, space: string, request: Request): OpenRequest {
     const isRefused = kind === "streams" ? this.#refusesStreams : this.#drained !== undefined;
     if (isRefused) throw new HttpProblem("CLOSED");
     const open = this.#open[kind];

@@ -180,13 +180,13 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = {
 };
 
 /** A place in a request. `path` leads from the body, or from the name of a parameter, to a field. */
-export interface Place {
+export interface RequestLocation {
   readonly in: "body" | "path" | "query" | "header";
   readonly path: readonly PropertyKey[];
 }
 
 /** What is wrong at one place of a request. */
-export interface FieldError extends Place {
+export interface FieldError extends RequestLocation {
   readonly message: string;
 }
 

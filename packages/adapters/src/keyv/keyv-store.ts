@@ -16,7 +16,7 @@ import * as v from "valibot";
 import { defaultNames, failureLogIntervalMs, staleKeysMax, staleWaitMsDefault } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
 import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
-import { type Access, createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
+import { createTimeLimit, type StoreAccess, type TimeLimit } from "../stores/time-limit.ts";
 import { type EntryKey, StaleKeys } from "./stale-keys.ts";
 
 /** Options of {@link KeyvStore}. */
@@ -51,7 +51,7 @@ const keySchema = v.tuple([v.string(), v.string()]);
 const valueSchema = v.union([v.string(), v.object({ key: v.string(), text: v.string() })]);
 
 type EntryValue = v.InferOutput<typeof valueSchema>;
-type Entries = SharedMap<EntryKey, EntryValue>;
+type KeyvEntries = SharedMap<EntryKey, EntryValue>;
 
 /**
  * A store for Keyv 5 and 6, and so for cache-manager and NestJS, that keeps its entries in a shared map. Every process
@@ -81,7 +81,7 @@ export class KeyvStore {
   /** Keyv 5 offers `iterator()` only if a store names one of seven databases here. It has no other effect. */
   readonly opts: Record<string, unknown> = { dialect: "etcd" };
   readonly #name: string;
-  readonly #open: () => Promise<Entries>;
+  readonly #open: () => Promise<KeyvEntries>;
   readonly #withinTime: TimeLimit;
   readonly #stale: StaleKeys;
   readonly #staleWaitMs: number;
@@ -254,7 +254,7 @@ export class KeyvStore {
   /** Keyv hides a failed write from most applications, which would then go on reading the value that it was to replace. */
   async #write<Result>(
     keys: readonly EntryKey[],
-    work: (entries: Entries, wait: WaitOptions) => Promise<Result>,
+    work: (entries: KeyvEntries, wait: WaitOptions) => Promise<Result>,
   ): Promise<Result> {
     const write = this.#stale.begin(keys);
     try {
@@ -280,8 +280,8 @@ export class KeyvStore {
   }
 
   #use<Result>(
-    access: Access,
-    work: (entries: Entries, wait: WaitOptions) => Promise<Result>,
+    access: StoreAccess,
+    work: (entries: KeyvEntries, wait: WaitOptions) => Promise<Result>,
   ): Promise<Result> {
     return this.#logFailure(() =>
       this.#withinTime(access, async (wait) => work(await this.#open(), wait)),

@@ -2,7 +2,7 @@ import type { Clock, Timer } from "@mosaik/primitives";
 import { joinHoldMsMax } from "./config.ts";
 
 /** A connection of Engine.IO. It queues its packets, and `flush`, a private method, hands them to the transport. */
-interface Connection {
+interface EngineIoConnection {
   flush?: () => void;
 }
 
@@ -22,13 +22,13 @@ interface Hold {
  */
 export class ClientHolds {
   readonly #clock: Clock;
-  readonly #holds = new Map<Connection, Hold>();
+  readonly #holds = new Map<EngineIoConnection, Hold>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  holdUntil(connection: Connection, joined: Promise<unknown>): void {
+  holdUntil(connection: EngineIoConnection, joined: Promise<unknown>): void {
     const hold = this.#holds.get(connection) ?? this.#begin(connection);
     if (hold === undefined) return;
     hold.joins++;
@@ -41,7 +41,7 @@ export class ClientHolds {
     for (const [connection, hold] of this.#holds) this.#release(connection, hold);
   }
 
-  #begin(connection: Connection): Hold | undefined {
+  #begin(connection: EngineIoConnection): Hold | undefined {
     const { flush } = connection;
     // If a later Engine.IO renames the method, only an awaited join is safe. A test would notice.
     if (flush === undefined) return undefined;
@@ -52,7 +52,7 @@ export class ClientHolds {
     return hold;
   }
 
-  #release(connection: Connection, hold: Hold): void {
+  #release(connection: EngineIoConnection, hold: Hold): void {
     if (this.#holds.get(connection) !== hold) return; // its time was up before
     this.#holds.delete(connection);
     hold.timer.cancel();

@@ -70,7 +70,7 @@ export interface Asker {
   onEnd(error?: Error): void;
 }
 
-interface Request {
+interface OpenQuestion {
   readonly asker: Asker;
   /** The servers that are not done, each with the number of values that it has sent. */
   readonly waitingFor: Map<string, number>;
@@ -110,7 +110,7 @@ export class Cluster {
   readonly #init: ClusterInit;
   readonly #servers: Servers;
   readonly #namespaces = new Map<string, LocalNamespace>();
-  readonly #requests = new Map<number, Request>();
+  readonly #requests = new Map<number, OpenQuestion>();
   /** The number of the latest message from each node and slot. */
   readonly #latest = new Map<PeerId, number[]>();
   readonly #outbox = new FrameOutbox();
@@ -256,7 +256,7 @@ export class Cluster {
       const message = `these Socket.IO servers have not answered within ${timeoutMs} ms: ${silent}`;
       this.#end(id, new MosaikError("TIMEOUT", message));
     });
-    const request: Request = { asker, waitingFor, timer };
+    const request: OpenQuestion = { asker, waitingFor, timer };
     this.#requests.set(id, request);
     if (question.kind === "fetch") this.#askAgainLater(id, request, question, 1);
     const waitFor = (servers: readonly string[]): void => {
@@ -281,7 +281,12 @@ export class Cluster {
    * A question or its answer is lost if a link breaks, or if a server starts so slowly that it is counted before it is
    * linked. Only questions without effects are repeated: the others could run twice, or out of order.
    */
-  #askAgainLater(id: number, request: Request, question: ServerQuestion, attempt: number): void {
+  #askAgainLater(
+    id: number,
+    request: OpenQuestion,
+    question: ServerQuestion,
+    attempt: number,
+  ): void {
     const delayMs = backoffMs(askAgainBackoff, attempt, this.#init.node.topics.context.random);
     request.retry = this.clock.after(delayMs, () => {
       this.#askAgainLater(id, request, question, attempt + 1);
@@ -470,7 +475,7 @@ export class Cluster {
     for (const [id, request] of [...this.#requests]) this.#finishServer(id, request, server);
   }
 
-  #finishServer(id: number, request: Request, server: string): void {
+  #finishServer(id: number, request: OpenQuestion, server: string): void {
     const values = request.waitingFor.get(server);
     if (values === undefined) return;
     request.waitingFor.delete(server);

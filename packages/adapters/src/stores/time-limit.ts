@@ -3,11 +3,11 @@ import { abortable, checkInteger, Deadline } from "@mosaik/primitives/internal";
 import type { WaitOptions } from "@mosaik/store";
 
 /** What a call of a store does. A write that is late may still be applied, so it must not look retryable. */
-export type Access = "read" | "write";
+export type StoreAccess = "read" | "write";
 
 /** Runs one call of a store. The work passes `wait` to each of its reads and writes. */
 export type TimeLimit = <Result>(
-  access: Access,
+  access: StoreAccess,
   work: (wait: WaitOptions) => Promise<Result>,
 ) => Promise<Result>;
 

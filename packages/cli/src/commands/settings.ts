@@ -9,9 +9,9 @@ import {
   withSubcommands,
 } from "../config/options.ts";
 import {
+  type ConfigFields,
   contextFile,
   contextNames,
-  type Fields,
   openSources,
   readContext,
   removeContext,
@@ -119,7 +119,7 @@ export async function forgetContext(
   removeContext(environment, name);
 }
 
-function shown(fields: Fields): Fields {
+function shown(fields: ConfigFields): ConfigFields {
   const entries = Object.entries(fields).map(([key, value]) => [
     key,
     secretFields.includes(key) ? "[secret]" : value,

@@ -35,7 +35,7 @@ interface SettingValue {
 }
 
 /** The fields of a config file or a context: names of options in camel case. */
-export type Fields = Readonly<Record<string, unknown>>;
+export type ConfigFields = Readonly<Record<string, unknown>>;
 
 /**
  * Opens the sources of options: the environment, `./mosaik.config.json` and the context, in this
@@ -94,7 +94,7 @@ export function variableOf(option: Option): string {
   return `MOSAIK_${words.toUpperCase()}`;
 }
 
-function textIn(fields: Fields, key: string): string | undefined {
+function textIn(fields: ConfigFields, key: string): string | undefined {
   const value = fields[key];
   return typeof value === "string" && value !== "" ? value : undefined;
 }
@@ -138,7 +138,7 @@ const configFileName = "mosaik.config.json";
  *
  * @throws `INVALID_CONFIG`.
  */
-function readConfigFile(environment: Environment): Fields {
+function readConfigFile(environment: Environment): ConfigFields {
   return readFields(join(environment.cwd, configFileName)) ?? {};
 }
 
@@ -147,7 +147,7 @@ function readConfigFile(environment: Environment): Fields {
  *
  * @throws `INVALID_CONFIG`.
  */
-function readFields(file: string): Fields | undefined {
+function readFields(file: string): ConfigFields | undefined {
   try {
     const value: unknown = JSON.parse(readFileSync(file, "utf8"));
     if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
@@ -205,7 +205,7 @@ export function contextNames(environment: Environment): string[] {
  *
  * @throws `NOT_FOUND` or `INVALID_CONFIG`.
  */
-export function readContext(environment: Environment, name: string): Fields {
+export function readContext(environment: Environment, name: string): ConfigFields {
   const fields = readFields(contextFile(environment, name));
   if (fields !== undefined) return fields;
   throw new CliError("NOT_FOUND", `unknown context '${name}'`, {
@@ -214,7 +214,7 @@ export function readContext(environment: Environment, name: string): Fields {
 }
 
 /** Writes a context, readable only by the user. */
-export function writeContext(environment: Environment, name: string, fields: Fields): void {
+export function writeContext(environment: Environment, name: string, fields: ConfigFields): void {
   const file = contextFile(environment, name);
   mkdirSync(contextsFolder(environment), { recursive: true, mode: 0o700 });
   writeFileSync(file, `${JSON.stringify(fields, undefined, 2)}\n`, { mode: 0o600 });

@@ -6,7 +6,7 @@ import { InspectorHandler, type InspectorUser } from "./handler.ts";
 import { pageFolder } from "./page-files.ts";
 import type { InspectorNode } from "./procedure.ts";
 
-type Verdict = InspectorUser | false | null | undefined;
+type AuthorizationResult = InspectorUser | false | null | undefined;
 
 /** Options of {@link createInspector}. `Incoming` is the request type of your server. */
 export interface InspectorOptions<Incoming = unknown> {
@@ -18,7 +18,10 @@ export interface InspectorOptions<Incoming = unknown> {
    * @param incoming - The first argument that you passed to `fetch` or `handle`. Give it the type
    * of your framework to read what a middleware has added, such as a session.
    */
-  readonly authorize: (request: Request, incoming: Incoming) => Verdict | Promise<Verdict>;
+  readonly authorize: (
+    request: Request,
+    incoming: Incoming,
+  ) => AuthorizationResult | Promise<AuthorizationResult>;
   /**
    * The read key of the other nodes. Default: the key in the node's invite, or else the key that
    * this user's programs share on this machine.

@@ -37,7 +37,7 @@ export type MergeOutcome =
     };
 
 /** The newest entry of a peer, whether the peer is alive or has departed. */
-interface Held {
+interface CatalogRecord {
   /** The last entry that had new content. Later versions only repeated it. */
   readonly entry: PeerEntry;
   readonly version: EntryVersion;
@@ -53,11 +53,11 @@ interface Held {
   readonly repeatMs: number;
 }
 
-interface Living extends Held {
+interface Living extends CatalogRecord {
   readonly heardAtMs: number;
 }
 
-interface Departed extends Held {
+interface Departed extends CatalogRecord {
   readonly reason: DepartureReason;
   readonly forgetAtMs: number;
 }
@@ -352,7 +352,7 @@ export class CatalogState {
     return evicted === undefined ? "full" : this.drop(evicted);
   }
 
-  #held(peer: PeerId): Held | undefined {
+  #held(peer: PeerId): CatalogRecord | undefined {
     return this.#living.get(peer) ?? this.#departed.get(peer);
   }
 

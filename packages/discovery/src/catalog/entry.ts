@@ -149,13 +149,13 @@ function sameMore(left: PeerEntry["more"], right: PeerEntry["more"]): boolean {
   );
 }
 
-type Offers = PeerEntry["offers"];
+type PeerOffers = PeerEntry["offers"];
 
 /**
  * The offers that fit into an entry. It takes the earliest offers of each kind, because other nodes
  * already know those.
  */
-function fittingOffers(offers: Offers): [kind: string, ids: Digest[]][] {
+function fittingOffers(offers: PeerOffers): [kind: string, ids: Digest[]][] {
   let left: number = entryLimits.offersMax;
   const kinds: [string, Digest[]][] = [];
   for (const [kind, all] of offers) {
@@ -504,7 +504,7 @@ export class OwnEntry {
 
 /** The kinds of offers that do not all fit into the entry. */
 function moreOffers(
-  offers: Offers,
+  offers: PeerOffers,
   revisions: ReadonlyMap<string, number>,
 ): ReadonlyMap<string, MoreOffers> | undefined {
   const more = new Map<string, MoreOffers>();

@@ -30,7 +30,7 @@ export interface CatalogSyncListener {
 }
 
 /** A running session that this node opened. */
-interface Exchange {
+interface SyncExchange {
   /** Settles when the other end has answered. */
   readonly answered: Promise<void>;
   /** Settles when the exchange is complete. */
@@ -38,7 +38,7 @@ interface Exchange {
 }
 
 /** An exchange that waits for its turn. */
-interface Turn {
+interface QueuedExchange {
   /** How often it failed. */
   readonly failures: number;
   /** True if the exchange is skipped when we have learned of the peer from another node by then. */
@@ -61,12 +61,12 @@ export class CatalogSync {
   readonly #store: ReplicatedCatalog;
   readonly #listener: CatalogSyncListener;
   readonly #idsMax: number;
-  readonly #exchanges = new Map<PeerId, Exchange>();
+  readonly #exchanges = new Map<PeerId, SyncExchange>();
   readonly #inbound = new Set<SyncLink>();
   /** The number of sessions that are comparing whole catalogs. */
   #comparing = 0;
   /** Peers to synchronise with next. */
-  readonly #wanted = new Map<PeerId, Turn>();
+  readonly #wanted = new Map<PeerId, QueuedExchange>();
   readonly #timers = new Set<Timer>();
   readonly #served: Disposable;
   /** The peers whose turn it is. */
@@ -145,7 +145,7 @@ export class CatalogSync {
     this.#wanted.clear();
   }
 
-  #exchange(peer: PeerId, suspected?: EntryVersion): Exchange {
+  #exchange(peer: PeerId, suspected?: EntryVersion): SyncExchange {
     const underWay = this.#exchanges.get(peer);
     if (underWay !== undefined) return underWay;
     const answered = Promise.withResolvers<void>();
@@ -346,7 +346,7 @@ export class CatalogSync {
     this.#takeTurns();
   }
 
-  #retry(peer: PeerId, turn: Turn): void {
+  #retry(peer: PeerId, turn: QueuedExchange): void {
     const { failures } = turn;
     if (failures >= syncLimits.attemptsMax || this.#closed) return;
     this.#after(backoffMs(syncLimits.backoff, failures, this.#context.random), () => {

@@ -234,7 +234,7 @@ export type NeighbourResponse =
     }
   | { readonly accept: false; readonly reason: "full" | "duplicate" | "banned" };
 
-interface Slot {
+interface NeighbourSlot {
   readonly state: "requested" | "neighbour";
   readonly ours: boolean;
   readonly sinceMs: number;
@@ -264,7 +264,7 @@ const backoffsMax = 1_024;
 export class ActiveView {
   readonly #me: PeerId;
   readonly #random: Random;
-  readonly #slots = new Map<PeerId, Slot>();
+  readonly #slots = new Map<PeerId, NeighbourSlot>();
   readonly #backoffs = new Map<PeerId, Backoff>();
 
   constructor(init: { readonly me: PeerId; readonly random: Random }) {
@@ -378,7 +378,7 @@ export class ActiveView {
     if (this.#backoffs.get(peer)?.isBan === false) this.#backoffs.delete(peer);
   }
 
-  #prefersOurs(peer: PeerId, slot: Slot, nowMs: number): boolean {
+  #prefersOurs(peer: PeerId, slot: NeighbourSlot, nowMs: number): boolean {
     const isRecent =
       slot.state === "requested" || nowMs - slot.sinceMs < viewLimits.requestTimeoutMs;
     return slot.ours && isRecent && this.#me < peer;

@@ -47,7 +47,7 @@ export interface CallRequest extends CallContent, HandlerFilter {
 }
 
 /** A call at one handler: the link that it was started on, and its number there. */
-interface Attempt {
+interface CallAttempt {
   readonly handler: KnownHandler;
   readonly link: OpenLink;
   readonly number: number;
@@ -79,9 +79,9 @@ export class PendingCall implements OutgoingCall {
   readonly #aborting: Disposable | undefined;
   #refused: Map<PeerId, { reason: LastingRefusal; entry: PeerEntry }> | undefined;
   /** The attempt that the call waits for. */
-  #current: Attempt | undefined;
+  #current: CallAttempt | undefined;
   /** Earlier attempts of an idempotent call. Their handlers are silent, but may only be blocked and still answer. */
-  #silent: Set<Attempt> | undefined;
+  #silent: Set<CallAttempt> | undefined;
   /** True once a handler has wrongly refused the call as expired. */
   #wasMisjudged = false;
   /** The last handler whose link was lost while it had the call. The call may have run there. */
@@ -275,7 +275,7 @@ export class PendingCall implements OutgoingCall {
   }
 
   /** Returns to an attempt whose handler was silent and has now answered. */
-  #resume(attempt: Attempt, frame: CallFrame): boolean {
+  #resume(attempt: CallAttempt, frame: CallFrame): boolean {
     if (frame.kind === "refused") {
       this.#forgetSilent(attempt);
       return true;
@@ -288,12 +288,12 @@ export class PendingCall implements OutgoingCall {
   }
 
   /** Forgets a silent attempt that has ended without an answer. The call may have been waiting only for it. */
-  #forgetSilent(attempt: Attempt): void {
+  #forgetSilent(attempt: CallAttempt): void {
     this.#silent?.delete(attempt);
     this.attempt();
   }
 
-  #dropSilent(attempt: Attempt): void {
+  #dropSilent(attempt: CallAttempt): void {
     this.#silent?.delete(attempt);
     attempt.link.cancel(attempt.number);
   }
@@ -320,7 +320,7 @@ export class PendingCall implements OutgoingCall {
     for (const attempt of this.#silent ?? []) this.#dropSilent(attempt);
   }
 
-  #beginOutput({ handler, link, number: call }: Attempt): void {
+  #beginOutput({ handler, link, number: call }: CallAttempt): void {
     const { definition } = this.request;
     const items = itemSchemaOf(definition.output);
     if (items === undefined || this.#output !== undefined) return this.#failAsDifferent(handler);

@@ -44,12 +44,12 @@ export const GroupSnapshotSection = defineSection("groups.snapshot", {
   }),
 });
 
-type Answer = Infer<typeof GroupSnapshotSection.value>;
+type ExportAnswer = Infer<typeof GroupSnapshotSection.value>;
 type Query = Infer<typeof GroupSnapshotSection.query>;
 
 /** A captured state that a diagnostics client is reading. */
 interface Capture {
-  readonly facts: Pick<Answer, "name" | "machine" | "signature" | "position" | "term">;
+  readonly facts: Pick<ExportAnswer, "name" | "machine" | "signature" | "position" | "term">;
   readonly group: string;
   readonly member: AnyMember;
   /** The chunks of a machine in memory, or the copy of a persistent machine's state. */
@@ -82,7 +82,7 @@ export class SnapshotExport {
    * @throws Error where too many captures are open, the capture has expired, or chunks are
    * requested out of order; errors of the machine and the storage.
    */
-  answer({ name, chunk, group }: Query, member: AnyMember): Answer | Promise<Answer> {
+  answer({ name, chunk, group }: Query, member: AnyMember): ExportAnswer | Promise<ExportAnswer> {
     this.#dropIdle();
     const capture = name === undefined ? this.#capture(member, group) : this.#captures.get(name);
     if (capture?.group !== group)
@@ -121,7 +121,11 @@ export class SnapshotExport {
     return capture;
   }
 
-  async #readCopy(capture: Capture, copy: Promise<SnapshotSource>, chunk: number): Promise<Answer> {
+  async #readCopy(
+    capture: Capture,
+    copy: Promise<SnapshotSource>,
+    chunk: number,
+  ): Promise<ExportAnswer> {
     const { facts, member } = capture;
     const isCopied = await waitAtMost(this.#context.clock, capturePendingMs, copy);
     if (!isCopied) return { ...facts, isPending: true };
@@ -136,7 +140,7 @@ export class SnapshotExport {
   }
 
   /** The answer with the next chunk, or with the hash after the last one. */
-  #deliver(capture: Capture, bytes: Uint8Array | undefined): Answer {
+  #deliver(capture: Capture, bytes: Uint8Array | undefined): ExportAnswer {
     capture.next += 1;
     if (bytes === undefined) {
       this.#release(capture);

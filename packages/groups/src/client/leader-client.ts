@@ -15,7 +15,7 @@ import type {
 import { type LeaderAnswer, noQuorum } from "./sender.ts";
 
 /** A request that has no answer yet. */
-interface PendingRequest {
+interface PendingLeaderRequest {
   /** The member that the request was sent to, or `undefined` for the local Raft node. */
   readonly asked: MemberId | undefined;
   readonly answered: LeaderAnswer;
@@ -37,7 +37,7 @@ export interface LeaderClientInit {
  */
 export class LeaderClient {
   readonly #init: LeaderClientInit;
-  readonly #requests = new Map<number, PendingRequest>();
+  readonly #requests = new Map<number, PendingLeaderRequest>();
   #nextId = 1;
   /** The member that requests go to, or `undefined` if none can be reached. */
   #leader: MemberId | undefined;

@@ -11,7 +11,7 @@ import { rangeBytes } from "../raft/log.ts";
 import { type MemberId, votersOf } from "../raft/membership.ts";
 import type { Append } from "../raft/messages.ts";
 
-interface Follower {
+interface PacedFollower {
   readonly id: MemberId;
   /** The last position that it has confirmed. */
   confirmed: number;
@@ -33,9 +33,9 @@ interface Follower {
 export class AppendPacer {
   readonly #clock: Clock;
   readonly #send: (to: MemberId, append: Append) => void;
-  readonly #followers = new Map<MemberId, Follower>();
+  readonly #followers = new Map<MemberId, PacedFollower>();
   /** The other voters, fastest first. */
-  readonly #ranking: Follower[] = [];
+  readonly #ranking: PacedFollower[] = [];
   /** How many followers make a majority with the leader. */
   readonly needed: number;
   readonly #entriesMax: number;
@@ -120,7 +120,7 @@ export class AppendPacer {
     for (const follower of this.#followers.values()) this.#release(follower);
   }
 
-  #mayWait(follower: Follower, append: Append): boolean {
+  #mayWait(follower: PacedFollower, append: Append): boolean {
     return this.#ranking.indexOf(follower) >= this.needed && this.#isSmall(append);
   }
 
@@ -135,7 +135,7 @@ export class AppendPacer {
   }
 
   /** Waits for one turn of the event loop, because the answer to a command often causes the next append. */
-  #releaseAfterTurn(follower: Follower): void {
+  #releaseAfterTurn(follower: PacedFollower): void {
     const { held } = follower;
     const release = (): void => {
       if (follower.held?.prevIndex === held?.prevIndex) this.#release(follower);
@@ -143,7 +143,7 @@ export class AppendPacer {
     this.#clock.soon(() => this.#clock.soon(release));
   }
 
-  #release(follower: Follower): void {
+  #release(follower: PacedFollower): void {
     const { id, held } = follower;
     follower.held = undefined;
     if (held) this.#send(id, held);

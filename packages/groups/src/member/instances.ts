@@ -15,7 +15,7 @@ import type { RaftEvent } from "../raft/node.ts";
 export type Conflict = Extract<RaftEvent, { kind: "instance-conflict" }>;
 
 /** The facts about a member that decide whether it moves. */
-export interface Mover {
+export interface SwitchingMember {
   readonly id: MemberId;
   readonly status: GroupStatus;
   /**
@@ -33,7 +33,7 @@ export interface Mover {
 }
 
 /** Whether a member moves to another instance, and whether it takes the commands of its log along. */
-type Move = "stay" | "move-with-commands" | "move-empty";
+type InstanceSwitch = "stay" | "move-with-commands" | "move-empty";
 
 /**
  * Decides whether a member moves to another instance of the group.
@@ -44,7 +44,7 @@ type Move = "stay" | "move-with-commands" | "move-empty";
  * gone. In these two cases, no member gives up a state that it cannot take along. A group with
  * `givesWay` takes nothing along, and decides for itself whether its state may be given up.
  */
-export function decideMove({ instance, isLed }: Conflict, mover: Mover): Move {
+export function decideMove({ instance, isLed }: Conflict, mover: SwitchingMember): InstanceSwitch {
   const { id: me, staleMs, timeoutMs, hasState, bringsLog } = mover;
   const { members, instance: own, leader } = mover.status;
   if (!isLed || hasReplaced(own, instance)) return "stay";
@@ -68,7 +68,7 @@ export function decideMove({ instance, isLed }: Conflict, mover: Mover): Move {
 }
 
 /** The facts about a member that decide whether its group is gone. */
-interface Orphan extends Pick<Mover, "id" | "status"> {
+interface Orphan extends Pick<SwitchingMember, "id" | "status"> {
   /** True if it has a bond with a member. */
   readonly isBonded: (member: MemberId) => boolean;
   /** True if a member has said that it stops. */

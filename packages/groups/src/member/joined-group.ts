@@ -15,7 +15,7 @@ import type { Hash } from "../storage/records.ts";
 import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
-import { type Conflict, decideMove, type Mover } from "./instances.ts";
+import { type Conflict, decideMove, type SwitchingMember } from "./instances.ts";
 import { countStorageError, reportChanges } from "./status.ts";
 
 /** A member with any state machine. */
@@ -58,7 +58,7 @@ export interface JoinedGroupInit {
   readonly level: number;
   /** Opens the machine in files, if it is a persistent one. */
   readonly openMachine: OpenMachine | undefined;
-  readonly givesWay: Mover["givesWay"];
+  readonly givesWay: SwitchingMember["givesWay"];
   /** As in `MemberWiring`. */
   readonly answersProbes: boolean;
   readonly hash: Hash;

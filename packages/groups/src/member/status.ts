@@ -118,7 +118,7 @@ export interface GroupStatusSourceInit {
 }
 
 /** A contact with a peer in another instance of the group. */
-interface Contact {
+interface InstanceContact {
   readonly seenMs: number;
   /** The members of this instance at that time. */
   readonly members: readonly GroupMember[];
@@ -131,7 +131,7 @@ export class GroupStatusSource {
   readonly overview: WatchSource<GroupStatus> = new WatchSource(blankStatus);
   readonly #init: GroupStatusSourceInit;
   /** Other instances of the group, with the last contact to each of their peers. */
-  readonly #conflicts = new Map<string, Map<string, Contact>>();
+  readonly #conflicts = new Map<string, Map<string, InstanceContact>>();
   readonly #catchUp = new CatchUp();
   #alarms: readonly GroupAlarm[] = [];
   /** Time when everything known to be committed was last applied here. */
@@ -167,7 +167,7 @@ export class GroupStatusSource {
     // Members of an instance that a restore has replaced follow by themselves, or report the conflict if they cannot.
     if (hasReplaced(this.watch.value.instance, instance)) return;
     if (this.#conflicts.size >= conflictsMax && !this.#conflicts.has(instance)) return;
-    const contacts = this.#conflicts.get(instance) ?? new Map<string, Contact>();
+    const contacts = this.#conflicts.get(instance) ?? new Map<string, InstanceContact>();
     const { members } = this.watch.value;
     contacts.set(peerOf(from), { seenMs: this.#init.clock.monotonic(), members });
     this.#conflicts.set(instance, contacts);
@@ -496,10 +496,10 @@ export function countStorageError(meter: ServiceContext["meter"], error: unknown
   meter.counter(groupsMetrics.storageErrors, failure).add();
 }
 
-type Change = readonly [name: string, facts: Readonly<Record<string, string | number>>];
+type StatusChange = readonly [name: string, facts: Readonly<Record<string, string | number>>];
 
-function changes(before: GroupStatus, now: GroupStatus): Change[] {
-  const found: Change[] = [];
+function changes(before: GroupStatus, now: GroupStatus): StatusChange[] {
+  const found: StatusChange[] = [];
   const { term } = now;
   if (before.leader !== now.leader) {
     const leader = now.leader === undefined ? {} : { leader: now.leader };

@@ -5,19 +5,19 @@ import type { BondMessage, GroupLink } from "../wire.ts";
 import type { PeerLink } from "./peer-links.ts";
 
 type Listener = PeerLink["listener"];
-type Hello = Extract<BondMessage, { kind: "hello" }>;
+type BondHello = Extract<BondMessage, { kind: "hello" }>;
 
 /**
  * The acceptor of inbound links: waits, for a limited time, until each says which group it is for.
  */
 export class HelloAcceptor {
   readonly #clock: Clock;
-  readonly #welcome: (link: GroupLink, hello: Hello) => Listener | undefined;
+  readonly #welcome: (link: GroupLink, hello: BondHello) => Listener | undefined;
   /** The links that have not said hello, counted per peer, so that one peer cannot take the places of the others. */
   readonly #pending = new Map<PeerId, number>();
 
   /** `welcome` returns the next listener, or `undefined` if it closes the link. */
-  constructor(clock: Clock, welcome: (link: GroupLink, hello: Hello) => Listener | undefined) {
+  constructor(clock: Clock, welcome: (link: GroupLink, hello: BondHello) => Listener | undefined) {
     this.#clock = clock;
     this.#welcome = welcome;
   }

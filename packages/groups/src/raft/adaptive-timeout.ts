@@ -1,7 +1,7 @@
 import { type RaftLimits, timeoutDecayElections } from "./limits.ts";
 
 /** The owner of the time and of the limits, which may change. */
-interface Owner {
+interface TimeoutHost {
   readonly limits: RaftLimits;
   readonly now: number;
 }
@@ -17,11 +17,11 @@ interface Owner {
  * Safety does not depend on it: it only decides when a member starts an election or steps down.
  */
 export class AdaptiveTimeout {
-  readonly #core: Owner;
+  readonly #core: TimeoutHost;
   #peak = 1;
   #peakAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(core: Owner) {
+  constructor(core: TimeoutHost) {
     this.#core = core;
   }
 

@@ -40,7 +40,7 @@ interface Sighting {
 }
 
 /** A proposal of this node that is in progress. */
-interface Round {
+interface BootstrapRound {
   readonly ballot: Ballot;
   /** Set in the second phase. */
   readonly genesis: Genesis | undefined;
@@ -63,7 +63,7 @@ export class GroupBootstrap implements Bootstrapping {
   readonly #sightings = new Map<MemberId, Sighting>();
   #deadlineMs: number;
   #repeatAtMs = Number.POSITIVE_INFINITY;
-  #round: Round | undefined;
+  #round: BootstrapRound | undefined;
   #latest = 0;
   #deferrals = 0;
   #obstacle: string | undefined;
@@ -294,7 +294,7 @@ export class GroupBootstrap implements Bootstrapping {
     return { instance: core.freshInstance, term, members: configuration(members).members };
   }
 
-  #chosen(core: Core, { asked, ballot }: Round, genesis: Genesis): void {
+  #chosen(core: Core, { asked, ballot }: BootstrapRound, genesis: Genesis): void {
     this.#round = undefined;
     const { term } = core;
     const step = "chosen";

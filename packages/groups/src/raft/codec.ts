@@ -395,14 +395,14 @@ function readList<Item>(
  */
 
 /** The state of a member that the limits of a message depend on. */
-interface Receiver {
+interface ReceiverState {
   readonly term: number;
   readonly log: Pick<Log, "lastIndex">;
   readonly limits: RaftLimits;
 }
 
 /** The reason to refuse a message, or `undefined` if it is valid. */
-export function refusalOf(core: Receiver, message: Message): string | undefined {
+export function refusalOf(core: ReceiverState, message: Message): string | undefined {
   if (!isPosition(message.term)) return "a term is out of range";
   const known = core.term > 0 || core.log.lastIndex > 0;
   if (known && message.term - core.term > core.limits.termJumpMax) return "a term is too far ahead";
@@ -443,7 +443,10 @@ export function refusalOf(core: Receiver, message: Message): string | undefined 
   }
 }
 
-function refusalOfGenesis({ limits }: Receiver, genesis: Genesis | undefined): string | undefined {
+function refusalOfGenesis(
+  { limits }: ReceiverState,
+  genesis: Genesis | undefined,
+): string | undefined {
   if (!genesis) return undefined;
   if (hasVotingObserver(genesis.members)) return "an observer that votes";
   if (genesis.members.length > limits.membersMax) return "too many founders";
@@ -463,7 +466,7 @@ function arePositions(...values: readonly number[]): string | undefined {
 }
 
 function refusalOfCheckpoint(
-  { limits }: Receiver,
+  { limits }: ReceiverState,
   { fromIndex, ranges }: LogCheckpoint,
 ): string | undefined {
   let from = fromIndex;
@@ -480,7 +483,7 @@ function refusalOfCheckpoint(
     : undefined;
 }
 
-function refusalOfAppend(core: Receiver, message: Append | Committed): string | undefined {
+function refusalOfAppend(core: ReceiverState, message: Append | Committed): string | undefined {
   const { prevIndex, prevTerm, commit, entries } = message;
   if (!isPosition(prevIndex) || !isPosition(prevTerm) || !isPosition(commit)) {
     return "a position is out of range";
@@ -495,7 +498,7 @@ function refusalOfAppend(core: Receiver, message: Append | Committed): string | 
 }
 
 function refusalOfEntries(
-  core: Receiver,
+  core: ReceiverState,
   entries: readonly RaftEntry[],
   after: number,
 ): string | undefined {

@@ -10,7 +10,7 @@ interface InFlight {
   lastIndex: number;
 }
 
-interface Held {
+interface HeldMessage {
   readonly generation: number;
   readonly outgoing: Outgoing;
 }
@@ -35,7 +35,7 @@ export class DurabilityTracker {
   #compactTo: number | undefined;
   #lazy = false;
   #inFlight: InFlight | undefined;
-  #held: Held[] = [];
+  #held: HeldMessage[] = [];
   #durableIndex: number;
 
   /** Starts with a log that is already durable. */
@@ -170,7 +170,7 @@ export class DurabilityTracker {
   /** Moves messages whose generation is durable into `ready`, in order. */
   release(ready: Outgoing[]): void {
     if (this.#held.length === 0) return;
-    const waiting: Held[] = [];
+    const waiting: HeldMessage[] = [];
     for (const held of this.#held) {
       if (this.isDurable(held.generation)) putOut(ready, held.outgoing);
       else waiting.push(held);

@@ -4,7 +4,7 @@ import { type RaftLimits, settingNames } from "./limits.ts";
 import type { Configuration, InstanceId, Member, MemberId } from "./membership.ts";
 
 /** Consecutive entries of one term that are only on disk. */
-interface Span {
+interface TermRange {
   readonly firstIndex: number;
   readonly term: number;
   lastIndex: number;
@@ -24,7 +24,7 @@ const spanBytes = 256 * 1_024;
  */
 export class Log {
   #entries: RaftEntry[] = [];
-  #spans: Span[] = [];
+  #spans: TermRange[] = [];
   #baseIndex = 0;
   #baseTerm = 0;
   #evictedIndex = 0;
@@ -189,7 +189,7 @@ export class Log {
   }
 
   /** The span of an evicted position, found by binary search. */
-  #spanAt(index: number): Span | undefined {
+  #spanAt(index: number): TermRange | undefined {
     let [low, high] = [0, this.#spans.length - 1];
     while (low < high) {
       const middle = (low + high) >> 1;
@@ -200,7 +200,7 @@ export class Log {
   }
 }
 
-function averageBytes({ firstIndex, lastIndex, bytes }: Span): number {
+function averageBytes({ firstIndex, lastIndex, bytes }: TermRange): number {
   return bytes / (lastIndex - firstIndex + 1);
 }
 

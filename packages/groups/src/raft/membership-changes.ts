@@ -44,8 +44,8 @@ import type { Core, Leader } from "./state.ts";
  */
 
 /** The next configuration, and the number of voters that it must keep. */
-type Proposal = readonly [next: Configuration, minVoters: number];
-type Plan = (core: Core, leader: Leader, current: Configuration) => Iterable<Proposal>;
+type ProposedConfiguration = readonly [next: Configuration, minVoters: number];
+type Plan = (core: Core, leader: Leader, current: Configuration) => Iterable<ProposedConfiguration>;
 
 /**
  * A closing voter is demoted only if this many voters remain, because fewer voters survive no

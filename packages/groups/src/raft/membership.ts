@@ -153,7 +153,7 @@ export function sameConfiguration(a: Configuration, b: Configuration): boolean {
   );
 }
 
-interface Step {
+interface ConfigurationAtIndex {
   readonly index: number;
   readonly configuration: Configuration;
 }
@@ -179,7 +179,7 @@ const noMembers: Configuration = { members: [] };
  * member with the longer log.
  */
 export class Membership {
-  #steps: Step[] = [{ index: 0, configuration: noMembers }];
+  #steps: ConfigurationAtIndex[] = [{ index: 0, configuration: noMembers }];
   #sets: VoterSets = [[]];
   #isSettled = true;
   #undone: number | undefined;
@@ -193,7 +193,7 @@ export class Membership {
     return this.#last.index;
   }
 
-  get #last(): Step {
+  get #last(): ConfigurationAtIndex {
     const last = this.#steps.at(-1);
     invariant(last !== undefined, "there is always a configuration");
     return last;
@@ -210,7 +210,7 @@ export class Membership {
   }
 
   /** The configuration that applies at a position. */
-  at(index: number): Step {
+  at(index: number): ConfigurationAtIndex {
     let found = this.#steps[0] ?? this.#last;
     for (const step of this.#steps) if (step.index <= index) found = step;
     return found;

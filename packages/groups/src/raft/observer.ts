@@ -4,7 +4,7 @@ import type { Committed, Follow, InstallSnapshot } from "./messages.ts";
 import { type Core, install, joinInstance, type Observing } from "./state.ts";
 
 /** A bonded member with data. */
-interface Candidate {
+interface BondedMember {
   /** Its last message, and the time when it came. */
   received: Committed | undefined;
   statusMs: number;
@@ -22,7 +22,7 @@ interface Candidate {
  * 3. Members that cannot serve for long are reported, so that their bonds can be replaced.
  */
 export class ObserverRole implements Observing {
-  readonly #candidates = new Map<MemberId, Candidate>();
+  readonly #candidates = new Map<MemberId, BondedMember>();
   #source: MemberId | undefined;
   /** The commit index of the first source when it was chosen. */
   #startIndex: number | undefined;

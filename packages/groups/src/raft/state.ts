@@ -513,7 +513,7 @@ export function install(core: Core, meta: SnapshotMeta): void {
 }
 
 /** The role of a member that follows a leader. */
-interface Follower {
+interface FollowerRole {
   readonly state: "follower";
 }
 
@@ -532,7 +532,7 @@ export interface Candidate {
 }
 
 /** A transfer of leadership in progress. */
-interface Transfer {
+interface LeadershipTransfer {
   readonly to: MemberId;
   readonly deadlineMs: number;
   /** True if the successor declines in case it has been slow. */
@@ -558,7 +558,7 @@ export interface Leader {
   roundIndex: number | undefined;
   /** Time at which the present round asks the voters that it has not asked yet. */
   roundDeadlineMs: number;
-  transfer: Transfer | undefined;
+  transfer: LeadershipTransfer | undefined;
   /** True if it must hand over, because a committed change has removed its vote or its disk hangs. */
   isLeaving: boolean;
   /** When its event loop last stood still for long. */
@@ -571,7 +571,7 @@ export interface Leader {
 }
 
 /** The role of a node, with the data that only this role needs. */
-export type Role = Follower | Candidate | Leader;
+export type Role = FollowerRole | Candidate | Leader;
 
 /*
  * The parts of a member that have state of their own. The core holds them and they act on the core, so it knows them

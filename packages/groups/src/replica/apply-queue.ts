@@ -63,7 +63,7 @@ export interface ApplyQueueInit<Result> {
   readonly snapshots: SnapshotListener;
 }
 
-type Step =
+type ApplyTask =
   | {
       readonly kind: "entries";
       readonly entries: readonly RaftEntry[];
@@ -83,7 +83,7 @@ type Step =
  */
 export class ApplyQueue<Result> {
   readonly #init: ApplyQueueInit<Result>;
-  #waiting: Step[] = [];
+  #waiting: ApplyTask[] = [];
   #waitingBytes = 0;
   #running = false;
   #reading = false;
@@ -159,7 +159,7 @@ export class ApplyQueue<Result> {
   }
 
   /** Applies as many entries as one turn may; puts the others back in front. */
-  #apply({ entries, snapshot }: Extract<Step, { kind: "entries" }>): void {
+  #apply({ entries, snapshot }: Extract<ApplyTask, { kind: "entries" }>): void {
     const { replica, checkpoints, guard, listener } = this.#init;
     for (const [number, entry] of entries.entries()) {
       if (this.#closed) return;

@@ -8,7 +8,7 @@ import { storageFailure } from "../storage/backend.ts";
 import type { GroupLog } from "../storage/port.ts";
 
 /** The entry that was being applied when the process ended. */
-interface Suspect {
+interface SuspectEntry {
   readonly index: number;
   readonly term: number;
   /** The number of the command within the entry, from 0. */
@@ -19,7 +19,7 @@ interface Suspect {
   readonly mayRetry: boolean;
 }
 
-const noSuspect: Suspect = { index: 0, term: 0, command: 0, deaths: 0, mayRetry: false };
+const noSuspect: SuspectEntry = { index: 0, term: 0, command: 0, deaths: 0, mayRetry: false };
 const suspectBytes = 20;
 
 /** One death proves nothing, because a kill during a long replay is likely to hit some entry. */
@@ -34,9 +34,9 @@ const fatalDeaths = 2;
  */
 export class CrashNote {
   readonly #file: OpenFile;
-  #suspect: Suspect;
+  #suspect: SuspectEntry;
 
-  private constructor(file: OpenFile, suspect: Suspect) {
+  private constructor(file: OpenFile, suspect: SuspectEntry) {
     this.#file = file;
     this.#suspect = suspect;
   }
@@ -120,7 +120,7 @@ export class CrashNote {
     return index === this.#suspect.index && term === this.#suspect.term;
   }
 
-  #write({ index, term, command, deaths, mayRetry }: Suspect): void {
+  #write({ index, term, command, deaths, mayRetry }: SuspectEntry): void {
     const writer = new ByteWriter(2 * suspectBytes);
     // The second copy reveals damage, and costs less than a hash.
     for (let copy = 0; copy < 2; copy++)
@@ -133,7 +133,7 @@ export class CrashNote {
   }
 }
 
-function decode(bytes: Uint8Array): Suspect | undefined {
+function decode(bytes: Uint8Array): SuspectEntry | undefined {
   const [first, second] = [bytes.subarray(0, suspectBytes), bytes.subarray(suspectBytes)];
   if (second.byteLength < suspectBytes || !equalBytes(first, second)) return undefined;
   const reader = new ByteReader(first);

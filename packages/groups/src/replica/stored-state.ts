@@ -41,7 +41,7 @@ export function encodeRecord(
 }
 
 /** The state of a persistent machine at its last checkpoint. */
-interface Checkpoint {
+interface MachineCheckpoint {
   readonly meta: SnapshotMeta;
   readonly state: ReplicatedState<AnyPersistentMachine>;
 }
@@ -52,7 +52,7 @@ export interface StoredMachine {
   readonly folder: MachineFolder;
   readonly current: OpenState;
   /** Absent if the machine is in its initial state. */
-  readonly checkpoint: Checkpoint | undefined;
+  readonly checkpoint: MachineCheckpoint | undefined;
 }
 
 /**
@@ -103,12 +103,12 @@ function decodeRecord(
   record: Uint8Array,
   machine: AnyPersistentMachine,
   hash: Hash,
-): (Checkpoint & RecordHead) | undefined {
+): (MachineCheckpoint & RecordHead) | undefined {
   const body = record.subarray(hashBytes);
   if (!equalBytes(hash(body), record.subarray(0, hashBytes))) return undefined;
   const headEnd = 4 + new DataView(body.buffer, body.byteOffset).getUint32(0);
   const head = JSON.parse(decodeUtf8(body.subarray(4, headEnd))) as RecordHead; // its hash says that we wrote it
-  let state: Checkpoint["state"] | undefined;
+  let state: MachineCheckpoint["state"] | undefined;
   const restore = new SnapshotRestore(machine, (restored) => {
     state = restored;
   });

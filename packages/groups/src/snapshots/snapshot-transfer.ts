@@ -136,7 +136,7 @@ function mayLead(status: RaftStatus, id: MemberId, term: number): boolean {
 
 type FrameOf<Kind extends Frame["kind"]> = Extract<Frame, { kind: Kind }>;
 
-interface Request extends SnapshotName {
+interface RequestedChunk extends SnapshotName {
   readonly to: MemberId;
   readonly chunk: number;
   /** The read of the chunk, once it has begun. It gives `undefined` if the chunk is not available. */
@@ -165,7 +165,7 @@ export class SnapshotSender {
   readonly #offers = new Map<MemberId, InstallSnapshot>();
   /** The frames of offers that wait for room in the send queue, by their receiver. */
   readonly #unsent = new Map<MemberId, Frame[]>();
-  #requests: Request[] = [];
+  #requests: RequestedChunk[] = [];
   #isServing = false;
   #isClosed = false;
 
@@ -295,7 +295,7 @@ export class SnapshotSender {
     }
   }
 
-  async #sendChunk({ to, index, term, chunk, reading, buffer }: Request): Promise<void> {
+  async #sendChunk({ to, index, term, chunk, reading, buffer }: RequestedChunk): Promise<void> {
     const name = { index, term };
     const bytes = await reading;
     if (this.#isClosed) return;
@@ -335,7 +335,7 @@ function offerFrames(asked: InstallSnapshot, source: SnapshotSource, all: Uint8A
   });
 }
 
-interface Transfer {
+interface IncomingSnapshot {
   /** The member that offered it last, and its message. */
   from: MemberId;
   message: InstallSnapshot;
@@ -381,7 +381,7 @@ export interface SnapshotReceiverInit
  */
 export class SnapshotReceiver {
   readonly #init: SnapshotReceiverInit;
-  #transfer: Transfer | undefined;
+  #transfer: IncomingSnapshot | undefined;
   /** The first frames of an offer that takes several. */
   #incomplete: { readonly name: SnapshotName; chunks: number; parts: Uint8Array[] } | undefined;
   #timer: Timer | undefined;
@@ -509,7 +509,7 @@ export class SnapshotReceiver {
     else this.#init.log.warn("cannot stage a snapshot", { error }); // it is offered again
   }
 
-  #transferOf(name: SnapshotName): Transfer | undefined {
+  #transferOf(name: SnapshotName): IncomingSnapshot | undefined {
     const transfer = this.#transfer;
     return transfer && isSame(transfer.message.meta, name) ? transfer : undefined;
   }
@@ -532,7 +532,7 @@ export class SnapshotReceiver {
     if (Number.isFinite(next)) this.#timer = clock.after(next - now, () => this.#advance());
   }
 
-  async #write(transfer: Transfer): Promise<void> {
+  async #write(transfer: IncomingSnapshot): Promise<void> {
     if (transfer.isWriting) return;
     transfer.isWriting = true;
     const { scheduler, stage } = transfer;
@@ -562,7 +562,7 @@ export class SnapshotReceiver {
    * Installs the staged snapshot. If the leader's term is over, it waits for the next leader's
    * offer.
    */
-  async #finish(transfer: Transfer): Promise<void> {
+  async #finish(transfer: IncomingSnapshot): Promise<void> {
     if (!transfer.isStaged) await transfer.stage.finish();
     if (this.#transfer !== transfer) return;
     transfer.isStaged = true;

@@ -22,7 +22,7 @@ import type { LocalDataNode, LocalRegistration } from "../data-node.ts";
 const registerWaitMs = 20_000;
 const registerBackoff = { firstMs: 2, longestMs: 100 };
 
-interface Entry extends LocalDataNode {
+interface RegisteredDataNode extends LocalDataNode {
   /**
    * When the node's key was written, if `dir` holds the key space. It distinguishes this folder
    * from a later folder at the same path.
@@ -42,9 +42,13 @@ export async function registerDataNode(
   const register = await openRegister();
   if (register === undefined) return undefined;
   try {
-    const own: Entry = { ...node, dir: node.dir === undefined ? undefined : resolve(node.dir) };
+    const own: RegisteredDataNode = {
+      ...node,
+      dir: node.dir === undefined ? undefined : resolve(node.dir),
+    };
     const { running, stopped } = await readOthers(register.path, own);
-    const isSameKind = ({ dir }: Entry): boolean => (dir === undefined) === (own.dir === undefined);
+    const isSameKind = ({ dir }: RegisteredDataNode): boolean =>
+      (dir === undefined) === (own.dir === undefined);
     const otherKind = running.find((other) => !isSameKind(other) && other.usesMdns);
     if (otherKind !== undefined && own.usesMdns) throw neverMix(otherKind);
     const neighbours = running.filter(isSameKind);
@@ -108,10 +112,10 @@ async function openRegister(): Promise<{ path: string; lock: Directory } | undef
  */
 async function readOthers(
   register: string,
-  own: Entry,
-): Promise<{ running: Entry[]; stopped: Entry[] }> {
-  const running: Entry[] = [];
-  const stopped: Entry[] = [];
+  own: RegisteredDataNode,
+): Promise<{ running: RegisteredDataNode[]; stopped: RegisteredDataNode[] }> {
+  const running: RegisteredDataNode[] = [];
+  const stopped: RegisteredDataNode[] = [];
   for (const found of await readdir(register, { withFileTypes: true })) {
     if (!found.isDirectory()) continue;
     const folder = join(register, found.name);
@@ -133,7 +137,7 @@ async function readOthers(
   return { running, stopped };
 }
 
-async function readEntry(folder: string): Promise<Entry | undefined> {
+async function readEntry(folder: string): Promise<RegisteredDataNode | undefined> {
   try {
     return JSON.parse(await readFile(join(folder, "entry.json"), "utf8"));
   } catch {
@@ -156,7 +160,7 @@ async function whenKeyWasWritten(dir: string | undefined): Promise<number | unde
   return (await stat(join(dir, "node.key")).catch(() => undefined))?.mtimeMs;
 }
 
-function neverMix({ network, space, dir }: Entry): MosaikError {
+function neverMix({ network, space, dir }: RegisteredDataNode): MosaikError {
   const owner = `${space === defaultSpace ? "" : `the space "${space}" in `}the network "${network}"`;
   const where = dir === undefined ? "in memory" : `on disk, in ${dir}`;
   const message =

@@ -26,15 +26,15 @@ const staleMs = 3_600_000;
  */
 const addressBytesMax = 700;
 
-interface Entry {
+interface RendezvousEntry {
   readonly peer: string;
   readonly at: number;
   readonly addresses: readonly string[];
 }
 
-interface Slot {
+interface RendezvousSlot {
   readonly salt: Buffer;
-  readonly entry: Entry | undefined;
+  readonly entry: RendezvousEntry | undefined;
   readonly seq: number;
 }
 
@@ -95,7 +95,7 @@ export class Rendezvous {
     this.#timer = systemClock.after(pauseMs, () => void this.#look());
   }
 
-  async #connect(entry: Entry | undefined): Promise<void> {
+  async #connect(entry: RendezvousEntry | undefined): Promise<void> {
     const isKnown = entry?.peer === this.#node.peer || this.#node.connections.value.size > 0;
     for (const address of isKnown ? [] : (entry?.addresses ?? [])) {
       if (this.#isClosed) return;
@@ -109,7 +109,7 @@ export class Rendezvous {
   }
 
   /** Writes this node's addresses to its own record, or to a free record. */
-  async #publish(found: readonly Slot[]): Promise<void> {
+  async #publish(found: readonly RendezvousSlot[]): Promise<void> {
     const now = systemClock.now();
     const addresses = fitting(this.#node.addresses);
     const own = found.find(({ entry }) => entry?.peer === this.#node.peer);
@@ -128,7 +128,7 @@ export class Rendezvous {
     });
   }
 
-  async #read(at: number): Promise<Slot> {
+  async #read(at: number): Promise<RendezvousSlot> {
     const salt = Buffer.from(`mosaik ${at}`);
     const place = createHash("sha1").update(encodeId(this.#writer.peer)).update(salt).digest();
     return new Promise((resolve, reject) => {
@@ -143,7 +143,7 @@ export class Rendezvous {
     });
   }
 
-  #encrypt(entry: Entry, salt: Buffer): Buffer {
+  #encrypt(entry: RendezvousEntry, salt: Buffer): Buffer {
     const nonce = systemRandom.bytes(12);
     const cipher = createCipheriv("aes-256-gcm", this.#key, nonce).setAAD(salt);
     const bytes = Buffer.concat([cipher.update(JSON.stringify(entry), "utf8"), cipher.final()]);
@@ -151,7 +151,7 @@ export class Rendezvous {
   }
 
   /** Decrypts a record. Returns `undefined` if it was not written by a node with the secret. */
-  #decrypt(record: Uint8Array, salt: Buffer): Entry | undefined {
+  #decrypt(record: Uint8Array, salt: Buffer): RendezvousEntry | undefined {
     try {
       const [nonce, tag] = [record.subarray(0, 12), record.subarray(12, 28)];
       const cipher = createDecipheriv("aes-256-gcm", this.#key, nonce, { authTagLength: 16 });

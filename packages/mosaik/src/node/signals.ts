@@ -16,7 +16,7 @@ export interface SignalledNode {
   readonly log: Logger;
 }
 
-interface Registry {
+interface SignalRegistry {
   readonly nodes: Set<SignalledNode>;
   readonly listener: (signal: NodeJS.Signals) => void;
 }
@@ -39,7 +39,7 @@ const slowShutdownMs = 9_000;
 
 /** A bundler may put several copies of this module into one process, and only one of them may end it. */
 const registryKey = Symbol.for("mosaik.signals");
-const shared = globalThis as { [registryKey]?: Registry }; // only this module uses the key
+const shared = globalThis as { [registryKey]?: SignalRegistry }; // only this module uses the key
 
 /** Closes a node on SIGTERM and SIGINT, and then ends the process. Dispose of the result when the node has closed. */
 export function closeOnSignals(node: SignalledNode): Disposable {
@@ -55,7 +55,7 @@ export function closeOnSignals(node: SignalledNode): Disposable {
   };
 }
 
-function createRegistry(): Registry {
+function createRegistry(): SignalRegistry {
   const nodes = new Set<SignalledNode>();
   const listener = (signal: NodeJS.Signals): void => {
     const startMs = systemClock.monotonic();

@@ -17,7 +17,7 @@ export interface Life {
 export type CallKind = "call" | "lock" | "item" | "job" | "sleep" | "endless";
 
 /** Something that the test awaits, and for which time advances. */
-interface Wait {
+interface AwaitedTask {
   readonly what: string;
   readonly kind: CallKind | "advance";
   readonly life?: Life;
@@ -30,7 +30,7 @@ interface Wait {
 }
 
 /** One call of a callback of the application. */
-interface Run {
+interface CallbackRun {
   readonly what: string;
   readonly life: Life;
   readonly callback: object;
@@ -45,7 +45,7 @@ interface Run {
 }
 
 /** How a callback is called. */
-interface RunInit extends Pick<Run, "what" | "life" | "callback"> {
+interface CallbackRunInit extends Pick<CallbackRun, "what" | "life" | "callback"> {
   readonly lasts: boolean;
   /** A poll does not count as an action, or no time would ever be skipped. */
   readonly isPoll?: boolean;
@@ -69,9 +69,9 @@ export interface TimeDriverInit {
 export class Driver {
   readonly timeline: Timeline;
   readonly #init: TimeDriverInit;
-  readonly #waits = new Set<Wait>();
+  readonly #waits = new Set<AwaitedTask>();
   /** The runs that time waits for, unless they await a call themselves. */
-  readonly #working = new Set<Run>();
+  readonly #working = new Set<CallbackRun>();
   /**
    * Callbacks that have exceeded `patienceMs` before. Time waits only two ticks for their later
    * runs.
@@ -79,7 +79,7 @@ export class Driver {
   readonly #waiters = new WeakSet<object>();
   /** Locks that were taken a moment ago, with their ticks since. Their holders may be doing real work. */
   readonly #freshLocks = new Map<{ readonly life: Life; readonly signal: AbortSignal }, number>();
-  readonly #watch = new RealWorkWatch<Run>();
+  readonly #watch = new RealWorkWatch<CallbackRun>();
   readonly #pollers = new Set<{ readonly life: Life; readonly poll: () => void }>();
   #isRunning = false;
   #isWoken = false;
@@ -172,10 +172,10 @@ export class Driver {
   }
 
   /** Calls a callback of the application. Unless it is meant to last, time waits for the promise that it returns. */
-  run<Value>({ what, life, callback, lasts, isPoll }: RunInit, call: () => Value): Value {
+  run<Value>({ what, life, callback, lasts, isPoll }: CallbackRunInit, call: () => Value): Value {
     if (this.#isClosed) return call();
     const work = lasts ? undefined : new RealWork();
-    const run: Run = {
+    const run: CallbackRun = {
       what,
       life,
       callback,
@@ -239,19 +239,19 @@ export class Driver {
     this.#waits.clear();
   }
 
-  #add(wait: Wait): void {
+  #add(wait: AwaitedTask): void {
     if (this.#isClosed) return wait.end?.();
     this.#waits.add(wait);
     this.#progressed();
   }
 
-  #remove(wait: Wait): void {
+  #remove(wait: AwaitedTask): void {
     this.#waits.delete(wait);
     if (wait.kind !== "advance") this.acted();
     this.#progressed();
   }
 
-  #hold(run: Run): void {
+  #hold(run: CallbackRun): void {
     this.#working.add(run);
     this.#keepTicking();
   }
@@ -338,13 +338,13 @@ export class Driver {
     return running.length > 0;
   }
 
-  #drives({ kind, life }: Wait): boolean {
+  #drives({ kind, life }: AwaitedTask): boolean {
     if (life !== undefined && life.state !== "running") return false;
     if (kind !== "lock") return true;
     return ![...this.#freshLocks.keys()].some((lock) => lock.life.state === "running");
   }
 
-  #holders(): Run[] {
+  #holders(): CallbackRun[] {
     if (this.#working.size === 0) return [];
     return [...this.#working].filter(({ calls, life }) => calls === 0 && life.state === "running");
   }
@@ -395,7 +395,7 @@ export class Driver {
   }
 
   /** Gives up on a run that shows no sign of work: it waits for its signal, for the test, or for ever. */
-  #review(run: Run): void {
+  #review(run: CallbackRun): void {
     const { work, callback } = run;
     if (work === undefined) return;
     run.ticks++;
@@ -414,7 +414,7 @@ export class Driver {
     );
   }
 
-  #explainHang(holders: readonly Run[]): void {
+  #explainHang(holders: readonly CallbackRun[]): void {
     const { elapsedMs } = this.timeline;
     const waits = [...this.#waits];
     // An advance by a fixed time will end, however long it takes.

@@ -38,7 +38,7 @@ export interface MachineInit {
 }
 
 /** One run of the node of a machine. */
-interface Run {
+interface NodeRun {
   readonly process: NodeProcess;
   readonly handles: Handles;
 }
@@ -57,7 +57,7 @@ export class Machine {
   readonly #random: Random;
   readonly #secretKey: Uint8Array;
   readonly #disk: MemoryDisk;
-  #run: Run | undefined;
+  #run: NodeRun | undefined;
   #testNode: TestNode | undefined;
 
   constructor(surroundings: Surroundings, init: MachineInit) {
@@ -92,7 +92,7 @@ export class Machine {
     return this.#testNode;
   }
 
-  get #current(): Run {
+  get #current(): NodeRun {
     if (this.#run === undefined) throw new Error(`${this.init.name} has not started`);
     return this.#run;
   }

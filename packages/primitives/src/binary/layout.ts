@@ -208,7 +208,7 @@ export function tuple<const Items extends readonly Layout<unknown>[]>(
   };
 }
 
-type Fields = Readonly<Record<string, Layout<unknown>>>;
+type FieldLayouts = Readonly<Record<string, Layout<unknown>>>;
 type OptionalNames<Of> = {
   [Name in keyof Of]: undefined extends ValueOf<Of[Name]> ? Name : never;
 }[keyof Of];
@@ -217,7 +217,7 @@ type StructOf<Of> = {
 } & { readonly [Name in OptionalNames<Of>]?: ValueOf<Of[Name]> };
 
 /** An object whose fields lie in the order of their declaration. A field that is `undefined` is left out when it is read. */
-export function struct<Of extends Fields>(declared: Of): Layout<StructOf<Of>> {
+export function struct<Of extends FieldLayouts>(declared: Of): Layout<StructOf<Of>> {
   const fields = Object.entries(declared).map(([name, field]) => ({ name, field }));
   let uses = 0;
   const countUse = (): void => {
@@ -246,10 +246,10 @@ type VariantOf<Tag extends string, Of> = {
 }[keyof Of];
 
 /** One of several objects, which the field `tag` tells apart. The index of the variant comes first. */
-export function variant<const Tag extends string, Of extends Readonly<Record<string, Fields>>>(
-  tag: Tag,
-  variants: Of,
-): Layout<VariantOf<Tag, Of>> {
+export function variant<
+  const Tag extends string,
+  Of extends Readonly<Record<string, FieldLayouts>>,
+>(tag: Tag, variants: Of): Layout<VariantOf<Tag, Of>> {
   const names: readonly unknown[] = Object.keys(variants);
   const structs: readonly Layout<unknown>[] = Object.entries(variants).map(([name, fields]) =>
     struct({ [tag]: constant(name), ...fields }),

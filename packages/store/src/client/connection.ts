@@ -15,7 +15,7 @@ import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
 import { nodesOffering, spaceOffer } from "./offers.ts";
 
 /** A data node that the client has a link to, or is dialling. */
-interface Candidate {
+interface DataNodeCandidate {
   readonly peer: PeerId;
   link: KeyspaceLink | undefined;
   status: DataNodeStatus | undefined;
@@ -65,14 +65,14 @@ export class DataNodeConnection {
   readonly #discovery: Discovery;
   readonly #space: string;
   readonly #listener: ConnectionListener;
-  readonly #candidates = new Map<PeerId, Candidate>();
+  readonly #candidates = new Map<PeerId, DataNodeCandidate>();
   /**
    * Data nodes whose last dial or link failed, and the monotonic time until which they are not
    * dialled again.
    */
   readonly #failed = new Map<PeerId, { readonly count: number; readonly untilMs: number }>();
   readonly #closing = new AbortController();
-  #current: Candidate | undefined;
+  #current: DataNodeCandidate | undefined;
   /** The number of pings since the client last had a usable link. */
   #pingsWithoutLink = 0;
   #isStalled = false;
@@ -264,18 +264,18 @@ export class DataNodeConnection {
     this.#listener.refused(notAdmitted());
   }
 
-  #isReady({ status }: Candidate): boolean {
+  #isReady({ status }: DataNodeCandidate): boolean {
     return status !== undefined && status.problem === undefined && this.#listener.accepts(status);
   }
 
-  #isUsable(candidate: Candidate | undefined): boolean {
+  #isUsable(candidate: DataNodeCandidate | undefined): boolean {
     return (
       candidate !== undefined && candidate.missedPings <= missedPingsMax && this.#isReady(candidate)
     );
   }
 
   /** The usable data nodes, except those whose leader has been replaced. */
-  #usable(): Candidate[] {
+  #usable(): DataNodeCandidate[] {
     const usable = [...this.#candidates.values()].filter((candidate) => this.#isUsable(candidate));
     return usable.filter((one) => !usable.some((other) => hasLaterTerm(other, one)));
   }
@@ -288,7 +288,7 @@ export class DataNodeConnection {
     this.#dial(peer);
   }
 
-  #attach(candidate: Candidate): void {
+  #attach(candidate: DataNodeCandidate): void {
     if (this.#current !== undefined) this.#drop(this.#current);
     this.#current = candidate;
     this.#hasBeenServed = true;
@@ -297,7 +297,7 @@ export class DataNodeConnection {
     if (candidate.status !== undefined) this.#listener.status(candidate.status);
   }
 
-  #drop(candidate: Candidate): void {
+  #drop(candidate: DataNodeCandidate): void {
     if (this.#candidates.get(candidate.peer) !== candidate) return;
     this.#candidates.delete(candidate.peer);
     candidate.link?.close();
@@ -379,12 +379,17 @@ export class DataNodeConnection {
       (untilMs !== undefined && untilMs > this.#context.clock.monotonic())
     )
       return;
-    const candidate: Candidate = { peer, link: undefined, status: undefined, missedPings: 0 };
+    const candidate: DataNodeCandidate = {
+      peer,
+      link: undefined,
+      status: undefined,
+      missedPings: 0,
+    };
     this.#candidates.set(peer, candidate);
     void this.#open(candidate);
   }
 
-  async #open(candidate: Candidate): Promise<void> {
+  async #open(candidate: DataNodeCandidate): Promise<void> {
     const deadline = new Deadline(this.#context.clock, dataNodeDialTimeoutMs, {
       signal: this.#closing.signal,
     });
@@ -414,7 +419,7 @@ export class DataNodeConnection {
     else link.close();
   }
 
-  #receive(candidate: Candidate, message: KeyspaceMessage): void {
+  #receive(candidate: DataNodeCandidate, message: KeyspaceMessage): void {
     candidate.missedPings = 0;
     if (message.kind === "status") {
       candidate.status = message.status;
@@ -425,7 +430,7 @@ export class DataNodeConnection {
     } else if (candidate === this.#current) this.#listener.message(message);
   }
 
-  #lost(candidate: Candidate): void {
+  #lost(candidate: DataNodeCandidate): void {
     if (this.#candidates.get(candidate.peer) !== candidate) return;
     const wasCurrent = candidate === this.#current;
     this.#giveUp(candidate);
@@ -433,7 +438,7 @@ export class DataNodeConnection {
     if (wasCurrent) this.review();
   }
 
-  #giveUp(candidate: Candidate): void {
+  #giveUp(candidate: DataNodeCandidate): void {
     const { clock, random } = this.#context;
     const count = (this.#failed.get(candidate.peer)?.count ?? 0) + 1;
     this.#failed.set(candidate.peer, {
@@ -445,7 +450,10 @@ export class DataNodeConnection {
 }
 
 /** Terms can be compared only within one epoch. */
-function hasLaterTerm({ status: one }: Candidate, { status: other }: Candidate): boolean {
+function hasLaterTerm(
+  { status: one }: DataNodeCandidate,
+  { status: other }: DataNodeCandidate,
+): boolean {
   return one !== undefined && one.epoch === other?.epoch && one.term > other.term;
 }
 

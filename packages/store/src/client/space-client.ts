@@ -67,14 +67,15 @@ export interface SpaceHost extends Pick<DetourHost, "claim" | "follow" | "reloca
 /**
  * What the client knows about the key space, from the last status of a data node that was ready.
  */
-interface Known extends Pick<DataNodeStatus, "origin" | "isDurable" | "epoch" | "now" | "wallMs"> {
+interface KnownKeyspace
+  extends Pick<DataNodeStatus, "origin" | "isDurable" | "epoch" | "now" | "wallMs"> {
   version: number;
   /** When that status arrived, on the monotonic clock. */
   readonly monotonicMs: number;
 }
 
 /** The key space that a client has lost, and the key space that it found instead. */
-interface Loss {
+interface KeyspaceLoss {
   readonly lostOrigin: string;
   foundOrigin: string;
   readonly error: MosaikError;
@@ -113,7 +114,7 @@ export class SpaceClient {
   readonly #catalog: Disposable;
   readonly #reviews: Disposable;
   readonly #epoch = new WatchSource(0);
-  #known: Known | undefined;
+  #known: KnownKeyspace | undefined;
   /** The leader that was last named over the present link. */
   #leader: string | undefined;
   #firstVersion: number | undefined;
@@ -121,7 +122,7 @@ export class SpaceClient {
    * Set once a data node has reported a different key space from the key space that this client was
    * using.
    */
-  #loss: Loss | undefined;
+  #loss: KeyspaceLoss | undefined;
   /** The origin of another key space that the client is willing to switch to. */
   #nextOrigin: string | undefined;
   #stopPinging: (() => void) | undefined;

@@ -40,7 +40,7 @@ export interface SubscribeOptions {
 /** Takes over a subscription that a space has refused because of a move, with the version to resume after. */
 export type Referral = (refusal: MosaikError, after: number | undefined) => void;
 
-interface Subscription {
+interface CollectionSubscription {
   readonly collection: CollectionRef;
   readonly prefix: Key;
   readonly listener: ChangeListener;
@@ -60,11 +60,11 @@ interface Subscription {
 
 /** A client's subscriptions to changes. They resume where they left off on each new link. */
 export class Subscriptions {
-  readonly #all = new Set<Subscription>();
-  readonly #unsent = new Set<Subscription>();
+  readonly #all = new Set<CollectionSubscription>();
+  readonly #unsent = new Set<CollectionSubscription>();
   /** The subscriptions that the data node has not answered yet over the present link. */
-  readonly #starting = new Set<Subscription>();
-  readonly #byId = new Map<number, Subscription>();
+  readonly #starting = new Set<CollectionSubscription>();
+  readonly #byId = new Map<number, CollectionSubscription>();
   readonly #attachedLink: () => KeyspaceLink | undefined;
   #lastId = 0;
 
@@ -94,7 +94,7 @@ export class Subscriptions {
       );
     }
     const { name, kind, codec } = collection;
-    const subscription: Subscription = {
+    const subscription: CollectionSubscription = {
       collection: { name, kind, codec },
       prefix,
       listener,
@@ -196,7 +196,7 @@ export class Subscriptions {
       if (isAffected(subscription.collection)) this.#end(subscription, referral);
   }
 
-  #end(subscription: Subscription, error: MosaikError): void {
+  #end(subscription: CollectionSubscription, error: MosaikError): void {
     this.#remove(subscription);
     const { movedTo, subject } = moveNoticeOf(error) ?? {};
     if (subject === undefined) return subscription.listener.failed(error);
@@ -215,7 +215,7 @@ export class Subscriptions {
     }
   }
 
-  #reset(subscription: Subscription): void {
+  #reset(subscription: CollectionSubscription): void {
     if (subscription.id !== undefined) this.#byId.delete(subscription.id);
     subscription.id = undefined;
     this.#starting.add(subscription);
@@ -223,7 +223,7 @@ export class Subscriptions {
     this.#unsent.add(subscription);
   }
 
-  #remove(subscription: Subscription): void {
+  #remove(subscription: CollectionSubscription): void {
     this.#unwatch(subscription);
     this.#reset(subscription);
     this.#unsent.delete(subscription);
@@ -231,7 +231,7 @@ export class Subscriptions {
     this.#all.delete(subscription);
   }
 
-  #unwatch({ id }: Subscription): void {
+  #unwatch({ id }: CollectionSubscription): void {
     if (id !== undefined) this.#attachedLink()?.send({ kind: "unwatch", id });
   }
 }

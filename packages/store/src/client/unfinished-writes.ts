@@ -14,48 +14,48 @@ type Scope = readonly Key[] | Range | undefined;
  */
 export type StepsKind = "write" | "series" | "start";
 
-/** A write to one collection, from its call until it and all before it in its {@link Line} have ended. */
-interface Write {
+/** A write to one collection, from its call until it and all before it in its {@link CollectionWrites} have ended. */
+interface UnfinishedWrite {
   /** Its place in the order of the calls. */
   readonly position: number;
   readonly keys: readonly Key[] | undefined;
-  readonly line: Line;
-  next: Write | undefined;
+  readonly line: CollectionWrites;
+  next: UnfinishedWrite | undefined;
   state: "under-way" | "ended" | "passed";
   /** Set once a read waits for it. */
   passing: PromiseWithResolvers<void> | undefined;
 }
 
 /** The writes to one collection, in the order of the calls. It is never empty. */
-interface Line {
+interface CollectionWrites {
   readonly name: string;
-  readonly lane: Map<string, Line>;
-  first: Write | undefined;
-  last: Write | undefined;
+  readonly lane: Map<string, CollectionWrites>;
+  first: UnfinishedWrite | undefined;
+  last: UnfinishedWrite | undefined;
   /** The latest write that can change any key. */
-  lastOfAll: Write | undefined;
+  lastOfAll: UnfinishedWrite | undefined;
   /** The latest write to each key. Only a read fills it in, so a node that just writes does not pay for it. */
-  latest: Map<Key, Write> | undefined;
+  latest: Map<Key, UnfinishedWrite> | undefined;
   /** The first write that is not in `latest` yet. */
-  unindexed: Write | undefined;
+  unindexed: UnfinishedWrite | undefined;
 }
 
 /** The plain writes that a client has begun and not ended. */
 export class UnfinishedWrites {
   /** The writes that take one request. The data nodes answer those to one collection in order. */
-  readonly #single = new Map<string, Line>();
+  readonly #single = new Map<string, CollectionWrites>();
   /** The writes that take several requests, which must not keep the later single writes from passing. */
-  readonly #stepwise = new Map<string, Line>();
+  readonly #stepwise = new Map<string, CollectionWrites>();
   /** The calls that later writes wait for, but no read does. */
-  readonly #starts = new Map<string, Line>();
+  readonly #starts = new Map<string, CollectionWrites>();
   readonly #lanes = [this.#single, this.#stepwise];
   #lastPosition = 0;
   /** A transaction may still walk along the writes up to this position. */
   #linkedUpTo = 0;
 
   /** Notes the calls of one request. Pass the result to {@link end}. */
-  begin(calls: readonly Call[]): Write[] {
-    const writes: Write[] = [];
+  begin(calls: readonly Call[]): UnfinishedWrite[] {
+    const writes: UnfinishedWrite[] = [];
     for (const { collection, operation, input } of calls) {
       if (operation.access === "read") continue;
       const keys = operation.keysOf?.(input);
@@ -65,7 +65,11 @@ export class UnfinishedWrites {
   }
 
   /** Notes a call that takes several requests. Without `keys`, it concerns any key. */
-  beginSteps(kind: StepsKind, collection: string, keys: readonly Key[] | undefined): Write[] {
+  beginSteps(
+    kind: StepsKind,
+    collection: string,
+    keys: readonly Key[] | undefined,
+  ): UnfinishedWrite[] {
     return [this.#append(kind === "start" ? this.#starts : this.#stepwise, collection, keys)];
   }
 
@@ -88,7 +92,7 @@ export class UnfinishedWrites {
     return () => holds.some((isHeld) => isHeld());
   }
 
-  end(writes: readonly Write[]): void {
+  end(writes: readonly UnfinishedWrite[]): void {
     for (const write of writes) {
       write.state = "ended";
       const { line } = write;
@@ -100,7 +104,7 @@ export class UnfinishedWrites {
   before(call: Call): Promise<unknown> | undefined {
     if (this.#isEmpty) return undefined;
     PLANTED: if (globalThis.plantedBug === "read-overtakes-write") return undefined;
-    let writes: Write[] | undefined;
+    let writes: UnfinishedWrite[] | undefined;
     for (const lane of this.#lanes) {
       const line = lane.get(call.collection.name);
       const write = line && latestIn(line, scopeOf(call));
@@ -114,7 +118,7 @@ export class UnfinishedWrites {
     if (this.#isEmpty) return undefined;
     const position = this.#lastPosition;
     this.#linkedUpTo = position;
-    const isEarlier = (write: Write | undefined): write is Write =>
+    const isEarlier = (write: UnfinishedWrite | undefined): write is UnfinishedWrite =>
       write !== undefined && write.position <= position;
     return {
       // Later writes may be waiting for a reservation of this very transaction, which it gets only after all earlier
@@ -125,10 +129,14 @@ export class UnfinishedWrites {
         const firsts = this.#lanes.flatMap((lane) => [...lane.values()].map(({ first }) => first));
         return (call) => {
           const scope = scopeOf(call);
-          const missed: Write[] = [];
+          const missed: UnfinishedWrite[] = [];
           for (const first of firsts) {
             if (first?.line.name !== call.collection.name) continue;
-            for (let write: Write | undefined = first; isEarlier(write); write = write.next)
+            for (
+              let write: UnfinishedWrite | undefined = first;
+              isEarlier(write);
+              write = write.next
+            )
               if (overlaps(write.keys, scope)) missed.push(write);
           }
           return missed.length === 0 ? undefined : (passingOf(missed) ?? Promise.resolve());
@@ -141,11 +149,15 @@ export class UnfinishedWrites {
     return this.#single.size === 0 && this.#stepwise.size === 0;
   }
 
-  #linesOf({ collection }: Call): Line[] {
+  #linesOf({ collection }: Call): CollectionWrites[] {
     return this.#lanes.flatMap((lane) => lane.get(collection.name) ?? []);
   }
 
-  #append(lane: Map<string, Line>, name: string, keys: readonly Key[] | undefined): Write {
+  #append(
+    lane: Map<string, CollectionWrites>,
+    name: string,
+    keys: readonly Key[] | undefined,
+  ): UnfinishedWrite {
     let line = lane.get(name);
     if (line === undefined) {
       line = {
@@ -160,7 +172,7 @@ export class UnfinishedWrites {
       lane.set(name, line);
     }
     const position = ++this.#lastPosition;
-    const write: Write = {
+    const write: UnfinishedWrite = {
       position,
       keys,
       line,
@@ -177,7 +189,7 @@ export class UnfinishedWrites {
   }
 
   /** Takes the first write off its line. */
-  #pass(write: Write): void {
+  #pass(write: UnfinishedWrite): void {
     const { line, next } = write;
     write.state = "passed";
     write.passing?.resolve();
@@ -222,7 +234,7 @@ function overlaps(keys: readonly Key[] | undefined, scope: Scope): boolean {
 }
 
 /** The latest write of a line that concerns a scope. When it has passed, so have all the others. */
-function latestIn(line: Line, scope: Scope): Write | undefined {
+function latestIn(line: CollectionWrites, scope: Scope): UnfinishedWrite | undefined {
   if (scope === undefined) return line.last;
   if (isKeyList(scope) && scope.length === 0) return undefined;
   line.latest ??= new Map();
@@ -232,7 +244,7 @@ function latestIn(line: Line, scope: Scope): Write | undefined {
   line.unindexed = undefined;
 
   let found = line.lastOfAll;
-  const consider = (write: Write | undefined): void => {
+  const consider = (write: UnfinishedWrite | undefined): void => {
     if (write !== undefined && write.position > (found?.position ?? 0)) found = write;
   };
   if (isKeyList(scope)) for (const key of scope) consider(latest.get(key));
@@ -240,7 +252,7 @@ function latestIn(line: Line, scope: Scope): Write | undefined {
   return found;
 }
 
-function passingOf(writes: readonly Write[]): Promise<unknown> | undefined {
+function passingOf(writes: readonly UnfinishedWrite[]): Promise<unknown> | undefined {
   const promises = writes.flatMap((write) => {
     if (write.state === "passed") return [];
     write.passing ??= Promise.withResolvers();

@@ -2,11 +2,11 @@ import { flowsMax } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
 import type { ClientFlow, ClientReport } from "./client-section.ts";
 
-type Counters = { -readonly [Field in Exclude<keyof ClientFlow, "name">]: ClientFlow[Field] };
+type UsageCounters = { -readonly [Field in Exclude<keyof ClientFlow, "name">]: ClientFlow[Field] };
 
 /** Counts what a client does with the key space, so that its diagnostics can say where jobs and events flow. */
 export class Usage {
-  readonly #flows = new Map<string, Counters>();
+  readonly #flows = new Map<string, UsageCounters>();
   #reads = 0;
   #writes = 0;
 
@@ -25,10 +25,10 @@ export class Usage {
   }
 
   /** The counters of a queue or an event log. Keep them only while they count a worker, since others may be forgotten. */
-  of({ name, kind }: Pick<CollectionRef, "name" | "kind">): Counters {
+  of({ name, kind }: Pick<CollectionRef, "name" | "kind">): UsageCounters {
     const known = this.#flows.get(name);
     if (known !== undefined) return known;
-    const counters: Counters = {
+    const counters: UsageCounters = {
       kind: kind === "event-log" ? kind : "queue",
       added: 0,
       taken: 0,

@@ -42,7 +42,7 @@ interface Diversion {
   add(write: RoutedWrite, refusal?: MoveNotice): void;
 }
 
-interface Answer {
+interface WriteAnswer {
   readonly write: PendingRequest;
   readonly outcome: Uint8Array;
 }
@@ -61,7 +61,7 @@ export class WriteSession {
   readonly #budget = new ByteBudget();
   readonly #sending: OncePerTurn;
   readonly #delivering: OncePerTurn;
-  #heldBack: Answer[] = [];
+  #heldBack: WriteAnswer[] = [];
   #waiting: PendingRequest[] = [];
   /** In the order of their sequence numbers. */
   #frames: PendingFrame[] = [];
@@ -169,7 +169,7 @@ export class WriteSession {
     this.#failures = 0;
     this.#answeredAtMs = this.#host.waitedMs();
     const outcomes = splitParts(joined);
-    const answers: Answer[] = [];
+    const answers: WriteAnswer[] = [];
     for (const outcome of outcomes) {
       const write = frame.writes.shift();
       invariant(write !== undefined, "a data node answers only the writes of the frame");
@@ -234,7 +234,7 @@ export class WriteSession {
    * If they all got it in the same turn, the client and the data node would only ever work one after the other. So half
    * of a large answer waits until the next writes of the other half have left.
    */
-  #deliver(answers: Answer[]): void {
+  #deliver(answers: WriteAnswer[]): void {
     this.#delivering.flush();
     if (answers.length >= overlappedWritesMin && this.#frames.length === 1) {
       this.#heldBack = answers.splice(Math.ceil(answers.length / 2));

@@ -40,11 +40,11 @@ interface Parcel {
   /** How often handlers have thrown on the item `at`. */
   failures: number;
   /** The attempt that is running. */
-  run: Run | undefined;
+  run: HandlerRun | undefined;
 }
 
 /** The outcome of an attempt. */
-type Outcome = "done" | "failed" | "unreadable";
+type HandlerOutcome = "done" | "failed" | "unreadable";
 
 /**
  * Runs the handler of a group member on the items that producers assign to it. To keep each key
@@ -169,7 +169,7 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   /** Aborts a handler, and reports it if it outlasts the time for which its key is sure to be held. */
-  #abort(run: Run): void {
+  #abort(run: HandlerRun): void {
     if (this.#definition.partitionBy !== undefined && !this.#hasLeft) {
       run.overdue = this.#context.clock.after(abortedHandlerMs, () => {
         const text = `a handler is still running ${abortedHandlerMs / 1_000} seconds after it was aborted, so it may overlap with later items of its key and overwrite their results: end the handler when run.signal aborts`;
@@ -221,7 +221,7 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   /** Calls the handler with the next item of a parcel. Never throws or rejects. */
-  #attempt(parcel: Parcel): Outcome | Promise<Outcome> {
+  #attempt(parcel: Parcel): HandlerOutcome | Promise<HandlerOutcome> {
     const { assignment, settlements, origin, at } = parcel;
     const sequence = assignment.sequences[at] ?? 0;
     const bytes = assignment.items[at] ?? new Uint8Array();
@@ -235,7 +235,7 @@ export class HandlerPool<Item> implements MemberListener {
       this.#warn(text, { producer: origin.producer, sequence, error });
       return "unreadable";
     }
-    const run = new Run(origin, sequence, parcel.failures + 1);
+    const run = new HandlerRun(origin, sequence, parcel.failures + 1);
     parcel.run = run;
     const handler = this.#handler;
     const span = this.#startSpan(run, traces ? bytes : undefined);
@@ -250,7 +250,7 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   /** Starts the span of an attempt. `traced` is the item with its trace context, if its source sends those. */
-  #startSpan(run: Run, traced: Uint8Array | undefined): Span | undefined {
+  #startSpan(run: HandlerRun, traced: Uint8Array | undefined): Span | undefined {
     const span = this.#context.tracer?.resume(this.#span, traced && traceOfTraced(traced));
     span?.set("mosaik.item.sequence", run.sequence);
     span?.set("mosaik.item.attempt", run.attempt);
@@ -258,7 +258,7 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   /** Reports that a handler has thrown, unless its item has already gone to another member. */
-  #fail(error: unknown, { producer, sequence, attempt, isAborted }: Run): Outcome {
+  #fail(error: unknown, { producer, sequence, attempt, isAborted }: HandlerRun): HandlerOutcome {
     if (isAborted) return "failed";
     this.counts.failed++;
     const text =
@@ -267,7 +267,7 @@ export class HandlerPool<Item> implements MemberListener {
     return "failed";
   }
 
-  #settle(parcel: Parcel, outcome: Outcome): void {
+  #settle(parcel: Parcel, outcome: HandlerOutcome): void {
     const { assignment, settlements, at } = parcel;
     parcel.run?.overdue?.cancel();
     parcel.run = undefined;
@@ -333,9 +333,9 @@ export class HandlerPool<Item> implements MemberListener {
   }
 }
 
-const done = (): Outcome => "done";
+const done = (): HandlerOutcome => "done";
 
-class Run implements ItemRun {
+class HandlerRun implements ItemRun {
   readonly producer: PeerId;
   readonly incarnation: string;
   readonly sequence: number;

@@ -79,7 +79,7 @@ export interface InitialState<Item> {
 }
 
 /** The items of one batch or state that have not been taken yet, or a gap. */
-interface Entry {
+interface InboxEntry {
   source: RawSource;
   /** `undefined` if the entry is a gap. */
   readonly frames: Uint8Array | undefined;
@@ -120,7 +120,7 @@ export class Inbox<Item> implements RawListener {
   readonly #unacknowledged = new Map<RawSource, number>();
   /** The position after the entries that have been removed. */
   readonly #position: Map<PeerId, ProducerPosition>;
-  #entries: (Entry | undefined)[] = [];
+  #entries: (InboxEntry | undefined)[] = [];
   #head = 0;
 
   constructor(
@@ -168,7 +168,7 @@ export class Inbox<Item> implements RawListener {
   }
 
   /** Adds a gap. Adjacent gaps from the same producer are merged. */
-  #addGap(source: RawSource, count: number | undefined): Entry {
+  #addGap(source: RawSource, count: number | undefined): InboxEntry {
     let gap = this.#entries[this.#entries.length - 1];
     if (gap === undefined || gap.frames !== undefined || gap.source.peer !== source.peer) {
       gap = { source, frames: undefined, traces: false, items: 0, offset: 0, sequence: 0 };
@@ -223,13 +223,13 @@ export class Inbox<Item> implements RawListener {
   }
 
   /** True if the entry's items only need to be decoded. */
-  #isPlain({ source, traces, isState }: Entry): boolean {
+  #isPlain({ source, traces, isState }: InboxEntry): boolean {
     const isFiltered = this.#matches === undefined || source.filters;
     return isFiltered && !traces && !isState && !this.#isConflating;
   }
 
   /** Takes items from one entry, and acknowledges small items together. */
-  #takeMany(entry: Entry, frames: Uint8Array, max: number, batch: Item[]): void {
+  #takeMany(entry: InboxEntry, frames: Uint8Array, max: number, batch: Item[]): void {
     const { source, items = 0 } = entry;
     const { buffer, byteOffset } = frames;
     let { offset } = entry;
@@ -291,7 +291,7 @@ export class Inbox<Item> implements RawListener {
   }
 
   /** Takes a whole state. Its items that cannot be decoded become a gap behind it. */
-  #takeState(entry: Entry, frames: Uint8Array): InitialState<Item> {
+  #takeState(entry: InboxEntry, frames: Uint8Array): InitialState<Item> {
     const { source, sequence } = entry;
     const items: Item[] = [];
     const errors: unknown[] = [];
@@ -308,7 +308,7 @@ export class Inbox<Item> implements RawListener {
     return { kind: "initial-state", items, producer: source.peer, sequence };
   }
 
-  #takeFrom(entry: Entry, frames: Uint8Array): Item | LeftOut {
+  #takeFrom(entry: InboxEntry, frames: Uint8Array): Item | LeftOut {
     const start = entry.offset + frameHeaderBytes;
     const length = frameLength(frames, entry.offset);
     const { source } = entry;
@@ -346,7 +346,7 @@ export class Inbox<Item> implements RawListener {
     for (const [source, cost] of all) source.acknowledge(cost);
   }
 
-  #moveTo({ source: { peer, incarnation }, sequence }: Entry): void {
+  #moveTo({ source: { peer, incarnation }, sequence }: InboxEntry): void {
     this.#position.set(peer, { incarnation, sequence });
     if (this.#position.size <= rememberedMax) return;
     const [oldest = peer] = this.#position.keys();
@@ -391,13 +391,16 @@ function sum(left: number | undefined, right: number | undefined): number | unde
 }
 
 /** A function that takes something from an inbox, or returns {@link emptyInbox}. */
-type Take<Value> = () => Value | typeof emptyInbox;
+type TakeFromInbox<Value> = () => Value | typeof emptyInbox;
 
 /** Waits for the content of an inbox. Concurrent reads are served in the order in which they started. */
 class InboxReader<Item> {
   readonly #inbox: Inbox<Item>;
   /** The pending reads, each with the result that it gets if the inbox ends. */
-  readonly #reads = new PendingCalls<{ take: Take<unknown>; whenEnded: unknown }, unknown>();
+  readonly #reads = new PendingCalls<
+    { take: TakeFromInbox<unknown>; whenEnded: unknown },
+    unknown
+  >();
   readonly #waking = new OncePerTurn(microtasks, () => this.#serve());
   #isEnded = false;
 
@@ -461,10 +464,10 @@ class InboxReader<Item> {
   }
 
   /** Creates the iterator by hand: an async generator would cost several promises per item. */
-  #iterate<Value>(take: Take<Value>): AsyncIterator<Value> {
+  #iterate<Value>(take: TakeFromInbox<Value>): AsyncIterator<Value> {
     const done = { done: true, value: undefined } as const;
     let isOver = false;
-    const takeResult: Take<IteratorResult<Value>> = () => {
+    const takeResult: TakeFromInbox<IteratorResult<Value>> = () => {
       if (isOver) return done; // a read was pending at the end: it takes nothing
       const value = take();
       return value === emptyInbox ? emptyInbox : { done: false, value };
@@ -485,7 +488,7 @@ class InboxReader<Item> {
   }
 
   #wait<Value>(
-    take: Take<Value>,
+    take: TakeFromInbox<Value>,
     whenEnded: Value,
     signal: AbortSignal | undefined,
   ): Promise<Value> {

@@ -211,11 +211,11 @@ export interface IncomingStreamEvents {
   onEnd(stream: IncomingStream, reason: RefusalReason): void;
 }
 
-type Accepted = StreamMessage & { readonly kind: "accepted" };
+type AcceptedMessage = StreamMessage & { readonly kind: "accepted" };
 
 /** The part of an initial state that has arrived. */
 interface PartialState {
-  readonly accepted: Accepted;
+  readonly accepted: AcceptedMessage;
   readonly parts: Uint8Array[];
   items: number;
   cost: number;
@@ -550,7 +550,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     return this.#consumer.environment.context.clock.monotonic() - this.#events.waitingSinceMs;
   }
 
-  #start(accepted: Accepted): void {
+  #start(accepted: AcceptedMessage): void {
     this.#filters = accepted.filters === true;
     this.#traces = accepted.traces === true;
     this.#version = accepted.version ?? this.#version;
@@ -570,7 +570,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
    * Moves to the first item of this subscription, and reports the items before it that were missed.
    * Returns false if the producer has broken the protocol.
    */
-  #continueAt({ sequence, selection, ageMs, backlog }: Accepted): boolean {
+  #continueAt({ sequence, selection, ageMs, backlog }: AcceptedMessage): boolean {
     let missed = this.#missedBefore(sequence, ageMs);
     if (missed === "impossible") {
       this.#closeAsViolation();

@@ -30,13 +30,13 @@ export interface EntryReader {
 }
 
 /** The readers of one pattern. */
-interface Interest {
+interface PatternReaders {
   readonly pattern: string;
   readonly readers: Set<EntryReader>;
 }
 
 /** What this node knows of one node that tracks entries. */
-interface Owner {
+interface TrackingNode {
   readonly peer: PeerId;
   readonly entries: EntryTable<HeldEntry>;
   /** The patterns that it refuses in its next answer, which has no snapshot of them. */
@@ -67,8 +67,8 @@ export function entryId(peer: PeerId, { id }: EncodedEntry): string {
  */
 export class PresenceReplica implements SubscriberListener {
   readonly subscriber: Subscriber;
-  readonly #owners = new Map<PeerId, Owner>();
-  readonly #interests = new PatternMap<Interest>();
+  readonly #owners = new Map<PeerId, TrackingNode>();
+  readonly #interests = new PatternMap<PatternReaders>();
 
   constructor(exchange: Exchange, definition: TopicIdentity) {
     this.subscriber = exchange.subscriber(definition, this);
@@ -207,7 +207,7 @@ export class PresenceReplica implements SubscriberListener {
     }
   }
 
-  #owner(peer: PeerId): Owner {
+  #owner(peer: PeerId): TrackingNode {
     let owner = this.#owners.get(peer);
     if (owner === undefined) {
       owner = {
@@ -224,12 +224,12 @@ export class PresenceReplica implements SubscriberListener {
     return owner;
   }
 
-  #isWanted({ refused }: Owner, subject: string): boolean {
+  #isWanted({ refused }: TrackingNode, subject: string): boolean {
     return this.#interests.match(subject).some(({ pattern }) => !refused.has(pattern));
   }
 
   /** Hides the entries of an owner from the readers of a pattern, or shows them again. */
-  #setRefused(owner: Owner, pattern: string, isRefused: boolean): void {
+  #setRefused(owner: TrackingNode, pattern: string, isRefused: boolean): void {
     const readers = this.#interests.get(pattern)?.readers;
     if (readers === undefined || owner.refused.has(pattern) === isRefused) return;
     if (isRefused) owner.refused.add(pattern);
@@ -240,7 +240,7 @@ export class PresenceReplica implements SubscriberListener {
     }
   }
 
-  #apply(owner: Owner, { kind, entry }: Announcement): void {
+  #apply(owner: TrackingNode, { kind, entry }: Announcement): void {
     const before = owner.entries.get(entry.id);
     const snapshot = kind === "snapshot" ? owner.answers : undefined;
     const after =
@@ -254,7 +254,7 @@ export class PresenceReplica implements SubscriberListener {
     }
   }
 
-  #drop(owner: Owner, pattern: string, isGone: (entry: HeldEntry) => boolean): void {
+  #drop(owner: TrackingNode, pattern: string, isGone: (entry: HeldEntry) => boolean): void {
     for (const entry of owner.entries.matching(pattern)) {
       if (isGone(entry)) this.#apply(owner, { kind: "removed", entry });
     }

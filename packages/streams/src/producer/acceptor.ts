@@ -7,10 +7,13 @@ import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire
 import { SharedSlots } from "./shared-slots.ts";
 
 /** The listener of a link that was accepted; `undefined` if the link was closed. */
-type Accepted = LinkListener<StreamMessage> | undefined;
+type AcceptedListener = LinkListener<StreamMessage> | undefined;
 
 /** Handles the first message of a link. Returns the link's listener, or closes the link. */
-type SubscribeHandler = (link: StreamLink, message: Subscribe) => Accepted | Promise<Accepted>;
+type SubscribeHandler = (
+  link: StreamLink,
+  message: Subscribe,
+) => AcceptedListener | Promise<AcceptedListener>;
 
 /** Accepts inbound links, and waits a limited time for each link's `subscribe` message. */
 export class SubscribeAcceptor {
@@ -34,7 +37,7 @@ export class SubscribeAcceptor {
     if (!this.#pending.take(link.peer)) return link.close("overloaded");
     let isPending = true;
     let isAsked = false;
-    let listener: Accepted;
+    let listener: AcceptedListener;
     let ended: CloseReason | undefined;
     const timer = this.#clock.after(subscribeTimeoutMs, () => link.close("timeout"));
     const settle = (): void => {
@@ -42,7 +45,7 @@ export class SubscribeAcceptor {
       isPending = false;
       timer.cancel();
     };
-    const answer = (accepted: Accepted): void => {
+    const answer = (accepted: AcceptedListener): void => {
       settle();
       listener = accepted;
       if (ended !== undefined) listener?.closed(ended); // the link closed during `#subscribe`

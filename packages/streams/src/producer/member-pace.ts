@@ -13,7 +13,7 @@ const waitingMax = 1 << 20;
 const effect = 1.25;
 
 /** A round, which lasts until the member has settled the items that had been sent at its start. */
-interface Round {
+interface PacingRound {
   /** The total of taken items at the start of the round, and the total at which it ends. */
   readonly start: number;
   readonly end: number;
@@ -32,7 +32,7 @@ interface Round {
  */
 export class MemberPace {
   #limit = 1;
-  #round: Round | undefined;
+  #round: PacingRound | undefined;
   /** Totals of items taken and sent. */
   #taken = 0;
   #wasReached = false;

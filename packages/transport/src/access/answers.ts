@@ -29,7 +29,7 @@ export interface Answer {
 const refusal: Answer = { tickets: [], until: 0, grants: [] };
 
 /** The latest question to an asynchronous rule about one peer. */
-interface Exchange {
+interface RuleEvaluation {
   /** `undefined` if the rule is to be asked again even though nothing has changed. */
   question: Pick<Question, "tickets" | "version"> | undefined;
   /** While the rule is busy, its answer to the previous question. */
@@ -38,7 +38,7 @@ interface Exchange {
   pending: Promise<void> | undefined;
 }
 
-type Log = Pick<Logger, "error">;
+type ErrorLogger = Pick<Logger, "error">;
 
 /**
  * The answers of one rule, for code that cannot wait. A synchronous rule is asked every time. An asynchronous rule is
@@ -52,7 +52,7 @@ export class Answers<Peer extends Question> {
   readonly #answered: () => void;
   readonly #reports: TokenBucket;
   /** In the order in which the rule was asked. */
-  readonly #exchanges = new Map<PeerId, Exchange>();
+  readonly #exchanges = new Map<PeerId, RuleEvaluation>();
 
   /** @param answered - Called after each asynchronous answer. */
   constructor(rule: Rule<Peer>, clock: Clock, answered: () => void) {
@@ -66,7 +66,7 @@ export class Answers<Peer extends Question> {
    * Returns the rule's latest answer about a peer. Errors of the rule go to `log`. With `throws`, a
    * synchronous error is thrown instead.
    */
-  about(peer: Peer, log: Log, throws = false): Answer {
+  about(peer: Peer, log: ErrorLogger, throws = false): Answer {
     const last = this.#exchanges.get(peer.peer);
     // Ask one question at a time. A peer that changes faster than the rule answers could otherwise
     // delay a refusal forever.
@@ -99,10 +99,10 @@ export class Answers<Peer extends Question> {
     if (last !== undefined) last.question = undefined;
   }
 
-  #await(peer: Peer, decision: PromiseLike<unknown>, previous: Answer, log: Log): Answer {
+  #await(peer: Peer, decision: PromiseLike<unknown>, previous: Answer, log: ErrorLogger): Answer {
     const { promise, resolve } = Promise.withResolvers<void>();
     const question = { tickets: peer.tickets, version: peer.version };
-    const exchange: Exchange = { question, answer: previous, pending: promise };
+    const exchange: RuleEvaluation = { question, answer: previous, pending: promise };
     const settle = (read: () => Answer): void => {
       if (exchange.pending === undefined) return; // it has timed out
       timer.cancel();
@@ -140,7 +140,7 @@ export class Answers<Peer extends Question> {
     }
   }
 
-  #read({ peer, tickets }: Peer, decision: unknown, log: Log): Answer {
+  #read({ peer, tickets }: Peer, decision: unknown, log: ErrorLogger): Answer {
     const until = endOf(decision);
     if (until === undefined) {
       const message =
@@ -155,12 +155,12 @@ export class Answers<Peer extends Question> {
     }
   }
 
-  #failed({ peer }: Peer, error: unknown, log: Log): Answer {
+  #failed({ peer }: Peer, error: unknown, log: ErrorLogger): Answer {
     const message = "a rule about peers threw an error, so the peer is refused";
     return this.#refuse(log, message, { peer, error });
   }
 
-  #refuse(log: Log, message: string, facts: LogFacts): Answer {
+  #refuse(log: ErrorLogger, message: string, facts: LogFacts): Answer {
     if (this.#reports.take(this.#clock.monotonic())) log.error(message, facts);
     return refusal;
   }
@@ -176,7 +176,7 @@ function grantsOf(decision: PeerDecision): Answer["grants"] {
 }
 
 /** True if a peer has other tickets or a newer catalog entry than the rule last saw. */
-function hasChanged({ tickets, version }: Question, { question }: Exchange): boolean {
+function hasChanged({ tickets, version }: Question, { question }: RuleEvaluation): boolean {
   if (question === undefined) return true;
   const seen = question.version;
   const order = version && seen && (version.epoch - seen.epoch || version.sequence - seen.sequence);

@@ -15,10 +15,10 @@ const actionsByKind = {
   presence: { publish: [], subscribe: [] },
 } as const;
 
-type Kind = keyof typeof actionsByKind;
+type ResourceKind = keyof typeof actionsByKind;
 
 /** The kinds of resources in the key space. A data node has a copy of them all, so `keep:data` includes them. */
-const keySpaceKinds: readonly Kind[] = [
+const keySpaceKinds: readonly ResourceKind[] = [
   "collection",
   "queue",
   "log",
@@ -39,7 +39,9 @@ const keySpaceKinds: readonly Kind[] = [
  * changing all collections, queues and event logs, and `*` grants everything.
  */
 export type Grant =
-  | { [K in Kind]: `${keyof (typeof actionsByKind)[K] & string}:${K}:${string}` }[Kind]
+  | {
+      [K in ResourceKind]: `${keyof (typeof actionsByKind)[K] & string}:${K}:${string}`;
+    }[ResourceKind]
   | "list:data"
   | "keep:data"
   | "operate:node"

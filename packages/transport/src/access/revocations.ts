@@ -75,7 +75,7 @@ export function ticketId(ticket: string): Digest {
  */
 export type RevocationOutcome = "added" | "known" | "ended" | "refused" | "no-room";
 
-interface Held {
+interface StoredRevocation {
   readonly signed: Uint8Array;
   readonly text: string;
   readonly revocation: Revocation;
@@ -95,7 +95,7 @@ export class Revocations {
   readonly #network: NetworkId;
   readonly #authorities: ReadonlySet<string>;
   readonly #ed25519: Ed25519;
-  readonly #held = new Map<string, Held>();
+  readonly #held = new Map<string, StoredRevocation>();
   /** The signatures of the revocations that are held. Most revocations arrive many times. */
   readonly #signatures = new Set<string>();
   /** The results of `withoutRevoked()`, each with the time at which a revocation in it ends. */
@@ -201,7 +201,7 @@ export function decodeRevocation(text: string): Uint8Array | undefined {
   return fromBase64Url(text.trim());
 }
 
-function isLater(one: Held, other: Held): boolean {
+function isLater(one: StoredRevocation, other: StoredRevocation): boolean {
   const order = one.revocation.at - other.revocation.at;
   return order === 0 ? compareBytes(one.signed, other.signed) > 0 : order > 0;
 }

@@ -202,10 +202,10 @@ function lengthOf(vector: readonly number[]): number {
   return Math.hypot(...vector);
 }
 
-type Place = Pick<NetworkCoordinate, "position" | "height">;
+type CoordinatePoint = Pick<NetworkCoordinate, "position" | "height">;
 
 /** The distance in the space, without adjustments. */
-function distanceOf(one: Place, other: Place): number {
+function distanceOf(one: CoordinatePoint, other: CoordinatePoint): number {
   const apart = one.position.map((value, at) => value - (other.position[at] ?? 0));
   return lengthOf(apart) + one.height + other.height;
 }
@@ -213,7 +213,7 @@ function distanceOf(one: Place, other: Place): number {
 /**
  * Moves a node away from another node by `push` milliseconds, or towards it if `push` is negative.
  */
-function pushedFrom(own: Place, other: Place, push: number): Place {
+function pushedFrom(own: CoordinatePoint, other: CoordinatePoint, push: number): CoordinatePoint {
   const apart = own.position.map((value, at) => value - (other.position[at] ?? 0));
   const length = Math.max(lengthOf(apart), Number.EPSILON);
   const part = push / (length + own.height + other.height);

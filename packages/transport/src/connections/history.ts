@@ -18,7 +18,7 @@ import type { ManagedConnection } from "./connection.ts";
 /** The number of refused connections that are kept. */
 const refusalsMax = 64;
 
-type Refusal = Infer<typeof RefusalsSection.value>[number];
+type RefusedConnection = Infer<typeof RefusalsSection.value>[number];
 
 /** The diagnostics and metrics of open, attempted and refused connections. */
 export class ConnectionHistory {
@@ -30,7 +30,7 @@ export class ConnectionHistory {
   readonly #counted = new WeakMap<ManagedConnection, ManagedConnection["traffic"]>();
   readonly #dials = new DialLog();
   readonly #refusalEvents: TokenBucket;
-  #refusals: Refusal[] = [];
+  #refusals: RefusedConnection[] = [];
 
   constructor(init: {
     readonly clock: Clock;

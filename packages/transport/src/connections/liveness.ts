@@ -12,7 +12,7 @@ interface LivenessInit {
 }
 
 /** A ping that has not been answered. */
-interface Ping {
+interface PendingPing {
   readonly id: number;
   readonly sentAt: number;
   /** Since when the peer has owed a sign of life. */
@@ -44,7 +44,7 @@ export class Liveness {
   #pingedAt = Number.NEGATIVE_INFINITY;
   #dueAt: number;
   #isBusy = false;
-  #outstanding: Ping | undefined;
+  #outstanding: PendingPing | undefined;
   #nextId = 1;
 
   constructor(init: LivenessInit) {

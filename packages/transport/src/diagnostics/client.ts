@@ -34,12 +34,12 @@ export interface ReadSectionOptions<Query> {
 const readNames: OptionNames<ReadSectionOptions<unknown>> = { query: true, signal: true };
 
 /** A request that waits for answers. */
-interface PendingRequest {
+interface PendingDiagnosticsRequest {
   message(message: DiagnosticsMessage): void;
   ended(error: MosaikError): void;
 }
 
-type PendingRequests = Map<number, PendingRequest>;
+type PendingRequests = Map<number, PendingDiagnosticsRequest>;
 
 /**
  * Opens the client's side of a diagnostics link.
@@ -300,7 +300,7 @@ export class DiagnosticsClient implements AsyncDisposable {
     });
   }
 
-  #listen(request: PendingRequest): number {
+  #listen(request: PendingDiagnosticsRequest): number {
     const id = this.#nextId++;
     this.#pending.set(id, request);
     return id;

@@ -12,19 +12,19 @@ import type { DiagnosticsLink, DiagnosticsMessage } from "./wire.ts";
  * An unfinished request, which is a followed section, followed events, or an answer that is due
  * later.
  */
-interface OpenRequest {
+interface ServedRequest {
   timer: Timer | undefined;
   queued: Disposable | undefined;
   listening: Disposable | undefined;
   /** Called when the link has room again. */
   resume: () => void;
   /** The section that the request follows, if any. */
-  followed?: SectionRequest;
+  followed?: RequestedSection;
 }
 
-type SectionRequest = Pick<Request<"read">, "name" | "query">;
+type RequestedSection = Pick<MessageOfKind<"read">, "name" | "query">;
 
-function openRequest(): OpenRequest {
+function openRequest(): ServedRequest {
   return { timer: undefined, queued: undefined, listening: undefined, resume: () => {} };
 }
 
@@ -33,7 +33,10 @@ function refused(what: string): DiagnosticsResponse {
   return { ok: false, why: "refused", text };
 }
 
-type Request<Kind extends DiagnosticsMessage["kind"]> = Extract<DiagnosticsMessage, { kind: Kind }>;
+type MessageOfKind<Kind extends DiagnosticsMessage["kind"]> = Extract<
+  DiagnosticsMessage,
+  { kind: Kind }
+>;
 
 /** The resources that all {@link DiagnosticsServer}s of a node share. */
 export interface ServerResources {
@@ -60,10 +63,10 @@ export class DiagnosticsServer {
   readonly #queue: RequestQueue;
   readonly #nonce: Uint8Array;
   readonly #requestLimit: TokenBucket;
-  readonly #open = new Map<number, OpenRequest>();
+  readonly #open = new Map<number, ServedRequest>();
   readonly #deadline: Timer | undefined;
   readonly #countForwarded: ServerResources["countForwarded"];
-  #hello: Request<"hello"> | undefined;
+  #hello: MessageOfKind<"hello"> | undefined;
   #onward: Forwarding | undefined;
   #hasEntered = false;
   /** `undefined` for a client that was let in only because it is an operator. */
@@ -149,7 +152,7 @@ export class DiagnosticsServer {
 
   async #enter(
     { proof }: Extract<DiagnosticsMessage, { kind: "enter" }>,
-    { nonce: diallerNonce, to, isForwarded }: Request<"hello">,
+    { nonce: diallerNonce, to, isForwarded }: MessageOfKind<"hello">,
   ): Promise<void> {
     const { network, peer, connections, gate } = this.#context;
     const challenge = {
@@ -222,7 +225,7 @@ export class DiagnosticsServer {
   }
 
   /** The answer to a client that may not read a section at this moment; `undefined` if it may. */
-  #refusalOf({ name, query }: SectionRequest): DiagnosticsResponse | undefined {
+  #refusalOf({ name, query }: RequestedSection): DiagnosticsResponse | undefined {
     if (!this.#registry.isContent(name) || this.#isOperator()) return undefined;
     if (this.#hello?.isForwarded) return refused("reading this data");
     if (this.#isSecretEnough() && !this.#registry.isRestrictedQuery(name, query)) return undefined;
@@ -232,7 +235,7 @@ export class DiagnosticsServer {
     return refused("reading this data");
   }
 
-  #read(request: Request<"read">): void {
+  #read(request: MessageOfKind<"read">): void {
     const { id, name, version, query } = request;
     const read = (): void => {
       const answer = this.#refusalOf(request) ?? this.#registry.read(name, version, query);
@@ -260,7 +263,7 @@ export class DiagnosticsServer {
     else request.timer = this.#context.clock.after(waitMs, queue);
   }
 
-  #act({ id, name, version, input }: Request<"act">): void {
+  #act({ id, name, version, input }: MessageOfKind<"act">): void {
     const isAllowed =
       this.#isOperator() ||
       (this.#isSecretEnough() && !this.#registry.isRestrictedAction(name, input));
@@ -268,7 +271,7 @@ export class DiagnosticsServer {
     void this.#registry.act(name, version, input).then((answer) => this.#answer(id, answer));
   }
 
-  #follow({ id, name, version, query, everyMs }: Request<"follow">): void {
+  #follow({ id, name, version, query, everyMs }: MessageOfKind<"follow">): void {
     if (this.#isFull(id)) return;
     const { clock } = this.#context;
     const leastMs = Math.max(everyMs, diagnosticsLimits.freshMs);
@@ -301,7 +304,7 @@ export class DiagnosticsServer {
     tick();
   }
 
-  #sendEvents({ id, after }: Request<"events">): void {
+  #sendEvents({ id, after }: MessageOfKind<"events">): void {
     if (this.#isFull(id)) return;
     const { events } = this.#registry;
     let sent = Math.min(after, events.last);
@@ -349,7 +352,7 @@ export class DiagnosticsServer {
     this.#open.delete(id);
   }
 
-  #end(request: OpenRequest | undefined): void {
+  #end(request: ServedRequest | undefined): void {
     request?.timer?.cancel();
     request?.queued?.[Symbol.dispose]();
     request?.listening?.[Symbol.dispose]();
@@ -370,7 +373,7 @@ export class DiagnosticsServer {
   }
 
   /** Sends an answer, or the reason for which it cannot be sent. */
-  #send(message: Request<"value" | "delta" | "happened" | "failed">): void {
+  #send(message: MessageOfKind<"value" | "delta" | "happened" | "failed">): void {
     if (this.#link.closed) return;
     try {
       this.#link.send(message);

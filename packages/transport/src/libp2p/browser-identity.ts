@@ -133,18 +133,18 @@ function holdIfFree(name: string): Promise<(() => void) | undefined> {
   });
 }
 
-interface Kept {
+interface WrappedKey {
   readonly wrapping: CryptoKey;
   readonly iv: Uint8Array<ArrayBuffer>;
   readonly wrapped: ArrayBuffer;
 }
 
-interface Schema extends DBSchema {
-  identities: { key: string; value: Kept };
+interface IdentityDatabase extends DBSchema {
+  identities: { key: string; value: WrappedKey };
 }
 
 async function stored(name: string): Promise<Uint8Array> {
-  const database = await openDB<Schema>("mosaik/identity", 1, {
+  const database = await openDB<IdentityDatabase>("mosaik/identity", 1, {
     upgrade: (made) => void made.createObjectStore("identities"),
   });
   try {
@@ -155,11 +155,14 @@ async function stored(name: string): Promise<Uint8Array> {
   }
 }
 
-async function unwrap({ wrapping, iv, wrapped }: Kept): Promise<Uint8Array> {
+async function unwrap({ wrapping, iv, wrapped }: WrappedKey): Promise<Uint8Array> {
   return new Uint8Array(await crypto.subtle.decrypt({ name: "AES-GCM", iv }, wrapping, wrapped));
 }
 
-async function keepNew(database: IDBPDatabase<Schema>, name: string): Promise<Uint8Array> {
+async function keepNew(
+  database: IDBPDatabase<IdentityDatabase>,
+  name: string,
+): Promise<Uint8Array> {
   const secretKey = new Uint8Array(randomKey());
   const algorithm = { name: "AES-GCM", length: 256 };
   const wrapping = await crypto.subtle.generateKey(algorithm, false, ["encrypt", "decrypt"]);

@@ -61,7 +61,14 @@ export function socketTls(): (components: TLSComponents) => ConnectionEncrypter 
     ): Promise<SecuredConnection> => {
       const socket = socketOf(connection);
       if (socket !== undefined) {
-        return new Handshake({ components, context, connection, socket, isServer, options }).run();
+        return new TlsHandshake({
+          components,
+          context,
+          connection,
+          socket,
+          isServer,
+          options,
+        }).run();
       }
       if (isServer) return plain.secureInbound(connection, options);
       return plain.secureOutbound(connection, options);
@@ -142,7 +149,7 @@ const tagged = (tagNumber: number, value: Asn1): Constructed =>
   new Constructed({ idBlock: { tagClass: contextTag, tagNumber }, value: [value] });
 const contextTag = 3;
 
-interface HandshakeInit {
+interface TlsHandshakeInit {
   readonly components: TLSComponents;
   readonly context: () => Promise<SecureContext>;
   readonly connection: MessageStream;
@@ -155,11 +162,11 @@ interface HandshakeInit {
 const noMuxer = "libp2p";
 
 /** The TLS handshake of a connection. */
-class Handshake {
-  readonly #init: HandshakeInit;
+class TlsHandshake {
+  readonly #init: TlsHandshakeInit;
   #muxer: StreamMuxerFactory | undefined;
 
-  constructor(init: HandshakeInit) {
+  constructor(init: TlsHandshakeInit) {
     this.#init = init;
   }
 

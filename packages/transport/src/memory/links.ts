@@ -178,11 +178,11 @@ export class Pipe {
   }
 }
 
-type Rule = (from: PeerId, to: PeerId) => boolean;
+type LinkPredicate = (from: PeerId, to: PeerId) => boolean;
 
 /** The faults of a network: which peers cannot reach which others. */
 class Faults {
-  readonly #rules = new Set<Rule>();
+  readonly #rules = new Set<LinkPredicate>();
   readonly #frozen = new Set<PeerId>();
 
   /** True while bytes of `from` do not reach `to`. */
@@ -229,7 +229,7 @@ class Faults {
     this.#frozen.delete(peer);
   }
 
-  #add(rule: Rule): Disposable {
+  #add(rule: LinkPredicate): Disposable {
     this.#rules.add(rule);
     return { [Symbol.dispose]: () => void this.#rules.delete(rule) };
   }

@@ -134,7 +134,7 @@ function incomplete(count: number): CliError {
   });
 }
 
-type Change = "set" | "delete";
+type ChangeKind = "set" | "delete";
 
 /**
  * Prints the current entries and then each change, or runs a command for each, until interrupted.
@@ -156,7 +156,7 @@ export async function watchCollection(
     await connectToData(environment, options, session, "read");
     const opened = await openCollection(session, name);
     const { signal } = session;
-    const handle = async (change: Change, entry: EntryReport): Promise<void> => {
+    const handle = async (change: ChangeKind, entry: EntryReport): Promise<void> => {
       if (command.length === 0) return print(printer, change, entry);
       const exitCode = await run(environment, command, change, entry, signal);
       if (exitCode !== 0) notice(environment, options, `${command[0]} exited with ${exitCode}`);
@@ -189,7 +189,7 @@ export async function watchCollection(
 async function run(
   environment: Environment,
   command: readonly string[],
-  change: Change,
+  change: ChangeKind,
   { key = "", value: stored }: EntryReport,
   signal: AbortSignal,
 ): Promise<number> {
@@ -204,7 +204,7 @@ async function run(
   return await running.exit;
 }
 
-function print(printer: Printer, change: Change, entry: EntryReport): void {
+function print(printer: Printer, change: ChangeKind, entry: EntryReport): void {
   const { key, version } = entry;
   const { value = "" } = valueText(entry.value);
   const isSet = change === "set";

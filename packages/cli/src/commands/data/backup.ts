@@ -36,7 +36,7 @@ import {
 type BackupFlags = InspectFlags & SpacesFlag & { readonly fromDir?: string | undefined };
 
 /** A space that is ready to be saved. */
-interface Source {
+interface BackupSource {
   readonly name: string;
   readonly group: GroupView;
   /** What its best data node reported before the first space was saved. */
@@ -94,7 +94,7 @@ function sourceOf(
   space: InspectedSpace,
   all: readonly InspectedSpace[],
   groups: readonly GroupView[],
-): Source {
+): BackupSource {
   const { name, dataNodes } = space;
   const [report] = dataNodes;
   const others = all
@@ -139,11 +139,11 @@ async function saveSpaces(
   environment: Environment,
   options: BackupFlags,
   session: NodeSession<ClientNode>,
-  sources: readonly Source[],
+  sources: readonly BackupSource[],
   file: string,
 ) {
   if (existsSync(file)) throw unwritable(file, "the file already exists");
-  const partOf = ({ name }: Source): string => `${file}.${name}.${process.pid}.part`;
+  const partOf = ({ name }: BackupSource): string => `${file}.${name}.${process.pid}.part`;
   const saved: { space: string; bytes: number; peer: PeerId; isOnline: boolean }[] = [];
   try {
     for (const source of sources) {

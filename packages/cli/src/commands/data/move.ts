@@ -32,7 +32,7 @@ export type MoveFlags = ActFlags & {
   readonly cancel?: boolean | undefined;
 };
 
-type Route = Pick<Move, "from" | "to" | "set">;
+type MoveRoute = Pick<Move, "from" | "to" | "set">;
 
 /** How often progress within a step is reported, in milliseconds: on a terminal, and in a log. */
 const progressEveryMs = { terminal: 200, log: 5_000 };
@@ -230,7 +230,7 @@ function progressText({ step, waitingFor, copiedBytes, bytes }: MoveProgress): s
   }
 }
 
-function routeFacts({ from, to, set }: Route): (readonly [string, string])[] {
+function routeFacts({ from, to, set }: MoveRoute): (readonly [string, string])[] {
   const parts = [
     ["data", set.collections],
     ["locks", set.locks],
@@ -267,7 +267,7 @@ function namesIn({ collections, locks, elections, schedules }: Move["set"]): str
 
 function printMoved(
   printer: Printer,
-  { from, to, set }: Route,
+  { from, to, set }: MoveRoute,
   result: {
     readonly outcome: "moved" | "already-there";
     readonly entries?: number;
@@ -287,7 +287,7 @@ function printMoved(
   printer.whole({ from, to, set, ...result }, text);
 }
 
-function printCalledOff(printer: Printer, { from, to, set }: Route): void {
+function printCalledOff(printer: Printer, { from, to, set }: MoveRoute): void {
   const text = `the move was called off, and everything stays in the space '${from}'`;
   printer.whole({ from, to, set, outcome: "called-off" }, text);
 }

@@ -5,7 +5,7 @@ interface MoveHistory {
   readonly lastMoves?: readonly { readonly space: string; readonly id: number }[] | undefined;
 }
 
-type Restored = MoveHistory & { readonly name: string };
+type RestoredHistory = MoveHistory & { readonly name: string };
 type Running = MoveHistory & { readonly space: string; readonly collections: number };
 
 /**
@@ -15,7 +15,7 @@ type Running = MoveHistory & { readonly space: string; readonly collections: num
  * @param running - A report of each space that answers.
  */
 export function findSplitMoves(
-  restored: readonly Restored[],
+  restored: readonly RestoredHistory[],
   running: readonly Running[],
 ): string[] {
   const splits: string[] = [];
@@ -46,7 +46,10 @@ export function findSplitMoves(
 }
 
 /** Whether a restore takes two spaces back to before a move between them, which running programs have followed. */
-export function undoesMove(restored: readonly Restored[], running: readonly Running[]): boolean {
+export function undoesMove(
+  restored: readonly RestoredHistory[],
+  running: readonly Running[],
+): boolean {
   return restored.some((backup) => {
     const { lastMoves = [] } = running.find(({ space }) => space === backup.name) ?? {};
     return lastMoves.some(({ space, id }) => id !== lastMoveOf(backup, space));

@@ -69,7 +69,7 @@ export async function keepInstance(
       const message = `all members of ${group.name} that can be inspected belong to ${kept.id}`;
       throw new CliError("NOT_FOUND", message, { hint: "mosaik doctor" });
     }
-    const open: Open = (peer) => inspectToWrite(environment, options, session, peer);
+    const open: OpenDiagnostics = (peer) => inspectToWrite(environment, options, session, peer);
     for (const other of others)
       await checkAccess(environment, options, session, { group, other, open });
     const count = others.reduce((sum, { reports }) => sum + reports.size, 0);
@@ -96,13 +96,13 @@ export async function keepInstance(
   });
 }
 
-type Open = (peer: PeerId) => Promise<DiagnosticsClient>;
+type OpenDiagnostics = (peer: PeerId) => Promise<DiagnosticsClient>;
 
 /** An instance that will be given up. */
-interface Ending {
+interface DiscardedInstance {
   readonly group: GroupView;
   readonly other: GroupInstance;
-  readonly open: Open;
+  readonly open: OpenDiagnostics;
 }
 
 /** Finds an instance by its id or id prefix. */
@@ -128,7 +128,7 @@ async function checkAccess(
   environment: Environment,
   options: ActFlags,
   { node }: NodeSession<CliNode>,
-  { group, other, open }: Ending,
+  { group, other, open }: DiscardedInstance,
 ): Promise<void> {
   const members = Object.values(other.best.members).map(({ peer }) => peer as PeerId); // the section says so
   for (const peer of new Set([...other.reports.keys(), ...members])) {
@@ -147,7 +147,7 @@ async function checkAccess(
 /** Saves the state of an instance, and tells its members to join another instance. */
 async function endInstance(
   session: NodeSession<CliNode>,
-  ending: Ending,
+  ending: DiscardedInstance,
   kept: string,
   file: string,
 ): Promise<{

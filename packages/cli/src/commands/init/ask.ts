@@ -4,10 +4,13 @@ import { Interrupted } from "../../errors.ts";
 import type { InitChoices, PackageTool, Template } from "./templates.ts";
 
 /** The choices that were given on the command line. */
-type Known = { readonly [Name in keyof InitChoices]: InitChoices[Name] | undefined };
+type GivenChoices = { readonly [Name in keyof InitChoices]: InitChoices[Name] | undefined };
 
 /** Asks for the choices that were not given on the command line. */
-export async function askChoices(environment: Environment, known: Known): Promise<InitChoices> {
+export async function askChoices(
+  environment: Environment,
+  known: GivenChoices,
+): Promise<InitChoices> {
   const streams = {
     input: environment.stdin as NodeJS.ReadStream, // a terminal, as checked before
     output: environment.stdout as NodeJS.WriteStream,

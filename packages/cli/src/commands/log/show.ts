@@ -20,7 +20,7 @@ import { connectToData } from "../data/data-nodes.ts";
 
 type LogStatus = NonNullable<CollectionReport["log"]>;
 type LogRow = LogStatus & Pick<CollectionReport, "name" | "bytes"> & { readonly events: number };
-type GroupRow = ConsumerGroupReport & { readonly isPaused: boolean };
+type ConsumerGroupRow = ConsumerGroupReport & { readonly isPaused: boolean };
 
 /** Opens an event log. @throws `NOT_FOUND`. */
 export function openLog(
@@ -135,7 +135,7 @@ const logColumns: readonly Column<LogRow>[] = [
   },
 ];
 
-const groupColumns: readonly Column<GroupRow>[] = [
+const groupColumns: readonly Column<ConsumerGroupRow>[] = [
   {
     title: "GROUP",
     of: ({ name, isPaused }) => (isPaused ? `${name} (paused)` : name),

@@ -15,11 +15,11 @@ import { whenTerminated } from "../../output/repeat.ts";
 import type { Line } from "../../output/text.ts";
 import { collectYoungBuffers } from "./young-buffers.ts";
 
-type Relay = NonNullable<Libp2pTransportOptions["relay"]>;
+type RelaySetting = NonNullable<Libp2pTransportOptions["relay"]>;
 
 /** Options of `node`. */
 type RunFlags = NodeFlags & {
-  readonly relay?: Relay | undefined;
+  readonly relay?: RelaySetting | undefined;
   readonly data?: "disk" | "memory" | "none" | undefined;
   readonly space?: readonly string[] | undefined;
   readonly replicas?: number | undefined;
@@ -149,7 +149,7 @@ async function startNode(
 }
 
 /** Additional endpoints and limits of the node. */
-interface Service {
+interface EndpointFlags {
   readonly health: string | undefined;
   readonly metrics: string | undefined;
   readonly limits: object | undefined;
@@ -158,7 +158,7 @@ interface Service {
   readonly spaces: readonly string[] | undefined;
 }
 
-function announce(printer: Printer, node: CliNode, service: Service): void {
+function announce(printer: Printer, node: CliNode, service: EndpointFlags): void {
   const { health, metrics, limits, data, spaces } = service;
   const { name: network, peer, addresses } = node;
   const name = node.nameOf(peer);

@@ -5,12 +5,12 @@ import type { ProcedureContext } from "../procedure.ts";
 import { reachSpaces } from "./spaces.ts";
 
 /** Queues and event logs have an index of their own, so no number of other collections can hide them. */
-type Part = "all" | "queues-and-logs";
+type InventoryPart = "all" | "queues-and-logs";
 
 /** Reads the inventory of each space that answers, until it has `max` records that match or has looked at `scannedMax`. */
 export async function scanInventory(
   context: ProcedureContext,
-  part: Part,
+  part: InventoryPart,
   matches: (record: CollectionInfo) => boolean = () => true,
   max = Number.POSITIVE_INFINITY,
 ) {
@@ -28,7 +28,7 @@ export async function scanInventory(
 async function scanSpace(
   { node, signal }: ProcedureContext,
   space: string,
-  part: Part,
+  part: InventoryPart,
   matches: (record: CollectionInfo) => boolean,
   max: number,
 ): Promise<{ records: CollectionInfo[]; isCut: boolean }> {
@@ -49,7 +49,7 @@ async function scanSpace(
 /** Describes the first collections that match. Only these cost a read, and only if they are queues or event logs. */
 export async function listMatching(
   context: ProcedureContext,
-  part: Part,
+  part: InventoryPart,
   matches: (record: CollectionInfo) => boolean,
 ) {
   const { node, signal } = context;

@@ -15,7 +15,7 @@ const group = v.string();
 const offset = v.pipe(v.number("an offset must be a number"), v.safeInteger(), v.minValue(0));
 
 /** An event log with its size. */
-type LogRow = Pick<CollectionReport, "name" | "space" | "bytes"> &
+type LogListItem = Pick<CollectionReport, "name" | "space" | "bytes"> &
   NonNullable<CollectionReport["log"]>;
 
 /** Event logs, their events and their consumer groups. Dead letters are the failed jobs of the queue `LOG#GROUP`. */
@@ -32,7 +32,7 @@ export const logProcedures = {
           return (kind === "event-log" || group !== undefined) && log === (only.log ?? log);
         },
       );
-      const logs: LogRow[] = [];
+      const logs: LogListItem[] = [];
       const groups: ConsumerGroupReport[] = [];
       for (const { name, space, bytes, log, group } of reports) {
         if (log !== undefined) logs.push({ name, space, bytes, ...log });

@@ -6,12 +6,12 @@ import { inspectorLimits } from "../config.ts";
 import type { InspectorNode, ProcedureContext } from "../procedure.ts";
 
 /** A space that has yet to answer: since when, and the probe that waits for it now. */
-interface Silence {
+interface PendingProbe {
   readonly sinceMs: number;
   probe: Promise<void> | undefined;
 }
 
-const silences = new WeakMap<InspectorNode, Map<string, Silence>>();
+const silences = new WeakMap<InspectorNode, Map<string, PendingProbe>>();
 
 /**
  * Returns the spaces that answer, and those that do not. A space that is down delays only the calls in its first
@@ -22,7 +22,7 @@ export async function reachSpaces({
 }: ProcedureContext): Promise<{ spaces: string[]; silentSpaces: string[] }> {
   const all = node.data.client.spaces();
   if (all.length === 1) return { spaces: all, silentSpaces: [] };
-  const known = silences.get(node) ?? new Map<string, Silence>();
+  const known = silences.get(node) ?? new Map<string, PendingProbe>();
   silences.set(node, known);
   for (const space of known.keys()) if (!all.includes(space)) known.delete(space);
   const answers = await Promise.all(all.map((space) => isAnswering(node, known, space)));
@@ -34,7 +34,7 @@ export async function reachSpaces({
 
 async function isAnswering(
   { data }: InspectorNode,
-  known: Map<string, Silence>,
+  known: Map<string, PendingProbe>,
   space: string,
 ): Promise<boolean> {
   const now = systemClock.monotonic();

@@ -91,13 +91,13 @@ export interface ObservedMember
   readonly isReplaced?: boolean;
 }
 
-type ReportingNode<Peer extends string = string> = { readonly peer: Peer } & Partial<
+type NodeWithGroups<Peer extends string = string> = { readonly peer: Peer } & Partial<
   Pick<ObservedNode, "groups" | "earlier" | "access">
 >;
 
 /** The groups that nodes report, sorted by name. */
 export function groupsOf<Peer extends string>(
-  nodes: readonly ReportingNode<Peer>[],
+  nodes: readonly NodeWithGroups<Peer>[],
 ): ObservedGroup<Peer>[] {
   const groups = new Map<string, Map<Peer, GroupMembership>>();
   for (const { peer, groups: joined = {} } of nodes) {
@@ -131,7 +131,7 @@ function rank({ preference, online, role }: GroupMembership): number {
 }
 
 function groupOf<Peer extends string>(
-  nodes: readonly ReportingNode[],
+  nodes: readonly NodeWithGroups[],
   id: string,
   reports: ReadonlyMap<Peer, GroupMembership>,
 ): ObservedGroup<Peer> {
@@ -175,12 +175,12 @@ function groupOf<Peer extends string>(
 }
 
 /** Until a node has answered or refused, missing data is not a problem. */
-function hasAnswered({ access, groups }: ReportingNode): boolean {
+function hasAnswered({ access, groups }: NodeWithGroups): boolean {
   return access === "refused" || access === "silent" || groups !== undefined;
 }
 
 /** Returns the highest rate that any member reports, since all members apply the same log. */
-function commitRate(nodes: readonly ReportingNode[], id: string): number | undefined {
+function commitRate(nodes: readonly NodeWithGroups[], id: string): number | undefined {
   const rates = nodes.flatMap(({ groups, earlier }) => {
     const [now, then] = [groups?.[id], earlier?.groups?.value[id]];
     if (now === undefined || then?.instance !== now.instance) return [];

@@ -49,10 +49,10 @@ export interface ObservedRefusal {
   readonly by: "producer" | "consumer";
 }
 
-type ReportingNode = Pick<ComparedReport, "peer" | "streams" | "earlier">;
+type NodeWithStreams = Pick<ComparedReport, "peer" | "streams" | "earlier">;
 
 /** The streams that nodes report, sorted by name. */
-export function streamsOf(nodes: readonly ReportingNode[]): ObservedStream[] {
+export function streamsOf(nodes: readonly NodeWithStreams[]): ObservedStream[] {
   const streams = new Map<string, StreamDraft>();
   const draftOf = (reported: ProducedStream | ConsumedStream): StreamDraft => {
     const draft = streams.get(reported.stream) ?? emptyDraft(reported);
@@ -99,7 +99,7 @@ function emptyDraft({
 
 function addProducer(
   stream: StreamDraft,
-  { peer, earlier }: ReportingNode,
+  { peer, earlier }: NodeWithStreams,
   produced: ProducedStream,
 ): void {
   const then = earlier?.streams?.value.produced[produced.stream];
@@ -129,7 +129,11 @@ function addProducer(
   }
 }
 
-function addConsumer(stream: StreamDraft, { peer }: ReportingNode, consumed: ConsumedStream): void {
+function addConsumer(
+  stream: StreamDraft,
+  { peer }: NodeWithStreams,
+  consumed: ConsumedStream,
+): void {
   stream.consumers.push({ ...consumed, peer });
   for (const [producer, reason] of Object.entries(consumed.refusals)) {
     stream.refusals.push({ producer, consumer: peer, reason, by: "consumer" });

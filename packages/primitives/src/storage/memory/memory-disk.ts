@@ -361,7 +361,7 @@ function openFile(
  */
 export type CrashOutcome = "kept" | "dropped" | "torn" | "reordered";
 
-type Change =
+type FileChange =
   | { readonly kind: "write"; readonly offset: number; readonly bytes: Uint8Array }
   | { readonly kind: "truncate"; readonly length: number };
 
@@ -372,7 +372,7 @@ const sectorBytes = 512;
 export class MemoryFile {
   #durable = new GrowingBytes();
   #content = new GrowingBytes();
-  #pending: Change[] = [];
+  #pending: FileChange[] = [];
   readonly #copies: number;
 
   constructor(copies = 0) {
@@ -434,18 +434,18 @@ export class MemoryFile {
     this.#content = this.#durable.fork();
   }
 
-  #change(change: Change): void {
+  #change(change: FileChange): void {
     this.#pending.push(change);
     make(this.#content, change);
   }
 }
 
-function make(bytes: GrowingBytes, change: Change): void {
+function make(bytes: GrowingBytes, change: FileChange): void {
   if (change.kind === "write") bytes.write(change.offset, change.bytes);
   else bytes.truncate(change.length);
 }
 
-function survivors(pending: Change[], outcome: CrashOutcome, random: Random): Change[] {
+function survivors(pending: FileChange[], outcome: CrashOutcome, random: Random): FileChange[] {
   if (outcome === "dropped") return [];
   if (outcome === "kept") return pending;
   const pieces = pending.flatMap(sectorsOf);
@@ -454,10 +454,10 @@ function survivors(pending: Change[], outcome: CrashOutcome, random: Random): Ch
 }
 
 /** The parts of a change that a crash keeps or drops separately. */
-function sectorsOf(change: Change): Change[] {
+function sectorsOf(change: FileChange): FileChange[] {
   if (change.kind !== "write") return [change];
   const { offset, bytes } = change;
-  const parts: Change[] = [];
+  const parts: FileChange[] = [];
   for (let at = 0; at < bytes.byteLength; ) {
     const end = Math.min(bytes.byteLength, at + sectorBytes - ((offset + at) % sectorBytes));
     parts.push({ kind: "write", offset: offset + at, bytes: bytes.slice(at, end) });

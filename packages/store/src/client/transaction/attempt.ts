@@ -13,7 +13,7 @@ import { AccessLog, DraftTable } from "./draft-table.ts";
 import { type Need, Snapshot } from "./snapshot.ts";
 
 /** A call that waits for its turn, or for the entries that it needs. */
-interface PendingCall {
+interface QueuedOperation {
   readonly call: Call;
   /** Its place in the order of the calls. The steps of one call share it. */
   readonly position: number;
@@ -48,7 +48,7 @@ export class Attempt implements TransactionExecutor {
   /** For each table, the postponed writes in the order of their calls. */
   readonly #postponed = new Map<DraftTable, PostponedCall[]>();
   /** The postponed writes that have to run before the next pending call after all. */
-  readonly #due: PendingCall[] = [];
+  readonly #due: QueuedOperation[] = [];
   /** The errors of such writes. No callback can catch them, so they fail the transaction. */
   readonly #dueErrors: unknown[] = [];
   /** The collections and keys of the calls of the ordinary `increment`. */
@@ -56,7 +56,7 @@ export class Attempt implements TransactionExecutor {
   readonly #earlier: EarlierWrites | undefined;
   #missed: MissedWrites | undefined;
   #accessLog = new AccessLog();
-  #pending: PendingCall[] = [];
+  #pending: QueuedOperation[] = [];
   #lastPosition = 0;
   /** The positions of the calls of {@link runSteps} that have not ended, in ascending order. */
   readonly #stepwise: number[] = [];
@@ -208,7 +208,7 @@ export class Attempt implements TransactionExecutor {
     );
   }
 
-  #enqueue(pending: PendingCall): void {
+  #enqueue(pending: QueuedOperation): void {
     const before = this.#pending.findLastIndex(({ position }) => position <= pending.position);
     this.#pending.splice(before + 1, 0, pending);
     this.#wake();
@@ -223,7 +223,7 @@ export class Attempt implements TransactionExecutor {
     return [...this.#postponed.values()].flat();
   }
 
-  #asPending({ call, check }: PostponedCall): PendingCall {
+  #asPending({ call, check }: PostponedCall): QueuedOperation {
     const reject = (error: unknown): void => void this.#dueErrors.push(error);
     const resolve = (output: unknown): void => {
       try {
@@ -279,7 +279,7 @@ export class Attempt implements TransactionExecutor {
   }
 
   async #work(): Promise<void> {
-    const mayRun = (pending: PendingCall | undefined): boolean =>
+    const mayRun = (pending: QueuedOperation | undefined): boolean =>
       pending !== undefined && pending.position <= (this.#stepwise[0] ?? pending.position);
     while (mayRun(this.#pending[0])) {
       const blocked = this.#pending.findIndex((one) => !mayRun(one) || !this.#settle(one));
@@ -293,7 +293,7 @@ export class Attempt implements TransactionExecutor {
    * Resolves or rejects a call. Returns false, and changes nothing, if the call needs a fetch
    * or a postponed write first.
    */
-  #settle({ call, signal, postponed, failure, resolve, reject }: PendingCall): boolean {
+  #settle({ call, signal, postponed, failure, resolve, reject }: QueuedOperation): boolean {
     if (this.#conflict !== undefined) {
       // After the callback has returned, nothing awaits the call. Rejecting it would end the process with an unhandled
       // rejection, although the next attempt makes the call again.
@@ -334,7 +334,7 @@ export class Attempt implements TransactionExecutor {
    * together.
    */
   async #fetch(): Promise<void> {
-    const wanted = new Map<DraftTable, { needs: Need[]; calls: Set<PendingCall> }>();
+    const wanted = new Map<DraftTable, { needs: Need[]; calls: Set<QueuedOperation> }>();
     const accessLog = new AccessLog();
     for (const pending of this.#pending.slice(0, lookAheadCallsMax)) {
       if (pending.postponed !== undefined) continue;

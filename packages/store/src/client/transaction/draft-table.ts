@@ -49,7 +49,7 @@ type DraftChange =
       readonly written: Put | undefined;
       readonly seen: Entry | Put | undefined;
     }
-  | { readonly kind: "draft"; readonly draft: Draft };
+  | { readonly kind: "draft"; readonly draft: CollectionDraft };
 
 /** Thrown to stop a run that cannot continue without a fetch. It never escapes from the attempt. */
 const notFetched = new Error("the entries have not been fetched yet");
@@ -62,7 +62,7 @@ interface Put {
 }
 
 /** The writes of an attempt to one collection. Clearing the collection replaces all of it. */
-interface Draft {
+interface CollectionDraft {
   readonly isCleared: boolean;
   /** The last write of each key; `undefined` deletes it. */
   readonly writes: Map<Key, Put | undefined>;
@@ -279,7 +279,7 @@ export class DraftTable implements Table {
     else this.#draft.visible.set(key, found);
   }
 
-  #replaceDraft(draft: Draft): void {
+  #replaceDraft(draft: CollectionDraft): void {
     this.#accessLog().changes.push([this, { kind: "draft", draft: this.#draft }]);
     this.#draft = draft;
   }
@@ -293,6 +293,6 @@ export class DraftTable implements Table {
   }
 }
 
-function newDraft(isCleared: boolean): Draft {
+function newDraft(isCleared: boolean): CollectionDraft {
   return { isCleared, writes: new Map(), visible: new SortedTree(compareKeys), uncounted: [] };
 }

@@ -27,7 +27,7 @@ const requestLimits = {
 };
 
 /** The collection that an attempt has read first, and the space that has answered. */
-interface Origin {
+interface FirstRead {
   readonly collection: CollectionRef;
   readonly space: string;
 }
@@ -44,7 +44,7 @@ export class Snapshot {
   readonly #startedAt: number;
   #point: ReadPoint | undefined;
   #firstRead: Promise<unknown> | undefined;
-  #origin: Origin | undefined;
+  #origin: FirstRead | undefined;
   #bytes = 0;
 
   constructor(client: KeyspaceClient, signal: AbortSignal) {
@@ -92,7 +92,7 @@ export class Snapshot {
     return output;
   }
 
-  async #readAgain<Output>(request: Call<Output>, origin: Origin): Promise<Output> {
+  async #readAgain<Output>(request: Call<Output>, origin: FirstRead): Promise<Output> {
     const locating = this.#client.together([origin.collection, request.collection]);
     if (locating !== undefined) await locating;
     const options = { point: this.#point, isUnordered: true };

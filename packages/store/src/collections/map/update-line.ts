@@ -25,28 +25,30 @@ export interface Update<Value> {
   change(stored: Uint8Array | undefined): Promise<Changed<Value>>;
 }
 
-type Outcome = Result<Changed<unknown>, unknown>;
+type UpdateOutcome = Result<Changed<unknown>, unknown>;
 
 /** An update that has not ended. */
-interface Waiting {
+interface PendingUpdate {
   readonly update: Update<unknown>;
   /** When its time is up, on the monotonic clock. */
   readonly endMs: number;
   readonly deadline: AbortSignal;
   readonly span: Span | undefined;
   readonly inOwnContext: ContextRunner;
-  readonly ended: PromiseWithResolvers<Outcome>;
+  readonly ended: PromiseWithResolvers<UpdateOutcome>;
   conflicts: number;
   /** A run of its callback that its batch has not waited for. The next batch can use it if the value is the same. */
-  run: { readonly stored: Uint8Array | undefined; readonly outcome: Promise<Outcome> } | undefined;
+  run:
+    | { readonly stored: Uint8Array | undefined; readonly outcome: Promise<UpdateOutcome> }
+    | undefined;
 }
 
 /** The updates that share a transaction. */
-interface Batch {
+interface UpdateBatch {
   /** Those that have not ended, in order. No update joins later, because it might miss the plain writes before it. */
-  readonly members: Set<Waiting>;
+  readonly members: Set<PendingUpdate>;
   /** The outcomes of the present attempt. They rest on each other and on its read, so they count only if it commits. */
-  readonly outcomes: Map<Waiting, Outcome>;
+  readonly outcomes: Map<PendingUpdate, UpdateOutcome>;
   /** The earliest deadline of its members. A commit that a move holds back must not be applied after that. */
   readonly endMs: number;
   /** Aborts the transaction when its last member has given up. */
@@ -62,8 +64,8 @@ export class UpdateLine {
   readonly #key: Key;
   readonly #emptied: () => void;
   /** In the order of the calls. */
-  readonly #waiting = new Set<Waiting>();
-  #batch: Batch | undefined;
+  readonly #waiting = new Set<PendingUpdate>();
+  #batch: UpdateBatch | undefined;
   #callsMax: number = updateBatchLimits.calls;
 
   /** @param emptied - is called when the last transaction has ended, and no update waits. */
@@ -77,7 +79,7 @@ export class UpdateLine {
   async add<Value>(update: Update<Value>, span: Span | undefined): Promise<Value> {
     const { clock } = this.#client.context;
     using deadline = new Deadline(clock, update.timeoutMs);
-    const waiting: Waiting = {
+    const waiting: PendingUpdate = {
       update,
       endMs: clock.monotonic() + update.timeoutMs,
       deadline: deadline.signal,
@@ -99,7 +101,7 @@ export class UpdateLine {
   async #work(): Promise<void> {
     for (let [first] = this.#waiting; first !== undefined; [first] = this.#waiting) {
       const { collection } = first.update;
-      const members = new Set<Waiting>();
+      const members = new Set<PendingUpdate>();
       for (const waiting of this.#waiting) {
         // Another definition may have another codec or other limits.
         if (members.size === this.#callsMax || waiting.update.collection !== collection) break;
@@ -107,7 +109,7 @@ export class UpdateLine {
       }
       const endMs = Math.min(...Array.from(members, (waiting) => waiting.endMs));
       const abandoned = new AbortController();
-      const batch: Batch = { members, outcomes: new Map(), endMs, abandoned };
+      const batch: UpdateBatch = { members, outcomes: new Map(), endMs, abandoned };
       this.#batch = batch;
       try {
         await this.#transact(batch, collection);
@@ -121,7 +123,7 @@ export class UpdateLine {
     this.#emptied();
   }
 
-  #transact(batch: Batch, collection: CollectionRef): Promise<void> {
+  #transact(batch: UpdateBatch, collection: CollectionRef): Promise<void> {
     const definition = {
       ...collection,
       createHandle: () => undefined,
@@ -143,7 +145,7 @@ export class UpdateLine {
     });
   }
 
-  async #attempt(batch: Batch, collection: CollectionRef, attempt: Executor): Promise<void> {
+  async #attempt(batch: UpdateBatch, collection: CollectionRef, attempt: Executor): Promise<void> {
     const { clock } = this.#client.context;
     let stored = await attempt.run(call(collection, getValue, this.#key));
     let written: Uint8Array | undefined;
@@ -171,7 +173,7 @@ export class UpdateLine {
     await attempt.run(call(collection, setEntries, { entries: [[this.#key, written]], lifetime }));
   }
 
-  #failed(batch: Batch, error: unknown): void {
+  #failed(batch: UpdateBatch, error: unknown): void {
     const carried = [...batch.outcomes.keys()];
     const isRefused = isMosaikError(error, "QUOTA_EXCEEDED") || isMosaikError(error, "TOO_LARGE");
     if (isRefused && carried.length > 1) {
@@ -193,12 +195,12 @@ export class UpdateLine {
   }
 
   /** The attempt has certainly written nothing, so its updates run again if they have time left. */
-  #discardOutcomes(batch: Batch): void {
+  #discardOutcomes(batch: UpdateBatch): void {
     batch.outcomes.clear();
     for (const waiting of batch.members) this.#endIfOverdue(waiting);
   }
 
-  #endIfOverdue(waiting: Waiting): void {
+  #endIfOverdue(waiting: PendingUpdate): void {
     if (!waiting.deadline.aborted) return;
     PLANTED: if (globalThis.plantedBug === "update-gives-up-in-commit")
       this.#end(waiting, fail(timedOut(waiting)));
@@ -206,7 +208,7 @@ export class UpdateLine {
     if (!this.#batch?.outcomes.has(waiting)) this.#end(waiting, fail(timedOut(waiting)));
   }
 
-  #abort(waiting: Waiting, reason: unknown): void {
+  #abort(waiting: PendingUpdate, reason: unknown): void {
     if (!this.#batch?.outcomes.get(waiting)?.ok) return this.#end(waiting, fail(reason));
     const { place } = waiting.update;
     const message = `the update of ${describePlace(place)} was aborted while its commit was under way, so it may or may not have been applied`;
@@ -218,7 +220,7 @@ export class UpdateLine {
   }
 
   /** Settles an update, unless it has ended before. */
-  #end(waiting: Waiting, outcome: Outcome): void {
+  #end(waiting: PendingUpdate, outcome: UpdateOutcome): void {
     if (!this.#waiting.delete(waiting)) return;
     waiting.span?.set("mosaik.transaction.attempts", waiting.conflicts + 1);
     waiting.ended.resolve(outcome);
@@ -229,7 +231,7 @@ export class UpdateLine {
 }
 
 /** Runs the callback of an update, unless it has been started on this value already. */
-function runOn(waiting: Waiting, stored: Uint8Array | undefined): Promise<Outcome> {
+function runOn(waiting: PendingUpdate, stored: Uint8Array | undefined): Promise<UpdateOutcome> {
   const { run, update } = waiting;
   const isSame = run?.stored && stored ? equalBytes(run.stored, stored) : run?.stored === stored;
   if (run !== undefined && isSame) return run.outcome;
@@ -238,7 +240,7 @@ function runOn(waiting: Waiting, stored: Uint8Array | undefined): Promise<Outcom
   return outcome;
 }
 
-function timedOut({ update: { place, timeoutMs }, conflicts }: Waiting): MosaikError {
+function timedOut({ update: { place, timeoutMs }, conflicts }: PendingUpdate): MosaikError {
   const problem = `${describePlace(place)} was not updated within ${timeoutMs} ms, and nothing was written`;
   if (conflicts > 0) {
     const message = `${problem}, because other writes came between ${conflicts} times; keep the callback short, and do not write the key in it`;

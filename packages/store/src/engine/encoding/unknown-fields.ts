@@ -27,7 +27,7 @@ interface AttemptRecord {
 }
 
 /** The stored form of an object that a removal has handed out, and what the object was at that time. */
-interface Origin {
+interface StoredOriginal {
   readonly bytes: Uint8Array;
   readonly reading: Reading;
 }
@@ -71,7 +71,7 @@ export class UnknownFields {
   readonly #codec: Codec;
   readonly #converted: readonly string[];
   /** Shared by a node and its transactions. */
-  #experience = { wereRead: false, origins: new WeakMap<object, Origin>() };
+  #experience = { wereRead: false, origins: new WeakMap<object, StoredOriginal>() };
   #attempt: AttemptRecord | undefined;
 
   constructor(collection: string, schema: Schema, codec: Codec, converted: readonly string[]) {

@@ -7,7 +7,7 @@ import { keepData } from "../../engine/rights.ts";
 import { type KeyspaceLink, keyspaceProtocol } from "../../engine/wire.ts";
 
 /** A clock reading, and the monotonic time at which it was taken. */
-interface Reading {
+interface ClockReading {
   readonly ms: number;
   readonly monotonicMs: number;
 }
@@ -31,11 +31,11 @@ export class AgreedClock {
   readonly #stopRounds: () => void;
   #voters: readonly PeerId[] = [];
   #round = 0;
-  readonly #answers = new Map<PeerId, Reading>();
+  readonly #answers = new Map<PeerId, ClockReading>();
   /** The wall-clock time that a majority had reached in the last round. It may fall. */
-  #wall: Reading | undefined;
+  #wall: ClockReading | undefined;
   /** The time of the key space. It never falls. */
-  #now: Reading;
+  #now: ClockReading;
 
   /** @param agreed - called when the first round has succeeded. */
   constructor(context: ServiceContext, space: string, agreed: () => void) {
@@ -145,7 +145,7 @@ export class AgreedClock {
     this.advanceTo(wallMs, atMs);
   }
 
-  #project({ ms, monotonicMs }: Reading, atMs = this.#clock.monotonic()): number {
+  #project({ ms, monotonicMs }: ClockReading, atMs = this.#clock.monotonic()): number {
     return ms + (atMs - monotonicMs) * clockRate;
   }
 }

@@ -7,7 +7,7 @@ import { keyspaceProtocol } from "../../engine/wire.ts";
 import type { LeaseTimers, TimedHolder } from "./lease-timers.ts";
 
 /** The holder of non-exclusive leases, to which the leader has no connection. */
-interface Suspect {
+interface SuspectHolder {
   /** Its runs that held leases when the connection was lost. A renewal shows that a run is alive. */
   readonly runs: readonly TimedHolder[];
   /**
@@ -40,7 +40,7 @@ export class CrashedHolders implements Disposable {
   readonly #space: string;
   readonly #leases: LeaseTimers;
   readonly #found: () => void;
-  readonly #suspects = new Map<PeerId, Suspect>();
+  readonly #suspects = new Map<PeerId, SuspectHolder>();
   readonly #disconnects: Disposable;
   #stopChecking: (() => void) | undefined;
   #isLeading = false;
@@ -75,10 +75,16 @@ export class CrashedHolders implements Disposable {
     this.setLeading(false);
   }
 
-  #suspect(peer: PeerId, cause: Suspect["cause"]): void {
+  #suspect(peer: PeerId, cause: SuspectHolder["cause"]): void {
     const runs = this.#leases.nonExclusiveOf(peer);
     if (runs.length === 0) return;
-    const suspect: Suspect = { runs, cause, address: "unknown", isDialling: false, rounds: 0 };
+    const suspect: SuspectHolder = {
+      runs,
+      cause,
+      address: "unknown",
+      isDialling: false,
+      rounds: 0,
+    };
     this.#suspects.set(peer, suspect);
     this.#stopChecking ??= every(this.#context.clock, crashCheck.roundMs, () => this.#check());
   }
@@ -105,7 +111,7 @@ export class CrashedHolders implements Disposable {
     if (this.#suspects.size === 0) this.#stop();
   }
 
-  async #dial(peer: PeerId, suspect: Suspect): Promise<void> {
+  async #dial(peer: PeerId, suspect: SuspectHolder): Promise<void> {
     suspect.isDialling = true;
     try {
       // Only the connection matters. A client does not even serve this protocol.
@@ -127,7 +133,7 @@ export class CrashedHolders implements Disposable {
   }
 }
 
-function hasCrashed({ cause, address, rounds }: Suspect): boolean {
+function hasCrashed({ cause, address, rounds }: SuspectHolder): boolean {
   if (address === "refusing") return rounds >= crashCheck.roundsIfRefused;
   // A client that does not listen cannot be dialled. It gets more time to come back by itself.
   return address === "none" && cause === "closed" && rounds >= crashCheck.roundsIfNoAddress;

@@ -21,7 +21,7 @@ export interface ServedWatch {
   /** The version up to which it has been sent all changes. It is kept only while the watch is not in a feed. */
   cursor: number;
   /** The feed that it is in while it is up to date. */
-  feed: Feed | undefined;
+  feed: WatchGroup | undefined;
   /** Called when it has left its feed, and has to catch up. */
   readonly fellBehind: (watch: ServedWatch) => void;
   /** Called when it has to end, because this space no longer serves its collection. */
@@ -29,7 +29,7 @@ export interface ServedWatch {
 }
 
 /** The up-to-date watches of the same keys. Their changes are collected and encoded once for all of them. */
-interface Feed {
+interface WatchGroup {
   readonly watches: Set<ServedWatch>;
   pending: Change[];
 }
@@ -37,7 +37,7 @@ interface Feed {
 /** The feeds of one collection. */
 class Feeds {
   /** The feeds by the length of their prefix, and then by the prefix, so that a change needs few lookups. */
-  readonly #byLength = new Map<number, Map<Key, Feed>>();
+  readonly #byLength = new Map<number, Map<Key, WatchGroup>>();
   /** The number of feeds whose prefix begins with each byte. */
   readonly #initials = new Map<Key, number>();
 
@@ -46,11 +46,11 @@ class Feeds {
   }
 
   /** The feed of a prefix, which is created if there is none. */
-  open(prefix: Key): Feed {
-    const byPrefix = this.#byLength.get(prefix.length) ?? new Map<Key, Feed>();
+  open(prefix: Key): WatchGroup {
+    const byPrefix = this.#byLength.get(prefix.length) ?? new Map<Key, WatchGroup>();
     const known = byPrefix.get(prefix);
     if (known !== undefined) return known;
-    const feed: Feed = { watches: new Set(), pending: [] };
+    const feed: WatchGroup = { watches: new Set(), pending: [] };
     this.#byLength.set(prefix.length, byPrefix.set(prefix, feed));
     this.#count(prefix.charAt(0), 1);
     return feed;
@@ -67,7 +67,7 @@ class Feeds {
     return initial === "" || this.#initials.has(initial) || this.#initials.has("");
   }
 
-  *of(change: Change): Generator<Feed> {
+  *of(change: Change): Generator<WatchGroup> {
     if (change.kind === "cleared") return yield* this.all();
     for (const [length, byPrefix] of this.#byLength) {
       const feed = byPrefix.get(change.key.slice(0, length));
@@ -75,7 +75,7 @@ class Feeds {
     }
   }
 
-  *all(): Generator<Feed> {
+  *all(): Generator<WatchGroup> {
     for (const byPrefix of this.#byLength.values()) yield* byPrefix.values();
   }
 
@@ -87,7 +87,7 @@ class Feeds {
 }
 
 /** Changes for one message, and the version up to which they are complete. */
-interface Part {
+interface ChangeChunk {
   readonly version: number;
   readonly changes: Uint8Array;
   /** False if it ends in the middle of a later version. */
@@ -123,7 +123,7 @@ export class Watches {
       for (const watch of this.#watchesInFeeds()) this.#resync(watch);
       return;
     }
-    const touched = new Set<Feed>();
+    const touched = new Set<WatchGroup>();
     let last: CollectionRef | undefined;
     let lastFeeds: Feeds | undefined;
     const feedsOf = (collection: CollectionRef): Feeds | undefined => {
@@ -273,7 +273,11 @@ function* changesFor(watch: ServedWatch, logged: Iterable<LoggedChange>): Genera
  * Splits the changes after the version `from`, which are complete up to the version `upTo`, into
  * messages.
  */
-function* inMessages(changes: Iterable<Change>, from: number, upTo: number): Generator<Part> {
+function* inMessages(
+  changes: Iterable<Change>,
+  from: number,
+  upTo: number,
+): Generator<ChangeChunk> {
   let version = from;
   let part: Change[] = [];
   let bytes = 0;

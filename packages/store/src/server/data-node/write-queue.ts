@@ -20,7 +20,7 @@ export interface FrameSource {
 }
 
 /** The unanswered frames of one session on one link, in the order of their sequence numbers. */
-interface Lane {
+interface SessionFrames {
   readonly source: FrameSource;
   readonly session: Uint8Array;
   readonly frames: QueuedFrame[];
@@ -43,7 +43,7 @@ interface QueuedFrame {
 
 /** The first writes of a queued frame, or all of them, on their way through the log. */
 export interface Piece {
-  readonly lane: Lane;
+  readonly lane: SessionFrames;
   readonly queued: QueuedFrame;
   readonly frame: WriteFrame;
   readonly count: number;
@@ -60,7 +60,7 @@ export class PeerWriteQueue {
   readonly #clock: Clock;
   readonly #renewals: TokenBucket;
   /** The lane that was served last is at the end. */
-  #lanes: Lane[] = [];
+  #lanes: SessionFrames[] = [];
   /** Moving sums over the last few pieces. The cost of a write is known only once it was applied. */
   readonly #recent = { cost: 32, bytes: 64 };
 
@@ -186,14 +186,14 @@ export class PeerWriteQueue {
     return bytes;
   }
 
-  #remove(lane: Lane, queued: QueuedFrame): void {
+  #remove(lane: SessionFrames, queued: QueuedFrame): void {
     lane.frames.splice(lane.frames.indexOf(queued), 1);
     if (lane.frames.length === 0) this.#lanes = this.#lanes.filter((other) => other !== lane);
   }
 }
 
 /** The frame of a lane that the log can accept next, if there is one. */
-function nextOf({ frames, source }: Lane): QueuedFrame | undefined {
+function nextOf({ frames, source }: SessionFrames): QueuedFrame | undefined {
   const next = frames.find(({ state }) => state !== "proposed");
   if (next?.heldUpBy !== undefined && source.isHeld(next.heldUpBy)) return undefined;
   const isReady = next?.state === "waiting" || (next?.state === "held" && next === frames[0]);

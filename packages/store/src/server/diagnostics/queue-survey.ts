@@ -34,11 +34,11 @@ interface SurveyedNode {
 }
 
 /** A gauge, and the value that it is to have. */
-type Reading = readonly [gauge: Gauge, value: number];
+type GaugeReading = readonly [gauge: Gauge, value: number];
 
 /** What one pass over all queues has noted, by name. Both are bounded. */
-class Round {
-  readonly measured = new Map<string, readonly Reading[]>();
+class SurveyRound {
+  readonly measured = new Map<string, readonly GaugeReading[]>();
   troubled: readonly Trouble[] = [];
 }
 
@@ -50,8 +50,8 @@ export class QueueSurvey implements Disposable {
   readonly #context: ServiceContext;
   readonly #node: SurveyedNode;
   #timer: Timer;
-  #previous = new Round();
-  #current = new Round();
+  #previous = new SurveyRound();
+  #current = new SurveyRound();
 
   constructor(context: ServiceContext, node: SurveyedNode) {
     this.#context = context;
@@ -98,7 +98,7 @@ export class QueueSurvey implements Disposable {
     for (const [name, readings] of this.#previous.measured)
       if (!measured.has(name)) reset(readings);
     this.#previous = this.#current;
-    this.#current = new Round();
+    this.#current = new SurveyRound();
     return undefined;
   }
 
@@ -159,7 +159,7 @@ export class QueueSurvey implements Disposable {
     return deadLetters > 0 || isUrgent(trouble) ? trouble : undefined;
   }
 
-  #readingsOf({ name, size, bytes, queue, log, group }: CollectionReport): Reading[] {
+  #readingsOf({ name, size, bytes, queue, log, group }: CollectionReport): GaugeReading[] {
     const gauge = (metric: Metric & { kind: "gauge"; label: string }) =>
       this.#context.meter.gauge(metric, name);
     if (log !== undefined) {
@@ -209,6 +209,6 @@ function worstOf(troubles: readonly Trouble[]): Trouble[] {
 }
 
 /** A gauge cannot be removed, so the gauges of what was dropped are set to zero. */
-function reset(readings: readonly Reading[] = []): void {
+function reset(readings: readonly GaugeReading[] = []): void {
   for (const [gauge] of readings) gauge.set(0);
 }

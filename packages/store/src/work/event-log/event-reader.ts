@@ -11,7 +11,7 @@ import { blockLayout, logKeys } from "./operations/log-layout.ts";
 import { type EventPage, readEvents } from "./operations/log-operations.ts";
 
 /** What a subscription has told a reader about the head of its log. */
-interface News {
+interface HeadChanges {
   /** How often the head may have changed. */
   readonly changes: number;
   readonly failure?: MosaikError;
@@ -30,7 +30,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   readonly #format: EventFormat<Value>;
   readonly #onFallback: FallbackListener | undefined;
   readonly #ended = new AbortController();
-  readonly #news = new WatchSource<News>({ changes: 0 });
+  readonly #news = new WatchSource<HeadChanges>({ changes: 0 });
   readonly #events: AsyncGenerator<LoggedEvent<Value>>;
 
   constructor(
@@ -169,7 +169,8 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
 
   /** Waits until the head has changed more often than this. */
   async #untilNews(changes: number): Promise<void> {
-    const hasNews = (news: News): boolean => news.changes > changes || news.failure !== undefined;
+    const hasNews = (news: HeadChanges): boolean =>
+      news.changes > changes || news.failure !== undefined;
     await condition(this.#news, hasNews, { signal: this.#ended.signal });
     const { failure } = this.#news.value;
     if (failure !== undefined) throw failure;

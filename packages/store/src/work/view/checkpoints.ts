@@ -4,7 +4,7 @@
  *
  * | key | value |
  * |---|---|
- * | `h` | the {@link Head}, which names the complete checkpoint |
+ * | `h` | the {@link CheckpointHead}, which names the complete checkpoint |
  * | `c` id, number | a chunk of the entries of the checkpoint with this id |
  * | `t` | nothing: whoever adds it may write the next checkpoint, and it expires when another one is due |
  *
@@ -47,7 +47,7 @@ export interface Checkpoint<Value> {
   readonly entries: Entries<Value>;
 }
 
-interface Head extends ViewProgress {
+interface CheckpointHead extends ViewProgress {
   /** The version of the write with which its writer took the turn, so later checkpoints have higher ids. */
   readonly id: number;
   readonly chunks: number;
@@ -55,7 +55,7 @@ interface Head extends ViewProgress {
 }
 
 const count = layout.uint();
-const headLayout: Layout<Head> = layout.struct({
+const headLayout: Layout<CheckpointHead> = layout.struct({
   nextOffset: count,
   version: count,
   missed: count,
@@ -142,7 +142,11 @@ export class ViewCheckpoints<Value> {
   }
 
   /** Reads the head, and the first offset of the log. That offset is `undefined` if the head belongs to a former log. */
-  async #readHead(): Promise<{ stored?: Uint8Array; head?: Head; first?: number | undefined }> {
+  async #readHead(): Promise<{
+    stored?: Uint8Array;
+    head?: CheckpointHead;
+    first?: number | undefined;
+  }> {
     // A checkpoint is replaced in one write with a read of its log, so a new one is created wherever the log is now.
     const space = await this.#client.locate(this.#log, this.#wait);
     if (space !== (this.collection.space ?? defaultSpace))
@@ -155,7 +159,7 @@ export class ViewCheckpoints<Value> {
     return { stored, head, first: page?.first };
   }
 
-  async #readEntries({ id, chunks }: Head): Promise<Entries<Value> | undefined> {
+  async #readEntries({ id, chunks }: CheckpointHead): Promise<Entries<Value> | undefined> {
     const entries = new Entries(this.#view);
     const parts: Uint8Array[] = [];
     for (let at = 0; at < chunks; at++) {
@@ -173,7 +177,7 @@ export class ViewCheckpoints<Value> {
   async #writeEntries(
     id: number,
     entries: Iterable<[string, Value]>,
-  ): Promise<Omit<Head, keyof ViewProgress | "id">> {
+  ): Promise<Omit<CheckpointHead, keyof ViewProgress | "id">> {
     const size = { chunks: 0, bytes: 0 };
     const batches = inBatches(this.#encode(entries), {
       bytesMax: chunkBytes,

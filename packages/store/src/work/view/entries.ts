@@ -14,7 +14,7 @@ export interface AnyViewDefinition<Value> {
 }
 
 /** The value of one key. */
-interface Slot<Value> {
+interface ViewSlot<Value> {
   readonly value: Value;
   /** How many snapshots had been taken when it was stored. Any later snapshot may still need it as it is. */
   readonly snapshots: number;
@@ -31,7 +31,7 @@ interface Slot<Value> {
  */
 export class Entries<Value> {
   readonly #definition: AnyViewDefinition<Value>;
-  readonly #slots = new SortedTree<string, Slot<Value>>(compareKeys);
+  readonly #slots = new SortedTree<string, ViewSlot<Value>>(compareKeys);
   readonly #owned = new WeakSet<object>();
   #snapshots = 0;
   #constants: Constants | undefined;
@@ -109,7 +109,7 @@ export class Entries<Value> {
     return isPrimitive(value) ? value : copyOf(this.#definition, key, value).value;
   }
 
-  #read(key: string, slot: Slot<Value>): Value {
+  #read(key: string, slot: ViewSlot<Value>): Value {
     if (isPrimitive(slot.value)) return slot.value;
     if (slot.frozen !== undefined) return slot.frozen;
     const { value, freezable } = copyOf(this.#definition, key, slot.value);
@@ -122,7 +122,7 @@ export class Entries<Value> {
 
   #snapshot(
     range: KeyRange<string> | undefined,
-    valueOfSlot: (key: string, slot: Slot<Value>) => Value,
+    valueOfSlot: (key: string, slot: ViewSlot<Value>) => Value,
   ): IterableIterator<[string, Value]> {
     const slots = this.#slots.entries(range);
     this.#snapshots++;

@@ -6,7 +6,7 @@ import { messageFrameBytesMax, writeMessageFrame } from "../frames.ts";
 import { type LinkMessage, type TopicLink, TopicProtocol } from "../wire.ts";
 
 /** The frames of consecutive messages. */
-interface Batch {
+interface OutgoingBatch {
   readonly buffer: SharedBuffer;
   length: number;
   /** The credit that the frames need. */
@@ -14,7 +14,7 @@ interface Batch {
 }
 
 /** A protocol message that must keep its place among the batches. */
-interface Notice {
+interface OrderedMessage {
   readonly message: LinkMessage;
   readonly bytes: number;
 }
@@ -31,9 +31,9 @@ export class LinkOutbox {
   readonly #credit = new SendCredit(windowBytes);
   readonly #turnEnd: OncePerTurn;
   readonly #onFlush: () => void;
-  readonly #waiting: (Batch | Notice)[] = [];
+  readonly #waiting: (OutgoingBatch | OrderedMessage)[] = [];
   /** The last of `#waiting`, while it takes further messages. */
-  #open: Batch | undefined;
+  #open: OutgoingBatch | undefined;
   #bytes = 0;
   #noticeBytes = 0;
 
@@ -102,7 +102,7 @@ export class LinkOutbox {
     this.#count(-this.#bytes);
   }
 
-  #nextBatch(needed: number): Batch {
+  #nextBatch(needed: number): OutgoingBatch {
     const isBusy = this.#open !== undefined;
     const buffer = pool.take(isBusy ? Math.max(needed, pool.largestBytes) : needed);
     // The full batch leaves at once, so that the subscriber works while this turn goes on.

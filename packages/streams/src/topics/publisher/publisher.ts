@@ -20,7 +20,7 @@ const blockedByBurst = "a burst has blocked this process for seconds, and the li
 const closedEarly = "this node has closed before its backlog was sent";
 
 /** The links that want a pattern. */
-interface Interest {
+interface PatternLinks {
   readonly pattern: string;
   /** It is replaced and never changed, because a link can close while a message is being sent to these links. */
   links: readonly SubscriberLink[];
@@ -37,7 +37,7 @@ export class Publisher {
   readonly ready: Promise<void>;
   readonly overflow: Overflow;
   readonly #links = new Map<PeerId, SubscriberLink>();
-  readonly #interests = new PatternMap<Interest>();
+  readonly #interests = new PatternMap<PatternLinks>();
   readonly #offer: Disposable;
   readonly #reviews: Disposable;
   readonly #warnings: Warnings;

@@ -21,7 +21,7 @@ import { LinkPace } from "./pace.ts";
 export type StateSnapshot = (patterns: readonly string[]) => Iterable<EncodedMessage>;
 
 /** What a link needs of its publisher. */
-interface LinkOwner {
+interface SubscriberLinkHost {
   readonly environment: TopicsEnvironment;
   readonly topic: TopicIdentity;
   readonly snapshot: StateSnapshot | undefined;
@@ -42,7 +42,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   lastMessage = 0;
   /** The list of links for all patterns that only this link has. Sharing it saves memory and cache misses. */
   readonly alone: readonly SubscriberLink[] = [this];
-  readonly #publisher: LinkOwner;
+  readonly #publisher: SubscriberLinkHost;
   readonly #link: TopicLink;
   readonly #outbox: LinkOutbox;
   /** The messages that wait for room in the outbox. The publisher's overflow bounds them. */
@@ -65,7 +65,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   /** `ending`: the notice that nothing follows still waits behind deferred messages. */
   #state: "open" | "ending" | "ended" = "open";
 
-  constructor(publisher: LinkOwner, link: TopicLink, info: PeerInfo) {
+  constructor(publisher: SubscriberLinkHost, link: TopicLink, info: PeerInfo) {
     const { context, queued } = publisher.environment;
     this.#publisher = publisher;
     this.#link = link;

@@ -8,25 +8,25 @@ import type { Subscriber } from "./subscriber.ts";
 import { BaseSubscription, type TopicMessage, type TopicSubscribeOptions } from "./subscription.ts";
 
 /** A message in a buffer, which is a linked list. */
-interface Waiting {
+interface BufferedMessage {
   readonly message: Incoming;
   /** How many messages were missed just before this one. */
   readonly missed: number;
-  next: Waiting | undefined;
+  next: BufferedMessage | undefined;
 }
 
-type Result<Value> = IteratorResult<TopicMessage<Value>, undefined>;
-type Reader<Value> = (result: Result<Value>) => void;
+type NextMessage<Value> = IteratorResult<TopicMessage<Value>, undefined>;
+type MessageCallback<Value> = (result: NextMessage<Value>) => void;
 
 /** A subscription whose messages wait, still encoded, until `for await` takes them. */
 export class BufferedSubscription<Value> extends BaseSubscription<Value> implements Buffered {
   readonly #buffers: Buffers;
   readonly #bytesMax: number;
   #bytes = 0;
-  #oldest: Waiting | undefined;
-  #newest: Waiting | undefined;
+  #oldest: BufferedMessage | undefined;
+  #newest: BufferedMessage | undefined;
   /** The oldest waiting message that arrived in this turn. */
-  #firstOfTurn: Waiting | undefined;
+  #firstOfTurn: BufferedMessage | undefined;
   #isTouched = false;
   /** The messages that were missed before the oldest waiting message, and after the newest. */
   #missedAtFront = 0;
@@ -34,8 +34,8 @@ export class BufferedSubscription<Value> extends BaseSubscription<Value> impleme
   /** How many messages of each publisher were dropped in this turn. They are reported together at its end. */
   #dropped: Map<PeerId, number> | undefined;
   /** The first call of `next()` that waits for a message. There is hardly ever another, so it needs no array. */
-  #reader: Reader<Value> | undefined;
-  #laterReaders: Reader<Value>[] | undefined;
+  #reader: MessageCallback<Value> | undefined;
+  #laterReaders: MessageCallback<Value>[] | undefined;
 
   constructor(
     subscriber: Subscriber,
@@ -55,7 +55,7 @@ export class BufferedSubscription<Value> extends BaseSubscription<Value> impleme
 
   receive(message: Incoming): void {
     if (!this.wants(message)) return;
-    const waiting: Waiting = { message, missed: this.#missedAtBack, next: undefined };
+    const waiting: BufferedMessage = { message, missed: this.#missedAtBack, next: undefined };
     this.#missedAtBack = 0;
     if (this.#newest === undefined) this.#oldest = waiting;
     else this.#newest.next = waiting;
@@ -119,12 +119,12 @@ export class BufferedSubscription<Value> extends BaseSubscription<Value> impleme
     return this;
   }
 
-  async return(): Promise<Result<Value>> {
+  async return(): Promise<NextMessage<Value>> {
     await this.close();
     return { done: true, value: undefined };
   }
 
-  next(): Promise<Result<Value>> {
+  next(): Promise<NextMessage<Value>> {
     const value = this.#take();
     if (value !== undefined) return Promise.resolve({ done: false, value });
     if (this.isClosed) return Promise.resolve({ done: true, value: undefined });
@@ -135,7 +135,7 @@ export class BufferedSubscription<Value> extends BaseSubscription<Value> impleme
     });
   }
 
-  #answer(result: Result<Value>): void {
+  #answer(result: NextMessage<Value>): void {
     this.#reader?.(result);
     this.#reader = this.#laterReaders?.shift();
   }

@@ -12,16 +12,16 @@ import { Incoming, type Loss, type Receiver } from "./incoming.ts";
 import { Source, type SubscriberListener } from "./source.ts";
 
 /** A pattern to which this node subscribes. */
-interface Interest {
+interface SubscribedPattern {
   readonly pattern: string;
   /** One receiver needs no set, which would be most of the memory of a subscription. */
   receivers: Receiver | Set<Receiver>;
   /** The change that added the pattern. */
-  readonly change: Change;
+  readonly change: PatternChanges;
 }
 
 /** The changes of the patterns in one turn, which are sent to the publishers together. */
-interface Change {
+interface PatternChanges {
   /** Counts from 1. */
   readonly number: number;
   readonly settled: PromiseWithResolvers<void>;
@@ -37,7 +37,7 @@ export class Subscriber {
   topic: TopicIdentity;
   readonly listener: SubscriberListener | undefined;
   readonly warnings: Warnings;
-  readonly #interests = new PatternMap<Interest>();
+  readonly #interests = new PatternMap<SubscribedPattern>();
   readonly #sources = new Map<PeerId, Source>();
   readonly #resources: Disposable[];
   readonly #turnEnd: OncePerTurn;
@@ -45,9 +45,9 @@ export class Subscriber {
   /** The patterns that were added and removed in this turn. A pattern in both is removed first. */
   readonly #added = new Set<string>();
   readonly #removed = new Set<string>();
-  #nextChange: Change | undefined;
+  #nextChange: PatternChanges | undefined;
   /** The changes that wait for publishers, oldest first. */
-  readonly #unsettled: Change[] = [];
+  readonly #unsettled: PatternChanges[] = [];
   #lastSent = 0;
   /** Messages that handlers have published while another message is being dispatched. */
   readonly #nested: Incoming[] = [];
@@ -206,7 +206,7 @@ export class Subscriber {
     while (this.#unsettled.length > 0) this.#settleOldest();
   }
 
-  #dispatch(message: Incoming, interests: readonly Interest[]): void {
+  #dispatch(message: Incoming, interests: readonly SubscribedPattern[]): void {
     this.#isDispatching = true;
     try {
       deliver(message, interests);
@@ -218,7 +218,7 @@ export class Subscriber {
     }
   }
 
-  #change(): Change {
+  #change(): PatternChanges {
     this.#turnEnd.schedule();
     this.#nextChange ??= {
       number: this.#lastSent + 1,
@@ -243,7 +243,7 @@ export class Subscriber {
     if (this.#knowsPublishers) this.#limitWait(change);
   }
 
-  #limitWait(change: Change): void {
+  #limitWait(change: PatternChanges): void {
     if (change.settledAt !== Number.POSITIVE_INFINITY) return;
     const isWorthWaiting = (mayAnswer: MayAnswer): boolean =>
       [...this.#sources.values()].some(
@@ -298,7 +298,7 @@ export class Subscriber {
   }
 }
 
-function deliver(message: Incoming, interests: readonly Interest[]): void {
+function deliver(message: Incoming, interests: readonly SubscribedPattern[]): void {
   message.isShared = interests.length > 1 || interests[0]?.receivers instanceof Set;
   for (const { receivers } of interests) {
     if (!(receivers instanceof Set)) receivers.receive(message);
@@ -307,6 +307,6 @@ function deliver(message: Incoming, interests: readonly Interest[]): void {
   }
 }
 
-function receiversOf({ receivers }: Interest): Receiver[] {
+function receiversOf({ receivers }: SubscribedPattern): Receiver[] {
   return receivers instanceof Set ? [...receivers] : [receivers];
 }

@@ -26,7 +26,7 @@ export interface Follower {
 }
 
 /** A copy that is being loaded while changes arrive. */
-interface Load {
+interface LoadingCopy {
   readonly table: ReplicaTable;
   readonly cancel: AbortController;
   /** The keys that have changed since the load began. The subscription is the authority on them, not the pages. */
@@ -66,7 +66,7 @@ export class Feed {
   readonly #copyUsers = new Set<Follower>();
   readonly #waiters = new Set<() => void>();
   #unshare: (() => void) | undefined;
-  #load: Load | undefined;
+  #load: LoadingCopy | undefined;
   /**
    * The version up to which all changes have arrived, and a version after which no change has
    * arrived. Both are 0 at first.
@@ -210,7 +210,7 @@ export class Feed {
   #startLoad(): void {
     if (this.failure !== undefined) return;
     const client = this.#client;
-    const load: Load = {
+    const load: LoadingCopy = {
       table: new ReplicaTable(() => client.at(this.#collection).time().now),
       cancel: new AbortController(),
       changedKeys: new Set(),
@@ -223,7 +223,7 @@ export class Feed {
     });
   }
 
-  async #readPages(load: Load): Promise<void> {
+  async #readPages(load: LoadingCopy): Promise<void> {
     let range = prefixRange(this.#prefix);
     for (;;) {
       const { output, point } = await this.#readPage(range, load.cancel.signal);

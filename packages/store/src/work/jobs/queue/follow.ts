@@ -31,7 +31,8 @@ export function followJob<Result>(
         const reading = call(queue, getJobStatus, id);
         const { output, point } = await readPatiently(client, reading, { signal });
         using changes = new LatestChange(client, queue, id, point.version, signal);
-        let news: News = output.job ?? (mayComeLater && !output.wasRemoved ? "absent" : "removed");
+        let news: JobUpdate =
+          output.job ?? (mayComeLater && !output.wasRemoved ? "absent" : "removed");
         for (; news !== "missed"; news = await changes.next()) {
           if (news === "removed" || (news === "absent" && typeof last === "object"))
             throw missingJob(queue.name, decodeJobId(id));
@@ -61,14 +62,14 @@ export function followJob<Result>(
 }
 
 /** What is known of a job. After `missed`, it has to be read again. */
-type News = StoredStatus | "absent" | "removed" | "missed";
+type JobUpdate = StoredStatus | "absent" | "removed" | "missed";
 
 function versionOf(job: StoredStatus | "absent"): number {
   return job === "absent" ? 0 : job.version;
 }
 
 /** Whether the job has ended, and no replacement waits to take over its id. */
-function isFinal(news: News | undefined): boolean {
+function isFinal(news: JobUpdate | undefined): boolean {
   return typeof news === "object" && hasEnded(news.record.state) && news.record.successorIn === 0;
 }
 
@@ -77,7 +78,7 @@ class LatestChange implements Disposable {
   readonly #subscription: Disposable;
   readonly #signal: AbortSignal;
   readonly #aborting: Disposable | undefined;
-  #latest: News | undefined;
+  #latest: JobUpdate | undefined;
   #error: MosaikError | undefined;
   #wake = (): void => {};
 
@@ -108,7 +109,7 @@ class LatestChange implements Disposable {
   }
 
   /** @throws the error with which the subscription has failed; the reason of the signal. */
-  async next(): Promise<News> {
+  async next(): Promise<JobUpdate> {
     this.#signal.throwIfAborted();
     while (this.#latest === undefined) {
       if (this.#error !== undefined) throw this.#error;
@@ -133,7 +134,7 @@ class LatestChange implements Disposable {
     this.#note(record === undefined ? "missed" : { record, version: change.version });
   }
 
-  #note(news: News): void {
+  #note(news: JobUpdate): void {
     // The reader must see how the job has ended, even if the retention removes it or its id is used again.
     if (isFinal(this.#latest) || this.#latest === "removed") return;
     this.#latest = news;

@@ -35,7 +35,7 @@ export interface TransactionQueue<Input> {
 }
 
 /** What one attempt of a transaction has added to one queue so far, which the data nodes do not know yet. */
-interface Draft {
+interface QueueDraft {
   readonly ids: Set<Key>;
   /** The id of the job with each `unique` name. */
   readonly names: Map<Key, Key>;
@@ -43,7 +43,7 @@ interface Draft {
   latest: Promise<unknown>;
 }
 
-const drafts = new WeakMap<TransactionExecutor, Map<string, Draft>>();
+const drafts = new WeakMap<TransactionExecutor, Map<string, QueueDraft>>();
 
 /** Creates the handle of a queue for one attempt of a transaction. */
 export function createTransactionQueue<Input>(
@@ -53,7 +53,7 @@ export function createTransactionQueue<Input>(
   format: JobFormat<unknown, unknown>,
 ): TransactionQueue<Input> {
   /** Predicts what the commit does with a job, and makes the commit depend on the prediction. */
-  async function predict(job: NewJob, draft: Draft): Promise<AddResult> {
+  async function predict(job: NewJob, draft: QueueDraft): Promise<AddResult> {
     const { id, unique, replace } = job;
     const [stored] = await Promise.all([
       replace ? undefined : client.run(call(queue, findOriginal, { id, unique })),
@@ -89,8 +89,8 @@ export function createTransactionQueue<Input>(
   };
 }
 
-function draftOf(transaction: TransactionExecutor, { name }: CollectionRef): Draft {
-  const ofQueues = drafts.get(transaction) ?? new Map<string, Draft>();
+function draftOf(transaction: TransactionExecutor, { name }: CollectionRef): QueueDraft {
+  const ofQueues = drafts.get(transaction) ?? new Map<string, QueueDraft>();
   drafts.set(transaction, ofQueues);
   const draft = ofQueues.get(name) ?? {
     ids: new Set(),

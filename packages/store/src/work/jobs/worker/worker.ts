@@ -86,7 +86,7 @@ export function readWorkOptions({
 }
 
 /** A job that the worker holds, and whose end it has not reported yet. */
-interface Held<Value> {
+interface HeldJob<Value> {
   readonly registration: Registration;
   readonly key: Key;
   readonly attempt: number;
@@ -133,7 +133,7 @@ interface PendingStep {
  */
 export class Worker<Value> implements JobWorker {
   readonly #init: WorkerInit<Value>;
-  readonly #held = new Map<number, Held<Value>>();
+  readonly #held = new Map<number, HeldJob<Value>>();
   /** The tokens of the runs whose handlers have not returned. */
   readonly #handlers = new Set<number>();
   /** The parked runs that must continue here, and those that are only kept for a while, by their tokens. */

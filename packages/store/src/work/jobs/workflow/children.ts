@@ -42,7 +42,7 @@ interface Started {
 }
 
 /** What the record of a refused child keeps of the error, as its output. */
-type Refusal = Pick<MosaikError, "code" | "detail" | "message" | "data">;
+type ChildRefusal = Pick<MosaikError, "code" | "detail" | "message" | "data">;
 
 const childOptions = { id: true, ...commonJobOptions };
 
@@ -58,7 +58,7 @@ const failureCodes: Record<ChildFailure, ErrorCode> = {
 export class Children {
   readonly #init: ChildrenInit;
   readonly #started = new Map<string, Started>();
-  readonly #refusals: StepValues<Refusal>;
+  readonly #refusals: StepValues<ChildRefusal>;
 
   constructor(init: ChildrenInit) {
     this.#init = init;

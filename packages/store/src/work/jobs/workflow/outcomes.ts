@@ -12,12 +12,12 @@ export function isWonBy(race: SeenRecord, child: SeenRecord | undefined): boolea
   return equalBytes(race.target, child.target);
 }
 
-type Asker = "step" | "wait";
+type OutcomeSource = "step" | "wait";
 
 /** The records that a run knows, and the outcomes that its handler has asked for. No call looks at all of them. */
 export class Outcomes {
   readonly records: Map<Key, SeenRecord> = new Map();
-  readonly #asked: Record<Asker, Map<Key, PromiseWithResolvers<SeenRecord>>> = {
+  readonly #asked: Record<OutcomeSource, Map<Key, PromiseWithResolvers<SeenRecord>>> = {
     step: new Map(),
     wait: new Map(),
   };
@@ -31,7 +31,7 @@ export class Outcomes {
   }
 
   /** Returns a promise of a record, which {@link handOutNext} resolves. */
-  ask(name: Key, asker: Asker): Promise<SeenRecord> {
+  ask(name: Key, asker: OutcomeSource): Promise<SeenRecord> {
     // An earlier attempt of the step around it has begun this step too. That call would otherwise never settle.
     const earlier = this.#asked.step.get(name);
     if (earlier !== undefined) {
@@ -46,7 +46,7 @@ export class Outcomes {
     return outcome.promise;
   }
 
-  isAsked(asker: Asker): boolean {
+  isAsked(asker: OutcomeSource): boolean {
     return this.#asked[asker].size > 0;
   }
 
@@ -73,7 +73,7 @@ export class Outcomes {
   }
 
   /** Forgets what was asked for, and returns the functions that reject those promises. */
-  drop(asker: Asker): ((reason: unknown) => void)[] {
+  drop(asker: OutcomeSource): ((reason: unknown) => void)[] {
     const rejections = [...this.#asked[asker].values()].map(({ reject }) => reject);
     this.#asked[asker].clear();
     return rejections;

@@ -103,7 +103,7 @@ interface OpenStep<Value = unknown> {
   /** The sequence of the latest outcome that the handler had got when it began the step. */
   readonly after: number;
   /** The attempt whose function has begun it, unless the handler has. */
-  readonly outer: Attempt | undefined;
+  readonly outer: StepAttempt | undefined;
   /** Lets that attempt end without it. It is `undefined` once it has been called. */
   release: (() => void) | undefined;
   isListenedTo: boolean;
@@ -118,7 +118,7 @@ interface OpenStep<Value = unknown> {
 }
 
 /** An attempt of a step that is under way. */
-interface Attempt {
+interface StepAttempt {
   readonly step: OpenStep;
   readonly key: Key;
   readonly before: SeenRecord | undefined;
@@ -148,7 +148,7 @@ export class Steps {
   /** The steps that were open when the handler ended. */
   #leftOpen: readonly OpenStep[] = [];
   /** The attempts whose functions have neither returned nor timed out. */
-  readonly #running = new Set<Attempt>();
+  readonly #running = new Set<StepAttempt>();
   /** The errors that this run has made for its failed steps and children, with their names. */
   readonly #failures = new Map<unknown, Key>();
   /** The failures that the handler has got since it last began something. */
@@ -197,7 +197,7 @@ export class Steps {
     return caller?.scope === this.#init.scope && this.isInStep ? caller.step : undefined;
   }
 
-  get #callingAttempt(): Attempt | undefined {
+  get #callingAttempt(): StepAttempt | undefined {
     const name = this.callingStep;
     if (name === undefined) return undefined;
     return [...this.#running].find(({ step }) => step.name === name);
@@ -588,7 +588,7 @@ export class Steps {
         } as const;
         await this.#stepLog.store({ ...begun, attempts, postponements, error });
       }
-      const attempt: Attempt = {
+      const attempt: StepAttempt = {
         step,
         key,
         before,
@@ -622,7 +622,7 @@ export class Steps {
     this.#nested.delete(name);
   }
 
-  async #call(attempt: Attempt): Promise<unknown> {
+  async #call(attempt: StepAttempt): Promise<unknown> {
     const { client, queue, id, scope } = this.#init;
     const { step, number } = attempt;
     const { tracer } = client.context;
@@ -642,7 +642,7 @@ export class Steps {
   }
 
   /** Calls the function of a step, and waits for the transactions and inner steps that it has not awaited. */
-  async #runFunction(attempt: Attempt): Promise<unknown> {
+  async #runFunction(attempt: StepAttempt): Promise<unknown> {
     try {
       const result = await attempt.step.run(this.#forFunction(attempt));
       this.#noteReturn(attempt);
@@ -661,14 +661,14 @@ export class Steps {
     }
   }
 
-  #noteReturn(attempt: Attempt): void {
+  #noteReturn(attempt: StepAttempt): void {
     attempt.hasReturned = true;
     if (attempt.writes === undefined) return; // it has begun no step
     for (const step of this.#open) this.#releaseIfLeftBehind(step);
   }
 
   /** A function that ignores its signal goes on, but its attempt has failed. Its worker keeps the key of the job for it. */
-  #within(timeoutMs: number, attempt: Attempt, run: () => unknown): Promise<unknown> {
+  #within(timeoutMs: number, attempt: StepAttempt, run: () => unknown): Promise<unknown> {
     const { step } = attempt;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const timer = this.#init.client.context.clock.after(timeoutMs, () => {
@@ -683,7 +683,7 @@ export class Steps {
     return promise.finally(() => timer.cancel());
   }
 
-  async #storeResult(attempt: Attempt, result: unknown): Promise<void> {
+  async #storeResult(attempt: StepAttempt, result: unknown): Promise<void> {
     let output: Uint8Array;
     try {
       output = this.#results.encode(result, this.#init.id);
@@ -701,7 +701,7 @@ export class Steps {
     return this.#stepLog.refresh();
   }
 
-  async #storeFailure(attempt: Attempt, thrown: unknown): Promise<void> {
+  async #storeFailure(attempt: StepAttempt, thrown: unknown): Promise<void> {
     const { client, queue, id } = this.#init;
     const { log, meter, random } = client.context;
     const { step, number, before } = attempt;
@@ -743,7 +743,7 @@ export class Steps {
     });
   }
 
-  #ended({ step, key, before, number, startedMs }: Attempt) {
+  #ended({ step, key, before, number, startedMs }: StepAttempt) {
     return {
       name: key,
       kind: step.kind,
@@ -754,12 +754,12 @@ export class Steps {
     };
   }
 
-  #completion(attempt: Attempt, output: Uint8Array): StepChange {
+  #completion(attempt: StepAttempt, output: Uint8Array): StepChange {
     return { ...this.#ended(attempt), state: "completed", output, after: attempt.step.after };
   }
 
   /** Another attempt would repeat the work of the step, and then fail in the same way. So the job fails at once. */
-  async #refuseResult(attempt: Attempt, cause: unknown): Promise<void> {
+  async #refuseResult(attempt: StepAttempt, cause: unknown): Promise<void> {
     const message = unstorableResult(attempt.step.name);
     if (attempt.step.hasCompensation && attempt.committed === undefined) {
       // The step has had its effect. Without this record it would count as interrupted, and run again.
@@ -776,7 +776,7 @@ export class Steps {
     this.#stepLog.fail(message, cause);
   }
 
-  #refuseCommitBeforeInnerSteps(attempt: Attempt): void {
+  #refuseCommitBeforeInnerSteps(attempt: StepAttempt): void {
     const inner = [...this.#open, ...this.#unheard.keys()].find(
       (step) => step.outer === attempt && !mayHaveLostRace(step),
     );
@@ -797,7 +797,7 @@ export class Steps {
     }
   }
 
-  #forFunction(attempt: Attempt): Step {
+  #forFunction(attempt: StepAttempt): Step {
     const { queue, id, stepLogNumber } = this.#init;
     const generation = attempt.before?.generation ?? this.#stepLog.generation;
     const identity = [queue.name, id, stepLogNumber, generation, attempt.step.name];
@@ -811,7 +811,7 @@ export class Steps {
   }
 
   async #transact<Value>(
-    attempt: Attempt,
+    attempt: StepAttempt,
     callback: (tx: Transaction) => Value | PromiseLike<Value>,
     options: TransactionOptions | undefined,
   ): Promise<Value> {
@@ -866,10 +866,14 @@ class StepContext implements Step {
   declare readonly signal: AbortSignal;
   readonly attempt: number;
   readonly transaction: Step["transaction"];
-  readonly #attempt: Attempt;
+  readonly #attempt: StepAttempt;
   readonly #identity: readonly unknown[];
 
-  constructor(attempt: Attempt, identity: readonly unknown[], transaction: Step["transaction"]) {
+  constructor(
+    attempt: StepAttempt,
+    identity: readonly unknown[],
+    transaction: Step["transaction"],
+  ) {
     this.attempt = attempt.number;
     this.transaction = transaction;
     this.#attempt = attempt;
@@ -887,7 +891,7 @@ function mayHaveLostRace({ isListenedTo, isInDoubt, failure }: OpenStep): boolea
   return isListenedTo && !isInDoubt && failure !== undefined;
 }
 
-function controllerOf(attempt: Attempt): AbortController {
+function controllerOf(attempt: StepAttempt): AbortController {
   attempt.controller ??= new AbortController();
   return attempt.controller;
 }

@@ -7,7 +7,7 @@ import {
   valueLength,
 } from "../../../../engine/table.ts";
 import { mayGetJobs, workerForSuspect } from "./choosing-workers.ts";
-import { Offers } from "./declining.ts";
+import { DeclinedJobOffers } from "./declining.ts";
 import type { FreeSlots, Supply } from "./extension.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks } from "./job-index.ts";
 import { findJobValue, isParked, type JobRecord, withoutRun } from "./job-record.ts";
@@ -41,7 +41,7 @@ export function assignJobs(queue: QueueWrite): void {
   const offers =
     declined === 0
       ? undefined
-      : new Offers(queue, {
+      : new DeclinedJobOffers(queue, {
           mayStartAnother: () => !isAtConcurrency(queue) && mayStartAnother(queue, handedOut),
           start: (id, job, number) => handOut(handedOut, number, startRun(queue, id, job, number)),
         });

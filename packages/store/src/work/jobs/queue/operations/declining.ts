@@ -83,7 +83,7 @@ export interface Dealer {
 }
 
 /** The offers of declined jobs in one write. */
-export class Offers {
+export class DeclinedJobOffers {
   readonly #queue: QueueWrite;
   readonly #dealer: Dealer;
   /** The number of jobs that the cursors may still skip. */

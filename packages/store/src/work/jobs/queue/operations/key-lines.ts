@@ -25,7 +25,7 @@ import { noValue, queueKeys } from "./queue-keys.ts";
 import type { WaitingAges } from "./waiting-ages.ts";
 
 /** A key that a write has used. */
-interface Line extends KeyRecord {
+interface KeyLine extends KeyRecord {
   readonly key: Key;
   readonly wasStored: boolean;
   /** The sorted places that this write has added. If the workers keep up, they are gone before they have to be stored. */
@@ -59,9 +59,9 @@ interface LinesInit {
  */
 export class KeyLines {
   readonly #init: LinesInit;
-  readonly #lines = new Map<Key, Line>();
+  readonly #lines = new Map<Key, KeyLine>();
   /** The lines whose turns may be out of date. */
-  readonly #unsettled = new Set<Line>();
+  readonly #unsettled = new Set<KeyLine>();
   /** The sorted turns that this write has given out, and the next turns in the table. Both may have been used since. */
   readonly #newTurns: Key[] = [];
   #storedTurns: Key[] = [];
@@ -255,7 +255,7 @@ export class KeyLines {
   }
 
   /** Counts a job in or out, and returns its line unless the key has no interest in the job. */
-  #count(key: Key, job: JobRecord, change: 1 | -1): Line | undefined {
+  #count(key: Key, job: JobRecord, change: 1 | -1): KeyLine | undefined {
     const isHolder = job.holdsKey && !hasEnded(job.state);
     if (!isHolder && job.state !== "waiting") return undefined;
     const line = this.#line(key);
@@ -268,13 +268,13 @@ export class KeyLines {
     return line;
   }
 
-  #line(key: Key): Line {
+  #line(key: Key): KeyLine {
     const known = this.#lines.get(key);
     if (known !== undefined) return known;
     const stored = this.#init.table.get(queueKeys.keyRecord + key);
     const record = stored && layout.decode(keyRecordLayout, stored.value);
     const turnEntry = record && record.turn > 0 ? turnKey(record, key) : undefined;
-    const line: Line = {
+    const line: KeyLine = {
       number: record?.number ?? this.#init.context.nextToken(),
       waiting: record?.waiting ?? 0,
       holders: record?.holders ?? 0,
@@ -293,7 +293,7 @@ export class KeyLines {
     return line;
   }
 
-  #firstPlace(line: Line): PlaceInLine | undefined {
+  #firstPlace(line: KeyLine): PlaceInLine | undefined {
     const [firstNew] = line.newPlaces;
     if (line.waiting === line.newPlaces.length) return firstNew;
     if (line.firstStored === undefined) {
@@ -307,7 +307,7 @@ export class KeyLines {
   }
 
   /** The first job of a line, if the limits of its key let it start. */
-  #startable(line: Line): PlaceInLine | undefined {
+  #startable(line: KeyLine): PlaceInLine | undefined {
     const { keyConcurrency, keyRateJobs } = this.#init.rules;
     if (keyRateJobs > 0 && line.recentStarts >= keyRateJobs) return undefined;
     const first = this.#firstPlace(line);
@@ -320,7 +320,7 @@ export class KeyLines {
   }
 
   /** Whether even a job that holds the key has to wait, because it would run beside too many aborted handlers. */
-  #awaitsHandlers({ holders, holds }: Line): boolean {
+  #awaitsHandlers({ holders, holds }: KeyLine): boolean {
     return holds > 0 && holders + holds > this.#init.rules.keyConcurrency;
   }
 
@@ -330,7 +330,7 @@ export class KeyLines {
   }
 
   /** Gives a key a turn if its first job may start, and takes it back if not. A key keeps the turn that it has. */
-  #settle(line: Line): void {
+  #settle(line: KeyLine): void {
     const first = this.#startable(line);
     if (first === undefined) return this.#dropTurn(line);
     if (line.turn > 0 && line.rank === first.rank) return;
@@ -343,7 +343,7 @@ export class KeyLines {
     this.#newTurns.splice(this.#newTurns.findLastIndex((other) => other < entry) + 1, 0, entry);
   }
 
-  #dropTurn(line: Line): void {
+  #dropTurn(line: KeyLine): void {
     if (line.storedTurnEntry !== undefined) {
       this.#init.table.delete(line.storedTurnEntry);
       this.#init.head.keys.turns--;
@@ -355,7 +355,7 @@ export class KeyLines {
   }
 
   /** The key whose turn is the first from an entry on. Up to `expected` turns are read from the table at a time. */
-  #nextLine(from: Key, expected: number): Line | undefined {
+  #nextLine(from: Key, expected: number): KeyLine | undefined {
     const { table, head, context } = this.#init;
     this.#settleAll();
     while (this.#withdrawnTurns < queueLimits.batchJobs) {

@@ -149,16 +149,16 @@ function prefixOf(source: JobSource): Key {
   }
 }
 
-interface Bounds {
+interface ScanRange {
   readonly start: Key;
   readonly end: Key;
   readonly reverse: boolean;
 }
 
-function listKeys(table: ReadonlyTable, source: JobSource, range: Bounds, limit: number): Key[] {
-  const entries = (within: Bounds, count: number): Key[] =>
+function listKeys(table: ReadonlyTable, source: JobSource, range: ScanRange, limit: number): Key[] {
+  const entries = (within: ScanRange, count: number): Key[] =>
     within.start < within.end ? take(table, within, count).map(([key]) => key) : [];
-  const pages = (within: Bounds): Key[] => {
+  const pages = (within: ScanRange): Key[] => {
     if (within.start >= within.end) return [];
     return (within.reverse ? readIndexBackwards : readIndex)(table, within, limit);
   };
