@@ -10,7 +10,7 @@ interface Fault {
   readonly isKnown?: (plant: Plant) => boolean;
   readonly title: string | RegExp;
   readonly remedy: RegExp;
-  readonly mend?: (plant: Plant) => Promise<void> | void;
+  readonly fix?: (plant: Plant) => Promise<void> | void;
 }
 
 /** The titles in the page about monitoring, with NODE and the like in place of names. */
@@ -23,7 +23,7 @@ const documented = [
 });
 
 /** Plays a fault: one problem names cause and remedy within 3 s, until it is over. */
-async function play({ strike, isKnown = () => true, title, remedy, mend }: Fault): Promise<void> {
+async function play({ strike, isKnown = () => true, title, remedy, fix }: Fault): Promise<void> {
   const plant = new Plant({ seed: 1 });
   await plant.run(async () => {
     await plant.begin();
@@ -56,8 +56,8 @@ async function play({ strike, isKnown = () => true, title, remedy, mend }: Fault
     for (const { health } of plant.looks.slice(from)) {
       expect(titlesOf(health)).toEqual([expect.stringMatching(title)]);
     }
-    if (mend === undefined) return;
-    await mend(plant);
+    if (fix === undefined) return;
+    await fix(plant);
     await plant.until(() => latest().state === "healthy", 90_000);
   });
 }
@@ -74,7 +74,7 @@ const down = (
   isKnown: (plant) => plant.hasLost(victim),
   title: /^[a-z]+(-\d)? disappeared$/,
   remedy: /^start [a-z]+(-\d)? again, or check its connection/,
-  mend: async (plant) => {
+  fix: async (plant) => {
     if (how === "crash") await plant.boot(victim);
     else if (how === "freeze") plant.thaw(victim);
     else plant.memory.heal();
@@ -105,7 +105,7 @@ const faults: Readonly<Record<string, Fault>> = {
     isKnown: (plant) => plant.hasLost("sensor-1") && plant.hasLost("sensor-2"),
     title: "telemetry has no producer",
     remedy: /^start sensor-1 and sensor-2 again/,
-    mend: async (plant) => {
+    fix: async (plant) => {
       await plant.boot("sensor-1");
       await plant.boot("sensor-2");
     },
@@ -118,7 +118,7 @@ const faults: Readonly<Record<string, Fault>> = {
     isKnown: (plant) => plant.hasLost("aggregator-2") && plant.hasLost("aggregator-3"),
     title: "ledger cannot commit",
     remedy: /^start 1 of them again with its data; .* mosaik groups recover/,
-    mend: async (plant) => {
+    fix: async (plant) => {
       await plant.boot("aggregator-2");
       await plant.boot("aggregator-3");
     },
@@ -129,7 +129,7 @@ const faults: Readonly<Record<string, Fault>> = {
       ["sensor-1", "aggregator-1", "archive"].every((name) => plant.hasLost(name)),
     title: /^(sensor-1|aggregator-1|archive), .* disappeared$/,
     remedy: /^check their machine and its network/,
-    mend: (plant) => plant.memory.heal(),
+    fix: (plant) => plant.memory.heal(),
   },
   "a slow consumer": {
     strike: (plant) => {
@@ -142,7 +142,7 @@ const faults: Readonly<Record<string, Fault>> = {
     },
     title: "archive cannot keep up with telemetry",
     remedy: /^the consumer is slow, not the producers/,
-    mend: (plant) => {
+    fix: (plant) => {
       plant.archiveMs = 0;
       plant.readingMs = 500;
     },
@@ -154,7 +154,7 @@ const faults: Readonly<Record<string, Fault>> = {
     isKnown: ({ machines }) => [...machines.values()].some(({ hasWaited }) => hasWaited),
     title: /^The disk of aggregator-\d needs attention$/,
     remedy: /^use a faster or dedicated disk/,
-    mend: (plant) => {
+    fix: (plant) => {
       for (const machine of plant.machines.values()) machine.diskIs = "fine";
     },
   },
@@ -164,7 +164,7 @@ const faults: Readonly<Record<string, Fault>> = {
     },
     title: /^aggregator-\d halted in ledger$/,
     remedy: /^free up space on its disk/,
-    mend: (plant) => {
+    fix: (plant) => {
       for (const machine of plant.machines.values()) machine.diskIs = "fine";
     },
   },
@@ -183,7 +183,7 @@ const faults: Readonly<Record<string, Fault>> = {
     strike: (plant) => plant.get("sensor-1").node.clock.step(60_000),
     title: "The clock of sensor-1 is wrong",
     remedy: /NTP/,
-    mend: (plant) => plant.get("sensor-1").node.clock.step(-60_000),
+    fix: (plant) => plant.get("sensor-1").node.clock.step(-60_000),
   },
   "a process that restarts again and again": {
     strike: async (plant) => {
@@ -208,7 +208,7 @@ const faults: Readonly<Record<string, Fault>> = {
     },
     title: "archive cannot read telemetry from sensor-1 and sensor-2",
     remedy: /^define the stream with the same codec/,
-    mend: async (plant) => {
+    fix: async (plant) => {
       plant.crash("archive");
       await plant.boot("archive");
     },

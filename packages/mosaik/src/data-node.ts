@@ -215,7 +215,7 @@ export function dataNodeOf(
       space,
       replicas: options.replicas,
       replaceAfterMs: tuning?.data?.replaceAfterMs,
-      standsIn: isOnLaptop && space === undefined,
+      servesEverySpace: isOnLaptop && space === undefined,
       mayBeSeed: [options.listen ?? []].flat().some(hasFixedPort),
       storage: isInMemory ? memoryStorage() : undefined,
       engine: isInMemory ? undefined : diskEngine,

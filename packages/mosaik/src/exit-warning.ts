@@ -14,7 +14,7 @@ function warn(): void {
 
 /** Logs a warning if the process exits while messages are queued. Dispose of the result when the node has closed. */
 export function warnOfUnsentAtExit(topics: Topics): Disposable {
-  // A browser has no process, or a stand-in from its bundler.
+  // A browser has no process, or a stub from its bundler.
   const { process } = globalThis;
   if (open.size === 0) process?.on?.("exit", warn);
   open.add(topics);

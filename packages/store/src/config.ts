@@ -498,10 +498,10 @@ export const moveLimits = {
   /** The names and patterns of locks that have left one space. */
   lockRules: 256,
   /** How many other things a collection remembers having been used with, and how many collections are listed at once. */
-  ties: 16,
-  tiesPage: 128,
-  /** The characters in the names of all ties of one collection. */
-  tiesLength: 512,
+  affinities: 16,
+  affinitiesPage: 128,
+  /** The characters in the names of all affinities of one collection. */
+  affinitiesLength: 512,
   /** A page of the copy ends after this many entries or bytes, and a larger value is cut into parts of that size. */
   pageEntries: 2_000,
   pageBytes: 192 * KiB,

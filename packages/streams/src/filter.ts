@@ -3,7 +3,7 @@
 //
 // No library gave those answers. Of 2,000 generated queries on documents full of nulls, missing fields and arrays, `mingo`
 // 7.2 differed from MongoDB 8.3 in 383, `sift` 17.1 in 637, `@ucast/mongo2js` 2.0 in 1,630, and this code in none. The
-// libraries walk a path through an array differently, which replacing an operator does not mend. With any of them we
+// libraries walk a path through an array differently, which replacing an operator does not fix. With any of them we
 // would also have to check the form and the size of a filter, and that is half of this file.
 import { superjsonCodec } from "@mosaik/primitives";
 import { filterLimits } from "./config.ts";

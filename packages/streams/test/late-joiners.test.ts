@@ -270,7 +270,7 @@ describe("an initial state", () => {
       ],
     ],
     ["never ends", endless],
-  ])("that %s holds up only its own consumer, until it is mended", (_, broken) =>
+  ])("that %s holds up only its own consumer, until it is fixed", (_, broken) =>
     inCluster(async (cluster) => {
       const { log, lines } = warnings();
       const errors: Logger = { ...log, error: log.warn, child: () => errors };

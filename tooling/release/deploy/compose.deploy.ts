@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { buildStandIn, freeze, restartDataNodes, shell, startDocker } from "./engines.ts";
+import { buildStubImage, freeze, restartDataNodes, shell, startDocker } from "./engines.ts";
 import { tools } from "./folders.ts";
 import { throughOutage, underLoad } from "./load.ts";
 import { expectNoAlert, startPrometheus } from "./prometheus.ts";
@@ -13,7 +13,7 @@ beforeAll(async () => {
     ln -s '${tools}/conda/bin/docker-compose' ~/.docker/cli-plugins`);
   const jaeger = await shell("docker compose config --images jaeger");
   const sink = "http.createServer((_, response) => response.end()).listen(4318)";
-  await buildStandIn(jaeger, ["node", "--eval", sink]);
+  await buildStubImage(jaeger, ["node", "--eval", sink]);
 });
 
 afterAll(() => shell("docker compose logs --timestamps >/var/log/compose.log"));

@@ -19,7 +19,7 @@ export function startDaemon(name: string, command: string): void {
   spawn("bash", ["-c", command], { cwd: "/var", stdio: ["ignore", log, log] }).unref();
 }
 
-/** Gives the box the address 10.88.0.1, and starts Docker with the stand-in for `node:24-slim`. */
+/** Gives the box the address 10.88.0.1, and starts Docker with the substitute for `node:24-slim`. */
 export async function startDocker(): Promise<void> {
   // Without a fixed MAC address, a bridge changes its own when a machine is plugged in.
   await shell(`
@@ -33,7 +33,7 @@ export async function startDocker(): Promise<void> {
 }
 
 /** Builds an image that only runs a command, in place of an image from a registry. */
-export async function buildStandIn(name: string, command: readonly string[]): Promise<void> {
+export async function buildStubImage(name: string, command: readonly string[]): Promise<void> {
   const dockerfile = `FROM node:24-slim\nENTRYPOINT ${JSON.stringify(command)}`;
   await shell(`docker build --tag ${name} - <<'END'\n${dockerfile}\nEND`);
 }

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import {
-  buildStandIn,
+  buildStubImage,
   freeze,
   restartDataNodes,
   shell,
@@ -57,7 +57,7 @@ async function release(name: string): Promise<void> {
 
 beforeAll(async () => {
   await startDocker();
-  await buildStandIn("registry.example/pause:1", ["sleep", "infinity"]);
+  await buildStubImage("registry.example/pause:1", ["sleep", "infinity"]);
   await shell(`
     docker build --tag ${image}:1 --tag ${image}:2 .
     docker save --output ~/images.tar ${image} registry.example/pause

@@ -1,5 +1,5 @@
 // `pnpm deploy-test [PLATFORM…] [--no-build]` runs the deployment files of the backend template on the real platforms.
-// It downloads and builds first, because the tests run in a box without a route out. README.md lists the stand-ins.
+// It downloads and builds first, because the tests run in a box without a route out. README.md lists the substitutes.
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { cp, mkdir, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";

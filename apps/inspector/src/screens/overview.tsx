@@ -116,7 +116,7 @@ function Problems({ problems }: { readonly problems: readonly Problem[] }) {
   );
 }
 
-/** The link to the screen on which a problem can be looked into and mended. */
+/** The link to the screen on which a problem can be looked into and fixed. */
 function PlaceLink({ subject }: Pick<Problem, "subject">) {
   const to = { selected: subject.id };
   switch (subject.kind) {

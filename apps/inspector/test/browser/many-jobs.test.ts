@@ -31,7 +31,7 @@ it(`${count(jobs)} failed jobs are grouped, searched and retried, and each is re
   await act(page, "Retry all of these");
   await page.getByText(`Retried ${count(withoutPrice)} jobs.`).waitFor();
 
-  await shop.tell("mend catalog");
+  await shop.tell("fix catalog");
   await refused.click();
   // The first request is held back, so that the retry is still running when it is stopped.
   const gate = Promise.withResolvers<void>();

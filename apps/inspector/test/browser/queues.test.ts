@@ -71,7 +71,7 @@ describe("the overview of a shop", () => {
     await jobLinks(page).click();
     await page.getByText("PermanentError: the ledger takes no refunds").first().waitFor();
     await page.getByRole("region", { name: "Value" }).getByText("-500").waitFor();
-    await shop.tell("mend ledger");
+    await shop.tell("fix ledger");
     await act(page, "Retry job");
     await page.getByText("The queue has no such job").waitFor();
   });
@@ -97,7 +97,7 @@ describe("a queue", () => {
 
   it("retries only the jobs with one error, which wait while it is paused, and removes the others", async () => {
     const page = await shop.open("?s=queues&sel=mails&tab=failed");
-    await shop.tell("mend smtp");
+    await shop.tell("fix smtp");
     await act(page, "Pause queue");
     await page.getByRole("link", { name: /^30 jobs/ }).click();
     expect(await act(page, "Retry all of these")).toContain("30 failed jobs with the error");

@@ -32,7 +32,7 @@ const Imports = defineQueue("imports", { schema: z.unknown(), retry: { attempts:
 const Payments = defineEventLog("payments", { schema: z.number() });
 const Approval = defineSignal("approval", { schema: z.boolean() });
 
-/** The services that are down. The command `mend` brings one back. */
+/** The services that are down. The command `fix` brings one back. */
 const broken = new Set(["smtp", "catalog", "ledger", "carrier"]);
 
 /** Returns the error of a request that nobody answers. */
@@ -174,7 +174,7 @@ const commands: Record<string, (...words: string[]) => unknown> = {
   pause: () => mails.pause(),
   resume: () => mails.resume(),
   minute: () => minutesBehind--,
-  mend: (service = "") => broken.delete(service),
+  fix: (service = "") => broken.delete(service),
 };
 
 process.stdout.write(`${dataNode.addresses[0]}\n`);

@@ -102,7 +102,7 @@ describe("a workflow", () => {
     await why.getByRole("link", { name: /in labels$/ }).click();
     await page.getByRole("link", { name: "order-9 in orders" }).waitFor();
     await why.getByText("PermanentError: no carrier takes 80 kg").first().waitFor();
-    await shop.tell("mend carrier");
+    await shop.tell("fix carrier");
     await page.getByRole("combobox", { name: "Restart from" }).selectOption("book");
     expect(await act(page, "Restart job")).toContain("discards 1 step: book.");
     await untilState(page, "completed");

@@ -18,8 +18,8 @@ interface Stage {
   readonly node: Node;
   /** The name of the story, and of its queue, log or table. */
   readonly name: string;
-  /** Resolves when the cause of all trouble is mended. */
-  readonly mended: Promise<void>;
+  /** Resolves when the cause of all trouble is fixed. */
+  readonly fixed: Promise<void>;
   /** Throws until then. */
   callProvider(): void;
   sleep(ms: number): Promise<void>;
@@ -41,31 +41,31 @@ const fails = (subject: string) => ({ title: `${subject} keeps failing`, withinM
 export const stories: Readonly<Record<string, Story>> = {
   dead_relay: {
     alarm: { title: "A relay of the outbox mosaik.outbox cannot deliver", withinMs: 30_000 },
-    async play({ node, mended }) {
+    async play({ node, fixed }) {
       const connect = () => Promise.reject(new Error("the password is wrong"));
       const relay = createOutbox(node).relay({ idleCount: 0, connect });
-      void mended.then(() => relay.close());
+      void fixed.then(() => relay.close());
     },
   },
   hanging_job: {
     alarm: hangs("The queue hanging_job"),
-    play: (stage) => work(stage, () => stage.mended),
+    play: (stage) => work(stage, () => stage.fixed),
   },
   hanging_step: {
     alarm: hangs("The queue hanging_step"),
-    play: (stage) => work(stage, (_, run) => run.step("charge", () => stage.mended)),
+    play: (stage) => work(stage, (_, run) => run.step("charge", () => stage.fixed)),
   },
   hanging_key: {
     alarm: hangs("The queue hanging_key"),
     async play(stage) {
-      const handle = (job: number) => (job === 0 ? stage.mended : undefined);
+      const handle = (job: number) => (job === 0 ? stage.fixed : undefined);
       const queue = await work(stage, handle, { key: "ann", concurrency: 2 });
       for (let job = 1; job < 9; job++) await queue.add(job, { delayMs: job * minute });
     },
   },
   hanging_event: {
     alarm: hangs("The consumer group billing of hanging_event"),
-    play: (stage) => consume(stage, () => stage.mended),
+    play: (stage) => consume(stage, () => stage.fixed),
   },
   failing_job: {
     alarm: fails("The queue failing_job"),
@@ -83,10 +83,10 @@ export const stories: Readonly<Record<string, Story>> = {
     async play(stage) {
       const queue = await stage.node.open(defineQueue(stage.name, { schema: z.number() }));
       await queue.add(0);
-      let worker = queue.work(() => stage.mended);
+      let worker = queue.work(() => stage.fixed);
       void repeat(stage, minute, async () => {
         await worker.close({ timeoutMs: 0 });
-        worker = queue.work(() => stage.mended);
+        worker = queue.work(() => stage.fixed);
       });
     },
   },
@@ -110,7 +110,7 @@ export const stories: Readonly<Record<string, Story>> = {
       title: "The schedule hanging_schedule waits for a run that does not end",
       withinMs: 8 * minute,
     },
-    play: (stage) => schedule(stage, () => stage.mended),
+    play: (stage) => schedule(stage, () => stage.fixed),
   },
   failing_schedule: {
     alarm: fails("The schedule failing_schedule"),
@@ -118,24 +118,24 @@ export const stories: Readonly<Record<string, Story>> = {
   },
   no_worker: {
     alarm: { title: "The queue no_worker has jobs but no worker", withinMs: 6 * minute },
-    async play({ node, name, mended }) {
+    async play({ node, name, fixed }) {
       const queue = await node.open(defineQueue(name, { schema: z.number() }));
       await queue.add(0);
-      void mended.then(() => queue.work(() => {}));
+      void fixed.then(() => queue.work(() => {}));
     },
   },
 
   slow_backlog: { play: (stage) => work(stage, () => stage.sleep(4 * minute), { jobs: 4 }) },
   slow_schedule: { play: (stage) => schedule(stage, () => stage.sleep(4 * minute)) },
-  long_and_alone: { play: (stage) => work(stage, () => stage.mended, { jobs: 1 }) },
-  long_with_limit: { play: (stage) => work(stage, () => stage.mended, { timeoutMs: day }) },
+  long_and_alone: { play: (stage) => work(stage, () => stage.fixed, { jobs: 1 }) },
+  long_with_limit: { play: (stage) => work(stage, () => stage.fixed, { timeoutMs: day }) },
   long_step_with_limit: {
     play: (stage) =>
-      work(stage, (_, run) => run.step("render", () => stage.mended, { timeoutMs: day })),
+      work(stage, (_, run) => run.step("render", () => stage.fixed, { timeoutMs: day })),
   },
   long_beside_others: {
     play: (stage) =>
-      work(stage, (job) => (job === 0 ? stage.mended : stage.sleep(2 * minute)), {
+      work(stage, (job) => (job === 0 ? stage.fixed : stage.sleep(2 * minute)), {
         jobs: 8,
         concurrency: 2,
       }),
@@ -214,11 +214,11 @@ async function work(
   return queue;
 }
 
-/** Does something again and again, and a last time when the trouble is mended. */
+/** Does something again and again, and a last time when the trouble is fixed. */
 async function repeat(stage: Stage, everyMs: number, act: () => Promise<unknown>): Promise<void> {
-  for (let isMended = false; !isMended; await act())
-    isMended = await Promise.race([
-      stage.mended.then(() => true),
+  for (let isFixed = false; !isFixed; await act())
+    isFixed = await Promise.race([
+      stage.fixed.then(() => true),
       stage.sleep(everyMs).then(() => false),
     ]);
 }

@@ -41,10 +41,10 @@ class VerdictRun implements WorkloadRun {
   readonly #plan: Plan;
   readonly #application: Machine;
   readonly #operator: Machine;
-  readonly #mended = Promise.withResolvers<void>();
+  readonly #fixed = Promise.withResolvers<void>();
   /** The titles that the stories have given cause for, with the time from which the verdict must have each. */
   readonly #due = new Map<string, number>();
-  #isMended = false;
+  #isFixed = false;
   #calmFrom = 0;
 
   constructor(sim: Simulation, plan: Plan) {
@@ -73,8 +73,8 @@ class VerdictRun implements WorkloadRun {
       }
     }
 
-    this.#isMended = true;
-    this.#mended.resolve();
+    this.#isFixed = true;
+    this.#fixed.resolve();
     // The next attempt may be two minutes away.
     for (const endMs = sim.now + 3 * minute; watch.assess().state !== "healthy"; ) {
       const alarms = await this.#look(watch);
@@ -97,9 +97,9 @@ class VerdictRun implements WorkloadRun {
     await play({
       node,
       name,
-      mended: this.#mended.promise,
+      fixed: this.#fixed.promise,
       callProvider: () => {
-        if (!this.#isMended) throw new Error("wrong API key");
+        if (!this.#isFixed) throw new Error("wrong API key");
       },
       sleep: (ms) => sim.sleep(ms),
     });

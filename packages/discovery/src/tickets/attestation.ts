@@ -85,7 +85,7 @@ export function evidenceTicket(format: string, evidence: Uint8Array): string {
 const software = "software";
 
 /**
- * Issues stand-in evidence for development machines, which cannot attest what they run. The result
+ * Issues fake evidence for development machines, which cannot attest what they run. The result
  * is a ticket in which the issuer claims that a peer runs `measurement`, a name of your choice. It
  * expires after `lifetimeMs`, by default after one hour.
  *

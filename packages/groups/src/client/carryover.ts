@@ -28,7 +28,7 @@ export interface CarryoverInit {
   /** True if the commands of a client session are proposed again. */
   readonly isCarried: (session: string) => boolean;
   /** The state of the new member. */
-  readonly replica: { recall(session: string, sequence: number): unknown };
+  readonly replica: { findApplied(session: string, sequence: number): unknown };
   /** Wait before commands are proposed again for the first time, ms. */
   readonly retryMs: number;
   readonly isOpen: () => boolean;
@@ -76,7 +76,7 @@ export class Carryover {
     const { replica, isCurrent, over } = this.#init;
     if (this.#isOver) return;
     for (let frame = this.#frames[this.#next]; frame; frame = this.#frames[this.#next]) {
-      const isHere = replica.recall(frame.session, frame.sequence) !== "unseen";
+      const isHere = replica.findApplied(frame.session, frame.sequence) !== "unseen";
       if (!isHere && !this.#lost.has(frame)) break;
       this.#next++;
       this.#vainRetries = 0;

@@ -6,9 +6,9 @@ import type { AnyReplica } from "../replica/apply-queue.ts";
 import type { Applied, Outcome } from "../replica/replica.ts";
 import { Proposer } from "./proposer.ts";
 import {
+  type AppliedLookup,
   closedInFlight,
   noQuorum,
-  type Recalled,
   type Sender,
   type SenderInit,
   tooManyPending,
@@ -87,19 +87,19 @@ export class ClientSession<Result> implements Sender<Result> {
   }
 
   /** Handles an applied entry of this session. */
-  applied(applied: Applied<Result>, recall: () => Recalled<Result>): void {
+  applied(applied: Applied<Result>, findApplied: () => AppliedLookup<Result>): void {
     const pending = this.#inflight.find(applied.sequence);
     if (pending === undefined) return;
     if (applied.verdict === "fresh") return this.#done(pending, applied);
-    if (applied.verdict === "duplicate") return this.#settle(pending, recall());
+    if (applied.verdict === "duplicate") return this.#settle(pending, findApplied());
     if (applied.verdict === "gap") return this.#scheduleResend();
     this.abandon(); // the group has forgotten the session
   }
 
   /** Handles a restored snapshot, which may contain pending commands. */
-  restored(recall: (sequence: number) => Recalled<Result>): void {
+  restored(findApplied: (sequence: number) => AppliedLookup<Result>): void {
     for (let next = this.#inflight.oldest; next; next = this.#inflight.oldest) {
-      const known = recall(next.sequence);
+      const known = findApplied(next.sequence);
       if (known === "unseen") return;
       this.#settle(next, known);
     }
@@ -117,7 +117,7 @@ export class ClientSession<Result> implements Sender<Result> {
     }
   }
 
-  #settle(pending: InflightCommand<PendingCommand<Result>>, known: Recalled<Result>): void {
+  #settle(pending: InflightCommand<PendingCommand<Result>>, known: AppliedLookup<Result>): void {
     if (typeof known === "object") return this.#done(pending, known);
     for (const { callbacks } of this.#inflight.settle(pending.sequence))
       callbacks.failed(unknownOutcome());
@@ -337,7 +337,7 @@ export class ClientSessions<Result> {
     const { replica } = this.#member ?? {};
     if (replica === undefined) return;
     for (const [key, session] of [...this.#sessions]) {
-      session.resume((sequence) => replica.recall(key, sequence) !== "unseen");
+      session.resume((sequence) => replica.findApplied(key, sequence) !== "unseen");
     }
   }
 
@@ -349,8 +349,8 @@ export class ClientSessions<Result> {
   /** Handles an applied entry with commands. */
   applied(applied: Applied<Result>): void {
     const { session: key, sequence } = applied;
-    const recall = () => this.#member?.replica.recall(key, sequence) ?? "unseen";
-    this.#sessions.get(key)?.applied(applied, recall);
+    const findApplied = () => this.#member?.replica.findApplied(key, sequence) ?? "unseen";
+    this.#sessions.get(key)?.applied(applied, findApplied);
   }
 
   /** Handles a state that was replaced by a snapshot. */
@@ -358,7 +358,7 @@ export class ClientSessions<Result> {
     const { replica } = this.#member ?? {};
     if (replica === undefined) return;
     for (const [key, session] of this.#sessions) {
-      session.restored((sequence) => replica.recall(key, sequence));
+      session.restored((sequence) => replica.findApplied(key, sequence));
     }
   }
 }

@@ -17,9 +17,9 @@ import {
 import type { Refusal } from "../raft/node.ts";
 import type { Applied } from "../replica/replica.ts";
 import {
+  type AppliedLookup,
   commandRejected,
   noQuorum,
-  type Recalled,
   type Sender,
   type SenderInit,
   tooManyPending,
@@ -116,8 +116,8 @@ export class Proposer<Result> implements Sender<Result> {
     this.#fail(this.#sent.splice(0), unknownOutcome);
   }
 
-  restored(recall: (sequence: number) => Recalled<Result>): void {
-    this.#giveUpWhile(({ sequence }) => recall(sequence) !== "unseen");
+  restored(findApplied: (sequence: number) => AppliedLookup<Result>): void {
+    this.#giveUpWhile(({ sequence }) => findApplied(sequence) !== "unseen");
   }
 
   resume(isKnown: (sequence: number) => boolean): void {

@@ -4,7 +4,7 @@ import type { Refusal } from "../raft/node.ts";
 import type { Applied } from "../replica/replica.ts";
 
 /** What the replicated state remembers of a frame. */
-export type Recalled<Result> = Applied<Result> | "forgotten" | "unseen";
+export type AppliedLookup<Result> = Applied<Result> | "forgotten" | "unseen";
 
 /** Sends numbered frames of commands to the leader, and waits until they are applied here. */
 export interface Sender<Result> {
@@ -13,9 +13,9 @@ export interface Sender<Result> {
   /** Handles a change of the leader or of the route to it. Frames in flight may be lost. */
   routeChanged(): void;
   /** Handles an applied frame of this sender. */
-  applied(applied: Applied<Result>, recall: () => Recalled<Result>): void;
+  applied(applied: Applied<Result>, findApplied: () => AppliedLookup<Result>): void;
   /** Handles a restored snapshot, which may contain pending commands. */
-  restored(recall: (sequence: number) => Recalled<Result>): void;
+  restored(findApplied: (sequence: number) => AppliedLookup<Result>): void;
   /** Continues with the state of another member. */
   resume(isKnown: (sequence: number) => boolean): void;
   /** Gives up all pending commands. */

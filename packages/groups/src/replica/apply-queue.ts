@@ -16,7 +16,7 @@ import type { Applied, Replica, StateHashRecord } from "./replica.ts";
 /** The part of a replica that does not depend on the machine's type. */
 export type AnyReplica<Result> = Pick<
   Replica<unknown, Result, unknown, unknown>,
-  "apply" | "settle" | "snapshot" | "startRestore" | "recall" | "stateHash" | "position"
+  "apply" | "settle" | "snapshot" | "startRestore" | "findApplied" | "stateHash" | "position"
 >;
 
 /** Events of an apply queue. */

@@ -106,14 +106,14 @@ describe("a replica", () => {
     const two = replica();
     expect(restore(two, one.snapshot(), one.position)).toBe(true);
     expect(two.position).toBe(2);
-    expect(two.recall("12345678", 1)).toEqual({
+    expect(two.findApplied("12345678", 1)).toEqual({
       position: 1,
       session: "12345678",
       sequence: 1,
       verdict: "fresh",
       outcomes: [{ kind: "result", result: { at: 1 } }],
     });
-    expect(two.recall("12345678", 2)).toBe("unseen");
+    expect(two.findApplied("12345678", 2)).toBe("unseen");
     expect(two.query("all")).toEqual([5]);
   });
 
@@ -171,7 +171,7 @@ describe("a replica", () => {
         const two = replica();
         expect(restore(two, chunks, before.length)).toBe(true);
         expect(two.query("all")).toEqual(then);
-        expect(two.recall("12345678", before.length + 1)).toBe("unseen");
+        expect(two.findApplied("12345678", before.length + 1)).toBe("unseen");
         for (const value of after) two.apply(entry(two.position + 1, two.position + 1, value));
         expect([...two.snapshot()]).toEqual([...one.snapshot()]);
       }),
@@ -226,6 +226,6 @@ describe("a replica", () => {
     changed[chunk.byteLength - 1] = 0x7b; // a brace is not a number
     expect(() => restore(one, [changed])).toThrow(SyntaxError);
     expect([one.position, one.query("all")]).toEqual([1, [5]]);
-    expect(one.recall("12345678", 2)).toBe("unseen");
+    expect(one.findApplied("12345678", 2)).toBe("unseen");
   });
 });

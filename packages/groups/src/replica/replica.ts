@@ -171,7 +171,7 @@ export class Replica<Command, Result, Query, Answer> {
   }
 
   /** The remembered result of a frame whose entry may be covered by a snapshot. */
-  recall(session: string, sequence: number): Applied<Result> | "forgotten" | "unseen" {
+  findApplied(session: string, sequence: number): Applied<Result> | "forgotten" | "unseen" {
     const answer = this.#sessions.lookUp(session, sequence);
     if (typeof answer === "string") return answer;
     const outcomes = answer.outcomes.map((bytes) => this.#decodeOutcome(bytes));

@@ -29,7 +29,7 @@ export class Nemesis {
   readonly #members: readonly MemberProcess[];
   readonly #random: Random;
   /** Resumptions and starts that are to come. */
-  readonly #mending = new Set<Promise<void>>();
+  readonly #healing = new Set<Promise<void>>();
 
   constructor(members: readonly MemberProcess[], random: Random) {
     this.#members = members;
@@ -50,7 +50,7 @@ export class Nemesis {
     return faults;
   }
 
-  /** Lets a fault happen: resolves when it has, and what it broke mends itself by and by. */
+  /** Lets a fault happen: resolves when it has, and what it broke heals itself by and by. */
   async strike(fault: Fault): Promise<void> {
     switch (fault) {
       case "kills":
@@ -75,9 +75,9 @@ export class Nemesis {
     return draw < 0.4 ? "whole" : draw < 0.85 ? "working" : "none";
   }
 
-  /** Everything that was broken is mended: every member has a process that runs. */
-  async mended(): Promise<void> {
-    while (this.#mending.size > 0) await Promise.all(this.#mending);
+  /** Everything that was broken is healed: every member has a process that runs. */
+  async healed(): Promise<void> {
+    while (this.#healing.size > 0) await Promise.all(this.#healing);
   }
 
   /** The leader every other time, otherwise anybody who has a process. */
@@ -92,7 +92,7 @@ export class Nemesis {
   async #kill(victims: readonly MemberProcess[]): Promise<void> {
     await Promise.all(victims.map((victim) => victim.kill()));
     for (const victim of victims) {
-      this.#mend(async () => {
+      this.#heal(async () => {
         await pause(this.#random.next() * downMsMax);
         if (!victim.isAlive) victim.start();
       });
@@ -102,15 +102,15 @@ export class Nemesis {
   async #pause(victim: MemberProcess): Promise<void> {
     victim.stop();
     const ms = this.#random.next() * stoppedMsMax;
-    this.#mend(async () => {
+    this.#heal(async () => {
       await pause(ms);
       victim.resume();
     });
   }
 
-  #mend(act: () => Promise<void>): void {
-    const mending = act().finally(() => this.#mending.delete(mending));
-    this.#mending.add(mending);
+  #heal(act: () => Promise<void>): void {
+    const healing = act().finally(() => this.#healing.delete(healing));
+    this.#healing.add(healing);
   }
 }
 

@@ -36,7 +36,7 @@ const recoveryMsMax = 60_000;
 
 /**
  * A group of three processes with disks, under load and under faults: lets all faults happen, lets
- * the group mend, and audits what clients saw and what the members hold.
+ * the group heal, and audits what clients saw and what the members hold.
  */
 export async function soak(options: SoakOptions): Promise<SoakReport> {
   const directory = mkdtempSync(join(tmpdir(), "mosaik-soak-"));
@@ -157,7 +157,7 @@ class Soak implements MemberListener {
       if (patience === "whole") await this.#whole();
       if ((number + 1) % 10 === 0) this.#tell(number + 1, plan.length);
     }
-    await nemesis.mended();
+    await nemesis.healed();
   }
 
   async #recovers(at: number, fault: Fault): Promise<void> {

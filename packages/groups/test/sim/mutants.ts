@@ -176,8 +176,8 @@ export const mutants: readonly Mutant[] = [
     bug: "confuses commands of two sessions that have the same number",
     patches: [
       {
-        from: "this.#sessions.get(key)?.applied(applied, recall);",
-        to: "for (const session of this.#sessions.values()) session.applied(applied, recall);",
+        from: "this.#sessions.get(key)?.applied(applied, findApplied);",
+        to: "for (const session of this.#sessions.values()) session.applied(applied, findApplied);",
       },
     ],
     swarm: withFaults("isolate-leader"),

@@ -267,7 +267,7 @@ export class SimulatedCluster implements TestCluster {
     // Nodes that close together complain of each other's absence.
     const log = whileTrue(settings.log ?? errorsOnly(libp2pLog()), () => !this.#closing);
     this.#driver = driver;
-    this.surroundings = { driver, network, settings, log, standsIn: true };
+    this.surroundings = { driver, network, settings, log, servesEverySpace: true };
     ({ now: this.now, advance: this.advance, advanceUntil: this.advanceUntil } = testTime(driver));
   }
 
@@ -406,7 +406,7 @@ export class SimulatedCluster implements TestCluster {
 
   async #addMachine(init: Omit<MachineInit, "number">): Promise<Machine> {
     if (checkServedSpaces({ space: init.space }).some((space) => space !== defaultSpace))
-      this.surroundings.standsIn = false;
+      this.surroundings.servesEverySpace = false;
     const machine = new Machine(this.surroundings, { ...init, number: ++this.#lastNumber });
     await this.#finish(`the start of ${init.name}`, machine.start());
     this.#machines.push(machine);

@@ -22,7 +22,7 @@ export interface Surroundings {
   readonly settings: ClusterSettings;
   readonly log: Logger;
   /** True until a data node is given a space other than the default. */
-  standsIn: boolean;
+  servesEverySpace: boolean;
 }
 
 /** Options of a {@link Machine}. */
@@ -144,7 +144,7 @@ export class Machine {
 
   /** Gives the services the simulated disk, and each the clock that suits it. */
   #simulated(standard: ServiceFactories, machine: Clock): ServiceFactories {
-    const { driver, settings, standsIn } = this.#surroundings;
+    const { driver, settings, servesEverySpace } = this.#surroundings;
     const { space, hasDisk } = this.init;
     const founders = settings.dataNodes === 1 ? "this-node" : settings.dataNodes;
     const services: ServiceFactories = {
@@ -159,7 +159,7 @@ export class Machine {
       ...(this.isDataNode && {
         dataNode: wiredDataNode({
           space,
-          standsIn: standsIn && space === undefined,
+          servesEverySpace: servesEverySpace && space === undefined,
           founders: this.#isFounder ? founders : 1,
           quotaBytes: settings.quotaBytes,
           timings: { bootstrapDelayMs: 500 },

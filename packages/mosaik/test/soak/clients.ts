@@ -3,7 +3,7 @@ import { systemClock } from "@mosaik/primitives/system";
 import { Dice } from "@mosaik/simulator";
 import { createNode } from "mosaik";
 import { Program, type Role, roles } from "../../../store/test/simulation/program.ts";
-import type { Launch, Line, Running, StandingRole } from "./messages.ts";
+import type { BackgroundRole, Launch, Line, Running } from "./messages.ts";
 import { append, consume, follow } from "./workloads/event-log.ts";
 import { call, serve, stream, topic } from "./workloads/messaging.ts";
 import { fulfil } from "./workloads/shop-worker.ts";
@@ -12,7 +12,7 @@ import type { Player } from "./workloads/workload.ts";
 /** The mean pause between two operations of a role of the simulator's program, in milliseconds. */
 const pauseMs = 1_500;
 
-const standingPrograms: Record<StandingRole, (player: Player) => Promise<void>> = {
+const backgroundPrograms: Record<BackgroundRole, (player: Player) => Promise<void>> = {
   follow,
   consume,
   stream,
@@ -24,7 +24,7 @@ const standingPrograms: Record<StandingRole, (player: Player) => Promise<void>> 
 };
 
 const writingRoles = roles.slice(0, roles.indexOf("elect"));
-const standingRoles = roles.slice(roles.indexOf("elect"));
+const backgroundRoles = roles.slice(roles.indexOf("elect"));
 
 /** Runs some clients, each with a node of its own. They begin to write when they are told to. */
 export async function runClients(
@@ -58,9 +58,9 @@ export async function runClients(
       return new Program({ ...setting, now, report }, played);
     });
 
-  const standing = play(standingRoles);
+  const background = play(backgroundRoles);
   for (const client of clients) {
-    for (const [role, run] of Object.entries(standingPrograms))
+    for (const [role, run] of Object.entries(backgroundPrograms))
       if (client.roles.some((own) => own === role)) void watch(run(client), client.process);
   }
 
@@ -89,7 +89,7 @@ export async function runClients(
     },
     close: () => {
       closing.abort();
-      for (const program of [...standing, ...(writing?.programs ?? [])]) program.stop();
+      for (const program of [...background, ...(writing?.programs ?? [])]) program.stop();
       return Promise.all(clients.map(({ node }) => node.close()));
     },
   };

@@ -39,9 +39,9 @@ interface ClientPlan {
 }
 
 /** What a client does: a role of the program of `pnpm sim data`, or a part of another workload. */
-export type ClientRole = Role | "append" | StandingRole;
+export type ClientRole = Role | "append" | BackgroundRole;
 /** The parts of the other workloads that run for as long as their process. */
-export type StandingRole =
+export type BackgroundRole =
   | "follow"
   | "consume"
   | "stream"

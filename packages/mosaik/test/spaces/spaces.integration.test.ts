@@ -46,7 +46,7 @@ async function write(node: Node): Promise<void> {
 
 const price = async (node: Node) => (await node.open(Prices)).get("nail");
 const clicks = async (node: Node) => (await node.open(Clicks)).get("home");
-const standsIn = (node: Node) =>
+const servesEverySpace = (node: Node) =>
   node.discovery.catalog.value.me.offers.get(everySpaceOffer.kind)?.has(everySpaceOffer.id);
 
 test("one process keeps two spaces on disk across a restart, in any order", async () => {
@@ -106,12 +106,12 @@ test("two processes of one machine each start their own space, and share the one
 
 test("a laptop's data node does not stand in again after a restart, once it has met another space", async () => {
   const laptop = await start("a");
-  expect(standsIn(laptop)).toBe(true);
+  expect(servesEverySpace(laptop)).toBe(true);
   const other = await start("b", { space: "events", founders: 1, seeds: [laptop.invite()] });
-  await expect.poll(() => standsIn(laptop), patiently).toBe(false);
+  await expect.poll(() => servesEverySpace(laptop), patiently).toBe(false);
   await Promise.all([laptop.close(), other.close()]);
-  expect(standsIn(await start("a"))).toBe(false);
-  expect(standsIn(await start("c", { founders: 1 }))).toBe(false);
+  expect(servesEverySpace(await start("a"))).toBe(false);
+  expect(servesEverySpace(await start("c", { founders: 1 }))).toBe(false);
 });
 
 test("a space that waits for its founders is in the log, and does not keep a node from being ready", async () => {

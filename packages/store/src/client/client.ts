@@ -15,7 +15,7 @@ import {
   subjectOf,
   unitOf,
 } from "../engine/spaces/names.ts";
-import { findWhereabouts, moveNoticeOf, movingError } from "../engine/spaces/whereabouts.ts";
+import { locateSubject, moveNoticeOf, movingError } from "../engine/spaces/subject-location.ts";
 import type { Key } from "../engine/table.ts";
 import type { ClientReport } from "./client-section.ts";
 import { servedSpaces } from "./data-nodes.ts";
@@ -135,8 +135,8 @@ export class KeyspaceClient implements Executor {
     const known = this.#clients.get(space);
     if (known !== undefined) return known;
     // Two clients of one group would take each other for an earlier run of this node, and end each other's leases.
-    const isStoodIn = space !== defaultSpace && this.#places.standsIn(space);
-    const client = isStoodIn
+    const usesDefaultSpace = space !== defaultSpace && this.#places.fallsBackToDefault(space);
+    const client = usesDefaultSpace
       ? this.inSpace()
       : new SpaceClient(this.context, this.#discovery, space, {
           usage: this.usage,
@@ -517,7 +517,7 @@ export class KeyspaceClient implements Executor {
     let progressAt: number | undefined;
     const ask = () => {
       const client = this.at(collection);
-      const asking = client.read(call(inventoryCollection, findWhereabouts, subject));
+      const asking = client.read(call(inventoryCollection, locateSubject, subject));
       const check = ({ output }: Awaited<typeof asking>): void => {
         if (output.kind === "moving") progressAt = output.progressAt;
         if ("space" in output)

@@ -20,12 +20,12 @@ import {
   namesCollection,
   type Placed,
   type Subject,
+  type SubjectLocation,
   subjectOf,
   subjectOfUnit,
   unitOf,
-  type Whereabouts,
 } from "../engine/spaces/names.ts";
-import { findWhereabouts } from "../engine/spaces/whereabouts.ts";
+import { locateSubject } from "../engine/spaces/subject-location.ts";
 import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
 import { dataNodeOffer, everySpaceOffer, type Offer, spaceOffer } from "./offers.ts";
 import type { SpaceClient, SpaceRead } from "./space-client.ts";
@@ -91,7 +91,7 @@ export class Places implements Disposable {
   /** A space that has been emptied and stopped refers nobody, so what this client had there may be anywhere by now. */
   #review(): void {
     for (const [key, place] of new Map([...this.#recent, ...this.#displaced])) {
-      if (this.#served.includes(place) || this.standsIn(place)) continue;
+      if (this.#served.includes(place) || this.fallsBackToDefault(place)) continue;
       const [, lock] = /^[a-z0-9-]+ (mosaik\/lock:.*)$/s.exec(key) ?? [];
       if (lock === undefined) void this.#lookElsewhere(subjectOfUnit(key), place);
       // Unless it is known where a lock went next, the space that has referred it knows whether it has come back.
@@ -196,7 +196,7 @@ export class Places implements Disposable {
 
   /** Asks the default space only if the declared one has nothing, so a client that finds its data does not need it. */
   async #find(subject: Subject, declared: string): Promise<string> {
-    if (this.standsIn(declared)) return declared;
+    if (this.fallsBackToDefault(declared)) return declared;
     if (declared === defaultSpace) {
       const client = this.#clientOf(declared);
       const isAlone = () => this.#served.every((one) => one === declared);
@@ -258,12 +258,12 @@ export class Places implements Disposable {
     }
   }
 
-  #ask(space: string, subject: Subject): Promise<SpaceRead<Whereabouts>> {
-    return this.#clientOf(space).read(call(inventoryCollection, findWhereabouts, subject));
+  #ask(space: string, subject: Subject): Promise<SpaceRead<SubjectLocation>> {
+    return this.#clientOf(space).read(call(inventoryCollection, locateSubject, subject));
   }
 
   /** Whether the default space serves this space too, as on a laptop. */
-  standsIn(space: string): boolean {
+  fallsBackToDefault(space: string): boolean {
     return !this.#isOffered(spaceOffer(space)) && this.#isOffered(everySpaceOffer);
   }
 
@@ -339,7 +339,7 @@ function keyOf(ref: Placed): string {
 }
 
 /** The space that an answer of the space `asked` leads to. */
-function spaceIn(answer: Whereabouts, asked: string): string {
+function spaceIn(answer: SubjectLocation, asked: string): string {
   return "space" in answer ? answer.space : asked;
 }
 

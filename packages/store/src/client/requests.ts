@@ -72,7 +72,7 @@ export interface RoutedWrite extends Omit<PendingRequest, "deadlineMs" | "routed
   /** Once this has aborted, the write no longer waits for a move. Unlike `signal`, it leaves a write alone that was sent. */
   readonly deadline?: AbortSignal | undefined;
   /** When a move first held it up, or has last made progress since, on the monotonic clock. */
-  detouredAtMs?: number;
+  heldSinceMs?: number;
 }
 
 /** The collections that calls use. */

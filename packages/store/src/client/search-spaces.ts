@@ -1,7 +1,7 @@
 import { onAbort } from "@mosaik/primitives/internal";
 import { inventoryCollection } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
-import { findWhereabouts } from "../engine/spaces/whereabouts.ts";
+import { locateSubject } from "../engine/spaces/subject-location.ts";
 import type { KeyspaceClient, WaitOptions } from "./client.ts";
 
 /**
@@ -18,7 +18,7 @@ export async function searchSpaces(
   if (spaces.length === 1) return spaces[0];
   const done = new AbortController();
   using _aborting = onAbort(options?.signal, (reason) => done.abort(reason));
-  const question = call(inventoryCollection, findWhereabouts, { sort: "collection", name });
+  const question = call(inventoryCollection, locateSubject, { sort: "collection", name });
   let gone: string | undefined;
   const found = Promise.withResolvers<string>();
   const asking = Promise.allSettled(

@@ -22,11 +22,10 @@ import {
   type Written,
 } from "../engine/requests.ts";
 import { defaultSpace, type Subject, subjectOf, unitOf } from "../engine/spaces/names.ts";
-import { findWhereabouts, movingError } from "../engine/spaces/whereabouts.ts";
+import { locateSubject, movingError } from "../engine/spaces/subject-location.ts";
 import type { DataNodeStatus, KeyspaceMessage } from "../engine/wire.ts";
 import type { SpaceClientReport } from "./client-section.ts";
 import { DataNodeConnection } from "./connection.ts";
-import { Detour, type DetourHost } from "./detour.ts";
 import { Leases } from "./leases.ts";
 import { localReaders } from "./local-readers.ts";
 import { ReadQueue } from "./read-queue.ts";
@@ -49,6 +48,7 @@ import {
   Subscriptions,
 } from "./subscriptions.ts";
 import type { Usage } from "./usage.ts";
+import { type RerouterHost, WriteRerouter } from "./write-rerouter.ts";
 import { WriteSession } from "./write-session.ts";
 import { logWarnings } from "./write-warnings.ts";
 
@@ -58,7 +58,7 @@ export interface SpaceRead<Output> extends ReadResult<Output> {
 }
 
 /** What the client of one space needs from the client of all. */
-export interface SpaceHost extends Pick<DetourHost, "claim" | "follow" | "relocate" | "submit"> {
+export interface SpaceHost extends Pick<RerouterHost, "claim" | "follow" | "relocate" | "submit"> {
   readonly usage: Usage;
   /** Sends the write that is being gathered, so that no later write overtakes it. */
   flush(): void;
@@ -104,7 +104,7 @@ export class SpaceClient {
   readonly #renewals: WriteSession;
   /** All three sessions, the most urgent first. */
   readonly #sessions: readonly WriteSession[];
-  readonly #detour: Detour;
+  readonly #rerouter: WriteRerouter;
   readonly #reads: ReadQueue;
   /** Limits the reads that wait for earlier writes, which `#reads` has not counted yet. */
   readonly #heldReads = new ByteBudget();
@@ -166,19 +166,19 @@ export class SpaceClient {
     let lastId = 0;
     const newSession = () =>
       new WriteSession(host, () => ++lastId, {
-        holdsUp: (write) => this.#detour.holdsUp(write),
-        add: (write, notice) => this.#detour.add(write, notice),
+        holdsUp: (write) => this.#rerouter.holdsUp(write),
+        add: (write, notice) => this.#rerouter.add(write, notice),
       });
     this.#writes = newSession();
     this.#leaseWrites = newSession();
     this.#renewals = newSession();
     this.#sessions = [this.#renewals, this.#leaseWrites, this.#writes];
-    this.#detour = new Detour({
+    this.#rerouter = new WriteRerouter({
       ...spaceHost,
       clock: context.clock,
       space,
       session: this.#writes,
-      whereabouts: (subject) => this.run(call(inventoryCollection, findWhereabouts, subject)),
+      locate: (subject) => this.run(call(inventoryCollection, locateSubject, subject)),
     });
     this.#reads = new ReadQueue(host);
     this.#subscriptions = new Subscriptions(() => this.#connection.attachedLink);
@@ -329,7 +329,7 @@ export class SpaceClient {
 
   /** Sends the calls for a subject to another space from now on, but not before the writes that were made already. */
   redirect(subject: Subject, space: string, done: () => void): void {
-    if (subject.sort === "collection") return this.#detour.redirect(subject, space, done);
+    if (subject.sort === "collection") return this.#rerouter.redirect(subject, space, done);
     this.#host.relocate(subject, space);
     done();
   }

@@ -2,7 +2,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { watchesMax } from "../config.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import { decodeFailure } from "../engine/requests.ts";
-import { moveNoticeOf } from "../engine/spaces/whereabouts.ts";
+import { moveNoticeOf } from "../engine/spaces/subject-location.ts";
 import type { Key } from "../engine/table.ts";
 import { type Change, decodeChanges, type KeyspaceLink } from "../engine/wire.ts";
 

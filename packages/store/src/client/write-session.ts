@@ -12,7 +12,7 @@ import {
 } from "../config.ts";
 import { type FrameFailure, joinParts, splitParts } from "../engine/frames.ts";
 import { decodeFailure, isRefusedOutcome } from "../engine/requests.ts";
-import { type MoveNotice, moveNoticeOf } from "../engine/spaces/whereabouts.ts";
+import { type MoveNotice, moveNoticeOf } from "../engine/spaces/subject-location.ts";
 import type { KeyspaceLink } from "../engine/wire.ts";
 import {
   ByteBudget,
@@ -36,8 +36,8 @@ interface PendingFrame {
   sentAfterVersion: number;
 }
 
-/** Takes the routed writes that a move holds up. See `Detour`. */
-interface Diversion {
+/** Takes the routed writes that a move holds up. See `WriteRerouter`. */
+interface HeldWrites {
   holdsUp(write: RoutedWrite): boolean;
   add(write: RoutedWrite, refusal?: MoveNotice): void;
 }
@@ -75,7 +75,7 @@ export class WriteSession {
   #answeredAtMs = Number.NEGATIVE_INFINITY;
   #pause: Timer | undefined;
   #idle: PromiseWithResolvers<void> | undefined;
-  readonly #detour: Diversion;
+  readonly #rerouter: HeldWrites;
   /** Set while no frame may be formed, until those that are under way have been answered. */
   #draining: PromiseWithResolvers<void> | undefined;
   /** See `WriteFrame.placedAfter`. */
@@ -84,9 +84,9 @@ export class WriteSession {
   /**
    * @param nextId - gives ids for transmissions, which are unique among the sessions of the client.
    */
-  constructor(host: QueueHost, nextId: () => number, detour: Diversion) {
+  constructor(host: QueueHost, nextId: () => number, rerouter: HeldWrites) {
     this.#host = host;
-    this.#detour = detour;
+    this.#rerouter = rerouter;
     this.#nextId = nextId;
     this.#session = host.random.bytes(8);
     this.#sending = new OncePerTurn(host.clock, () => this.#send());
@@ -152,7 +152,7 @@ export class WriteSession {
     await this.#draining?.promise;
   }
 
-  /** Passes the unsent writes that the detour holds up to it, in order. */
+  /** Passes the unsent writes that the rerouter holds up to it, in order. */
   divertWaiting(): void {
     this.#waiting = this.#waiting.filter((write) => !this.#divertIfHeldUp(write));
     this.resume();
@@ -245,7 +245,7 @@ export class WriteSession {
   }
 
   #divertIfHeldUp(write: PendingRequest): boolean {
-    if (write.routed === undefined || !this.#detour.holdsUp(write.routed)) return false;
+    if (write.routed === undefined || !this.#rerouter.holdsUp(write.routed)) return false;
     this.#budget.give(write);
     this.#divert(write.routed);
     return true;
@@ -254,7 +254,7 @@ export class WriteSession {
   #divert(write: RoutedWrite, notice?: MoveNotice): void {
     // The series goes on where this write goes, and the writes to other collections need not wait for that.
     this.#series.delete(write.position);
-    this.#detour.add(write, notice);
+    this.#rerouter.add(write, notice);
   }
 
   #failWhere(isOver: (write: PendingRequest) => boolean, explain: () => MosaikError): void {

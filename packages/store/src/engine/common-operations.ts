@@ -18,9 +18,9 @@ import {
   type WriteOperation,
 } from "./operation.ts";
 import { need, needToOpen, needToRead } from "./rights.ts";
-import { findWhereabouts } from "./spaces/whereabouts.ts";
+import { locateSubject } from "./spaces/subject-location.ts";
 import { type Entry, type Key, keyAfter, keyRange, type Range } from "./table.ts";
-import { checkReads, fetchEntries, tieCollection } from "./transaction/operations.ts";
+import { checkReads, fetchEntries, recordAffinity } from "./transaction/operations.ts";
 import { endReservation, reserveKeys } from "./transaction/reservation-operations.ts";
 
 /** Reads one entry. */
@@ -143,7 +143,7 @@ export const commonOperations: readonly AnyOperation[] = [
   dropCollection,
   fetchEntries,
   checkReads,
-  tieCollection,
+  recordAffinity,
 ];
 
 /** Lists the collections whose names sort after `after`, a page at a time. An empty page is the last. */
@@ -197,12 +197,5 @@ export const inventoryCollection: CollectionRef = {
 export const inventoryKind: Kind = {
   name: "inventory",
   ownCollections: [inventoryCollection],
-  operations: [
-    readInventory,
-    lookUpCollection,
-    findWhereabouts,
-    probe,
-    reserveKeys,
-    endReservation,
-  ],
+  operations: [readInventory, lookUpCollection, locateSubject, probe, reserveKeys, endReservation],
 };

@@ -52,7 +52,7 @@ const recordLayout = layout.struct({
     layout.struct({ id: layout.uint(), missingFrom: layout.optional(keyLayout) }),
   ),
   isUntidy: layout.flag,
-  ties: layout.list(layout.text()),
+  affinities: layout.list(layout.text()),
 });
 
 /**

@@ -310,7 +310,7 @@ export class KeyspaceMachine
       const context: ReadContext & WithMoves = {
         moves,
         checkPlace,
-        whereabouts: (subject) => this.#target.owners.whereabouts(subject, context),
+        locate: (subject) => this.#target.owners.locate(subject, context),
         now: point.readAt,
         epoch: this.#head.epoch,
         peer,
@@ -653,7 +653,7 @@ export class KeyspaceMachine
       return inTheWay[0];
     }
     outcomes.endBytes(mark);
-    if (context.used !== undefined && isOfApplication) this.moves.tie(context.used);
+    if (context.used !== undefined && isOfApplication) this.moves.noteAffinity(context.used);
     this.#host.changed(this, this.store.commit(context.payer?.peer));
     if (context.warnings !== undefined) this.#host.warned?.(context.warnings);
     if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);

@@ -10,7 +10,7 @@ import {
   type StoredBounds,
 } from "./bounds.ts";
 import type { CollectionKeys } from "./head.ts";
-import type { Placed, Subject, Whereabouts } from "./spaces/names.ts";
+import type { Placed, Subject, SubjectLocation } from "./spaces/names.ts";
 import type { Entry, Key, Range, ReadonlyTable, Table } from "./table.ts";
 
 /** Names a collection, and says what its user expects to find there. */
@@ -92,7 +92,7 @@ export interface ReadContext {
   /** The bounds of a collection, or `undefined` if no definition has created it. */
   boundsOf(collection: CollectionRef): StoredBounds | undefined;
   /** Where a subject is, as far as this space knows. */
-  whereabouts(subject: Subject): Whereabouts;
+  locate(subject: Subject): SubjectLocation;
   /**
    * Refuses the request if a subject has been moved, or is being moved. `table` does that for its collection, so only
    * operations on mosaik's own collections call it.

@@ -187,12 +187,12 @@ export class Store {
 
   /** Creates a collection that continues another: one that was cleared, or that is moved here from another space. */
   recreate(
-    former: CollectionRef & Pick<StoredCollection, "configured" | "ties">,
+    former: CollectionRef & Pick<StoredCollection, "configured" | "affinities">,
   ): StoredCollection {
-    const { configured, ties } = former;
+    const { configured, affinities } = former;
     // Its name is not new, so it needs no check.
     if (this.find(former) === undefined) this.#add(former);
-    return Object.assign(this.create(former), { configured, ties });
+    return Object.assign(this.create(former), { configured, affinities });
   }
 
   /** Replaces the bounds of a collection. If a cache is too large for them, the chores evict its surplus. */

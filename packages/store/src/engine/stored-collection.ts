@@ -30,7 +30,7 @@ export interface StoredCollection extends CollectionRef {
   /** Whether it is listed as a cache that is larger than its limit, or whose index is incomplete. */
   isUntidy: boolean;
   /** The units that it has been used with in one write, so that a move does not part them unawares. */
-  ties: readonly string[];
+  affinities: readonly string[];
 }
 
 /** The number and the size of some records, from which the quota computes what they count. */
@@ -80,7 +80,7 @@ export function emptyCollection(ref: CollectionRef, id: number): StoredCollectio
     limit: undefined,
     ages: undefined,
     isUntidy: false,
-    ties: nothing,
+    affinities: nothing,
   };
 }
 

@@ -18,7 +18,7 @@ import { type Quota, reserveAbove } from "./quota.ts";
 import type { Registry } from "./registry.ts";
 import type { Reservations } from "./reservations.ts";
 import type { Moves, WithMoves } from "./spaces/moves.ts";
-import { attachmentSeparator, type Subject, unitOf, type Whereabouts } from "./spaces/names.ts";
+import { attachmentSeparator, type Subject, type SubjectLocation, unitOf } from "./spaces/names.ts";
 import type { Owners } from "./spaces/owners.ts";
 import type { Store } from "./store.ts";
 import type { Table } from "./table.ts";
@@ -111,8 +111,8 @@ export class Write implements WriteContext, WithMoves {
     return this.#target.owners;
   }
 
-  whereabouts(subject: Subject): Whereabouts {
-    return this.#target.owners.whereabouts(subject, this);
+  locate(subject: Subject): SubjectLocation {
+    return this.#target.owners.locate(subject, this);
   }
 
   /** Refuses this write unless the space owns the name of a collection. */

@@ -2,13 +2,13 @@ import { boundWrites } from "../engine/bound-operations.ts";
 import { need } from "../engine/rights.ts";
 import { isWithin, prefixRange } from "../engine/table.ts";
 import { GroupExtension } from "./event-log/operations/group-extension.ts";
-import { continueMove } from "./event-log/operations/group-move.ts";
 import {
   detachGroup,
   findBlockingEvent,
   groupOperations,
   lastStatus,
 } from "./event-log/operations/group-operations.ts";
+import { continueSeek } from "./event-log/operations/group-seek.ts";
 import { addEach, addJobs } from "./jobs/queue/operations/adding.ts";
 import { change } from "./jobs/queue/operations/change.ts";
 import { checkRun } from "./jobs/queue/operations/completing.ts";
@@ -131,7 +131,7 @@ export const queueKind: QueueKind = {
 /** Does what has become due, now that the timer has expired, and sets the timer anew. */
 function wake(queue: QueueWrite): void {
   queue.head.wakeAt = 0;
-  continueMove(queue);
+  continueSeek(queue);
   queue.keys.review();
   failOverdueJobs(queue);
   for (const id of queue.dueJobs("delayed", 0)) {

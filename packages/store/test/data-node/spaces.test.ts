@@ -8,7 +8,7 @@ import { inCluster, type Server } from "../cluster.ts";
 const statusOf = ({ dataNode }: Server, space: string) =>
   dataNode.spaces.get(space)?.group.status.value;
 const problemsOf = ({ status }: Server) => status.value.problems.map(({ name }) => name);
-const standsIn = ({ discovery }: Server) =>
+const servesEverySpace = ({ discovery }: Server) =>
   nodesOffering(discovery.catalog.value, everySpaceOffer).length > 0;
 
 test("founders of two spaces that start at once do not count each other", () =>
@@ -88,18 +88,18 @@ test("a data node stands in for every space until it has seen a data node of ano
   inCluster(async (cluster) => {
     const laptop = await cluster.dataNode({
       founders: "this-node",
-      standsIn: true,
+      servesEverySpace: true,
     });
     await cluster.dataNode({ founders: "another-node" });
     await cluster.sleep(10_000);
-    expect(standsIn(laptop)).toBe(true);
+    expect(servesEverySpace(laptop)).toBe(true);
     const other = await cluster.dataNode({ founders: 1, space: "events" });
-    await cluster.until(() => !standsIn(laptop));
+    await cluster.until(() => !servesEverySpace(laptop));
     await other.close();
     await cluster.sleep(60_000);
-    expect(standsIn(laptop)).toBe(false);
+    expect(servesEverySpace(laptop)).toBe(false);
     await laptop.close();
-    expect(standsIn(await cluster.restart(laptop))).toBe(false);
+    expect(servesEverySpace(await cluster.restart(laptop))).toBe(false);
   }));
 
 describe("options", () => {
@@ -111,7 +111,7 @@ describe("options", () => {
     [{ space: [undefined] }, "space must be a name or a list of names"],
     [{ space: ["a", "b"], quotaBytes: 65_536 }, "quotaBytes must be an integer of at least 131"],
     [{ replicas: 8 }, "replicas must be an integer"],
-    [{ space: "a", standsIn: true }, "takes no `space`"],
+    [{ space: "a", servesEverySpace: true }, "takes no `space`"],
   ])("%j is refused", (options, message) => {
     expect(() => wiredDataNode({ founders: 1, ...options } as never)).toThrow(message);
   });

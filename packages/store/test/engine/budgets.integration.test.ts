@@ -54,7 +54,7 @@ import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeRead, encodeWrite } from "../../src/engine/requests.ts";
 import { type Entry, type Key, LazyEntry, leadingNumber, take } from "../../src/engine/table.ts";
 import { builtInKinds } from "../../src/server/kinds.ts";
-import { mendRecord } from "../../src/server/names/operations.ts";
+import { repairRecord } from "../../src/server/names/operations.ts";
 import { blockLayout, blocksFrom } from "../../src/work/event-log/operations/log-layout.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
@@ -220,7 +220,7 @@ function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
     case "names":
       return page.map((key) => {
         const subject = { sort: "collection", name: nameOf(key) } as const;
-        return call(collection, mendRecord, { subject, space: "events", after: 2 ** 52 });
+        return call(collection, repairRecord, { subject, space: "events", after: 2 ** 52 });
       });
     case "tools":
       return fill(locksCollection, page); // It has no entries of its own, and its longest read lists the locks.

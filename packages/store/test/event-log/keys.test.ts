@@ -174,13 +174,13 @@ describe("a blocked key", () => {
     lowerLimits(logLimits, { heldBytes: 100_000, cursorOffsets: 16, scannedEvents: 50 });
     return withLog({}, async (log, cluster, node) => {
       const seen: number[] = [];
-      const mend = failAtFirst(log, seen);
+      const fix = failAtFirst(log, seen);
       await append(log, range(0, 2_000), (value) => (value % 100 === 99 ? `${value}` : "k"));
       await cluster.sleep(2_000);
       expect(seen).toEqual(range(0, 20).map((at) => 100 * at + 99));
       expect(await log.group("g").status()).toMatchObject({ lag: 1_980, nextOffset: 2_000 });
       expect(await bytesOfGroup(node)).toBeLessThan(2_500);
-      mend();
+      fix();
       await untilDone(log, cluster);
       expect(seen.slice(20)).toEqual(range(0, 2_000).filter((value) => value % 100 !== 99));
       expect(await bytesOfGroup(node)).toBeLessThan(1_000);
@@ -190,10 +190,10 @@ describe("a blocked key", () => {
   it("takes turns with the log while it catches up", () =>
     withLog({}, async (log, cluster) => {
       const seen: number[] = [];
-      const mend = failAtFirst(log, seen);
+      const fix = failAtFirst(log, seen);
       await append(log, range(0, 3_000), oneKey);
       await cluster.sleep(2_000);
-      mend();
+      fix();
       await cluster.until(() => seen.length > 0);
       await log.append(-1);
       await untilDone(log, cluster);
@@ -202,7 +202,7 @@ describe("a blocked key", () => {
 
   it.each([
     { limits: { cursors: 3 }, nextOffset: 8 },
-    { limits: { cursorOffsets: 1, cursorRests: 2 }, nextOffset: 12 },
+    { limits: { cursorOffsets: 1, cursorOverflows: 2 }, nextOffset: 12 },
   ])("stops the group only at the limits $limits", ({ limits, nextOffset }) => {
     lowerLimits(logLimits, limits);
     return withLog({}, async (log, cluster) => {
@@ -220,7 +220,7 @@ describe("a blocked key", () => {
     lowerLimits(logLimits, { cursorOffsets: 4, scannedEvents: 8 });
     return withLog({}, async (log, cluster) => {
       const seen: number[] = [];
-      const mend = failAtFirst(log, seen);
+      const fix = failAtFirst(log, seen);
       await append(log, range(0, 40), oneKey);
       await cluster.sleep(1_000);
       const group = log.group("g");
@@ -228,7 +228,7 @@ describe("a blocked key", () => {
       expect(await group.move({ offset: 20 })).toEqual({ from: 40, to: 20, discarded: 0 });
       await cluster.sleep(1_000);
       expect(await group.status()).toMatchObject({ lag: 38, nextOffset: 40 });
-      mend();
+      fix();
       await untilDone(log, cluster);
       expect(seen.splice(0)).toEqual(range(0, 40).filter((value) => value !== 2 && value !== 10));
 
@@ -258,12 +258,12 @@ describe("a blocked key that the retention overtakes", () => {
   it("keeps its waiting events", () =>
     withLog({ retain }, async (log, cluster) => {
       const seen: number[] = [];
-      const mend = failAtFirst(log, seen);
+      const fix = failAtFirst(log, seen);
       await append(log, range(0, 600), oneKey);
       await cluster.sleep(10_000);
       expect((await log.status()).firstOffset).toBe(600);
       await log.append(600, { key: "k" });
-      mend();
+      fix();
       await untilDone(log, cluster);
       expect(seen).toEqual(range(0, 601));
     }));
@@ -272,12 +272,12 @@ describe("a blocked key that the retention overtakes", () => {
     lowerLimits(logLimits, { cursorOffsets: 4 });
     return withLog({ retain }, async (log, cluster) => {
       const seen: number[] = [];
-      const mend = failAtFirst(log, seen);
+      const fix = failAtFirst(log, seen);
       await append(log, range(0, 10), oneKey);
       await cluster.sleep(1_000);
       await log.group("g").discard(range(1, 10));
       await cluster.sleep(10_000);
-      mend();
+      fix();
       await log.append(10, { key: "k" });
       await untilDone(log, cluster);
       expect(seen).toEqual([0, 10]);
@@ -301,7 +301,7 @@ describe("a blocked key that the retention overtakes", () => {
     lowerLimits(logLimits, { savedBytes: 3 * logLimits.overheadBytes });
     return withLog({ retain }, async (log, cluster) => {
       const seen: (number | EventGap)[] = [];
-      const mend = failAtFirst(log, seen);
+      const fix = failAtFirst(log, seen);
       for (const from of [0, 10, 20]) {
         await append(log, range(from, from + 10), (value) => (value % 2 === 0 ? "k" : "other"));
         await cluster.sleep(10_000);
@@ -309,7 +309,7 @@ describe("a blocked key that the retention overtakes", () => {
       expect(seen.splice(0)).toEqual(range(0, 15).map((half) => 2 * half + 1));
       await log.append(30, { key: "k" });
       expect(await log.group("g").status()).toMatchObject({ missed: 11, lag: 6 });
-      mend();
+      fix();
       await untilDone(log, cluster);
       expect(seen).toEqual([0, 2, 4, 6, { from: 8, to: 29, key: "k" }, 30]);
     });

@@ -188,7 +188,7 @@ describe("a list", () => {
       epoch: 0,
       peer: "",
       collections: () => [],
-      whereabouts: () => ({ kind: "here" }) as const,
+      locate: () => ({ kind: "here" }) as const,
       checkPlace: () => {},
       has: () => true,
       boundsOf: () => undefined,

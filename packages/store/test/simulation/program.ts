@@ -135,12 +135,12 @@ export class Program {
       worker: () => this.#work(),
     };
     for (const role of played) {
-      const isStanding = roles.indexOf(role) >= roles.indexOf("elect");
+      const isBackground = roles.indexOf(role) >= roles.indexOf("elect");
       const loop = this.#repeat(
         steps[role],
-        isStanding ? this.#stopping.signal : this.#resting.signal,
+        isBackground ? this.#stopping.signal : this.#resting.signal,
       );
-      if (!isStanding) this.#loops.push(loop);
+      if (!isBackground) this.#loops.push(loop);
     }
   }
 

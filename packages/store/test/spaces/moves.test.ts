@@ -18,7 +18,7 @@ import { needsOfCall, needToOperate } from "../../src/engine/rights.ts";
 import { builtInKinds } from "../../src/server/kinds.ts";
 import { moveKind, receiveCollection } from "../../src/server/mover/copy-operations.ts";
 import {
-  beginMove,
+  beginSeek,
   commitMove,
   expectSet,
   forgetSet,
@@ -90,15 +90,15 @@ class Space {
   /** Freezes some collections, and returns the id of their move. */
   freeze(...names: string[]): number {
     const { head } = this.machine;
-    this.step(beginMove, { ...route(...names), after: head.version });
+    this.step(beginSeek, { ...route(...names), after: head.version });
     const id = head.version;
     this.step(stopLeases, id);
     this.step(freezeSet, { id, after: head.version });
     return id;
   }
 
-  tiesOf(name: string): readonly string[] | undefined {
-    return this.machine.store.inventory.peek(name)?.ties;
+  affinitiesOf(name: string): readonly string[] | undefined {
+    return this.machine.store.inventory.peek(name)?.affinities;
   }
 }
 
@@ -110,11 +110,11 @@ test("only an operator may use the operations of moves, except the one that show
   }
 });
 
-describe("ties", () => {
+describe("affinities", () => {
   test("join all collections of a write, even if the first does not exist", () => {
     const space = new Space();
     space.write([call(map("absent"), exists, null), put("a"), put("b")]);
-    expect([space.tiesOf("a"), space.tiesOf("b")]).toEqual([
+    expect([space.affinitiesOf("a"), space.affinitiesOf("b")]).toEqual([
       ["absent", "b"],
       ["absent", "a"],
     ]);
@@ -122,16 +122,16 @@ describe("ties", () => {
 
   test("make room for new ones", () => {
     const space = new Space();
-    for (let at = 0; at <= moveLimits.ties; at++) space.write([put("a"), put(`day-${at}`)]);
-    expect(space.tiesOf("a")).toHaveLength(moveLimits.ties);
-    expect(space.tiesOf("a")).toContain(`day-${moveLimits.ties}`);
+    for (let at = 0; at <= moveLimits.affinities; at++) space.write([put("a"), put(`day-${at}`)]);
+    expect(space.affinitiesOf("a")).toHaveLength(moveLimits.affinities);
+    expect(space.affinitiesOf("a")).toContain(`day-${moveLimits.affinities}`);
   });
 
   test("do not come from moving two queues together", () => {
     const space = new Space();
     for (const name of ["a", "b"]) space.write([call(queue(name), createCollection, null)]);
     space.freeze("a", "b");
-    expect([space.tiesOf("a"), space.tiesOf("b")]).toEqual([[], []]);
+    expect([space.affinitiesOf("a"), space.affinitiesOf("b")]).toEqual([[], []]);
   });
 });
 
@@ -175,7 +175,7 @@ describe("the target", () => {
       entries: 0,
       bytes: 0,
       configured: [],
-      ties: [],
+      affinities: [],
       payer: creator,
     };
     space.step(receiveCollection, { id: move.id, collection });

@@ -69,7 +69,7 @@ const wholeGrants: Readonly<Record<string, readonly string[]>> = {
       Object.keys(actionsByKind[kind]).map((action) => `${action}:${kind}:*`),
     ),
   ],
-  // An operator looks into all data and mends it, but neither runs jobs nor holds locks.
+  // An operator looks into all data and fixes it, but neither runs jobs nor holds locks.
   "operate:node": [
     "list:data",
     ...(["collection", "queue", "log"] as const).flatMap((kind) =>

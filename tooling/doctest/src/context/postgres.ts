@@ -21,7 +21,7 @@ export const context = {
   /** There is no server behind it, so an example may use it only in a function that it does not call. */
   pool: () => new pg.Pool(),
   db: createDatabase,
-  /** A stand-in with the shape of Prisma's client, which is too large to install for one example. */
+  /** A stub with the shape of Prisma's client, which is too large to install for one example. */
   async prisma() {
     const db = await createDatabase();
     const clientOf = (tx: Transaction) => ({

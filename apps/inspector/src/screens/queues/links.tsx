@@ -42,5 +42,5 @@ export function JobLink({
 
 /** The state of a job, a step, an attempt or a queue, in its colour. */
 export function State({ of }: { readonly of: string }) {
-  return <span class={`standing is-${of}`}>{of}</span>;
+  return <span class={`state-label is-${of}`}>{of}</span>;
 }

@@ -38,7 +38,7 @@ export async function spaceChecks(
   const findings = duplicates.slice(0, shownMax).map(findingOf);
   if (duplicates.length > shownMax) {
     const text = `${duplicates.length - shownMax} more names are in several spaces`;
-    findings.push(warning("spaces", text, "mend those above, and run this command again"));
+    findings.push(warning("spaces", text, "fix those above, and run this command again"));
   }
   for (const [space, error] of failures) {
     const reason = messageOf(error);

@@ -14,7 +14,7 @@ export class DraftContext implements WriteContext {
   readonly payer = undefined;
   readonly table: WriteContext["table"];
   readonly collections: () => never = unsupported;
-  readonly whereabouts: () => never = unsupported;
+  readonly locate: () => never = unsupported;
   readonly checkPlace: () => never = unsupported;
   readonly has: () => never = unsupported;
   readonly boundsOf: () => never = unsupported;

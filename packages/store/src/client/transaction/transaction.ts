@@ -33,8 +33,8 @@ import { inventoryCollection } from "../../engine/common-operations.ts";
 import type { CollectionKeys } from "../../engine/head.ts";
 import { type Call, call } from "../../engine/operation.ts";
 import { bytesOfKeys } from "../../engine/reservations.ts";
-import { moveNoticeOf } from "../../engine/spaces/whereabouts.ts";
-import { checkReads, tieCollection } from "../../engine/transaction/operations.ts";
+import { moveNoticeOf } from "../../engine/spaces/subject-location.ts";
+import { checkReads, recordAffinity } from "../../engine/transaction/operations.ts";
 import { allKeys } from "../../engine/transaction/range-set.ts";
 import { followDefinitions } from "../bounds.ts";
 import type { KeyspaceClient, OrderOptions } from "../client.ts";
@@ -358,7 +358,7 @@ async function commit(
   if (writes.length === 0 && fences.every(({ operation }) => operation.access === "read")) {
     // All reads were made at one version, which is the place of this transaction in the order of all writes.
     await Promise.all(fences.map((fence) => client.read(fence, { signal, isUnordered: true })));
-    reportTies(client, attempt, fences);
+    reportAffinities(client, attempt, fences);
     return;
   }
   const calls = [...fences, ...attempt.checks(), ...writes];
@@ -382,23 +382,23 @@ async function commit(
 }
 
 /** For each client, the sets of collections that it has reported as read together. */
-const reportedTies = new WeakMap<KeyspaceClient, Set<string>>();
+const reportedAffinities = new WeakMap<KeyspaceClient, Set<string>>();
 
 /**
  * Data nodes learn from writes which collections a move must not part. A transaction that only reads therefore sends
  * one write that changes nothing, the first time that this node reads those collections together.
  */
-function reportTies(client: KeyspaceClient, attempt: Attempt, fences: readonly Call[]): void {
+function reportAffinities(client: KeyspaceClient, attempt: Attempt, fences: readonly Call[]): void {
   const { collections } = attempt;
   if (collections.length + fences.length < 2) return;
-  const reported = reportedTies.get(client) ?? new Set<string>();
+  const reported = reportedAffinities.get(client) ?? new Set<string>();
   const key = JSON.stringify([...collections, ...collectionsOf(fences)].map(({ name }) => name));
   if (reported.has(key)) return;
   if (reported.size >= placesMax) reported.clear();
-  reportedTies.set(client, reported.add(key));
-  const ties = collections.map((one) => call(one, tieCollection, null));
+  reportedAffinities.set(client, reported.add(key));
+  const affinities = collections.map((one) => call(one, recordAffinity, null));
   // A node that may only read cannot report anything.
-  client.write([...fences, ...ties], { isUnordered: true }).catch(() => {});
+  client.write([...fences, ...affinities], { isUnordered: true }).catch(() => {});
 }
 
 function timedOut(timeoutMs: number, { count, last, hasIncremented }: Conflicts) {

@@ -436,7 +436,7 @@ export const checkLease: ReadOperation<LeaseRef, void> = defineRead({
   input: leaseRefLayout,
   output: layout.nothing,
   run: (table, lease, context) => {
-    // The check of its place also ties the lock to what the write changes.
+    // Checking where the lock is also records its affinity with the collections that the write changes.
     if (findOwnLease(table, lease, context) !== undefined)
       return context.checkPlace(subjectOfLease(lease));
     throw new MosaikError("LEASE_LOST", "the lease has ended, so nothing was written");

@@ -14,7 +14,7 @@ import {
 } from "../operation.ts";
 import { need, needToOperate } from "../rights.ts";
 import { isSpaceName, parseAttachedName, type Subject } from "./names.ts";
-import { subjectLayout } from "./whereabouts.ts";
+import { subjectLayout } from "./subject-location.ts";
 
 /** Whoever may write to a subject may choose its space, and so may an operator who moves it. */
 function needsToClaim({ sort, name }: Subject): Requirement[] {

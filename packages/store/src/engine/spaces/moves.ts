@@ -10,8 +10,8 @@ import type { Registry } from "../registry.ts";
 import type { Store } from "../store.ts";
 import { type Key, textKey } from "../table.ts";
 import { isInSet, type Move, matchesLock, type PastMoves } from "./move.ts";
-import { ownerOf, type Subject, subjectOfUnit, unitOf, type Whereabouts } from "./names.ts";
-import { movingError } from "./whereabouts.ts";
+import { ownerOf, type Subject, type SubjectLocation, subjectOfUnit, unitOf } from "./names.ts";
+import { movingError } from "./subject-location.ts";
 
 /** The versions of one move of a collection. */
 interface Passage {
@@ -139,7 +139,7 @@ export class Moves {
     return placedAfter < thawedAt ? movingError(subject) : undefined;
   }
 
-  whereabouts(subject: Subject, context: Pick<ReadContext, "table">): Whereabouts {
+  locate(subject: Subject, context: Pick<ReadContext, "table">): SubjectLocation {
     const { move } = this.#head;
     const isHeldUp = move?.phase === "frozen" || move?.phase === "arriving";
     if (isHeldUp && isInSet(move.set, subject))
@@ -195,32 +195,33 @@ export class Moves {
 
   /**
    * Notes that a write has used these units together. Each collection among them remembers the first few of the others,
-   * which is enough to notice a move that would part any two. It forgets its oldest ties to make room.
+   * which is enough to notice a move that would part any two. It forgets its oldest affinities to make room.
    */
-  tie(units: ReadonlySet<string>): void {
-    const ties = [...units].slice(0, moveLimits.ties).map(tieTo);
+  noteAffinity(units: ReadonlySet<string>): void {
+    const affinities = [...units].slice(0, moveLimits.affinities).map(affinityTo);
     for (const unit of units) {
       const collection = unit.startsWith(reservedPrefix)
         ? undefined
         : this.store.inventory.open(unit);
       if (collection === undefined) continue;
-      for (const tie of ties) {
-        if (tie !== unit && !collection.ties.includes(tie))
-          collection.ties = withinLimits([...collection.ties, tie]);
+      for (const affinity of affinities) {
+        if (affinity !== unit && !collection.affinities.includes(affinity))
+          collection.affinities = withinLimits([...collection.affinities, affinity]);
       }
     }
   }
 }
 
-/** The newest ties that fit. No quota counts them, so they must stay small beside the record of their collection. */
-function withinLimits(ties: readonly string[]): readonly string[] {
-  let kept = ties.slice(-moveLimits.ties);
-  while (kept.length > 1 && kept.join("").length > moveLimits.tiesLength) kept = kept.slice(1);
+/** The newest affinities that fit. No quota counts them, so they must stay small beside the record of their collection. */
+function withinLimits(affinities: readonly string[]): readonly string[] {
+  let kept = affinities.slice(-moveLimits.affinities);
+  while (kept.length > 1 && kept.join("").length > moveLimits.affinitiesLength)
+    kept = kept.slice(1);
   return kept;
 }
 
-/** Locks are often named after a record, as `invoice:7` is, so a tie names all locks that begin like it. */
-function tieTo(unit: string): string {
+/** Locks are often named after a record, as `invoice:7` is, so an affinity names all locks that begin like it. */
+function affinityTo(unit: string): string {
   if (!unit.startsWith(reservedPrefix)) return unit;
   const { sort, name } = subjectOfUnit(unit);
   // The stem ends after the first colon or slash, or else before a number that is a word or ends the name.

@@ -74,7 +74,7 @@ export interface Placed {
 }
 
 /** Where a subject is, as far as one space knows. */
-export type Whereabouts =
+export type SubjectLocation =
   /** It is stored here. */
   | { readonly kind: "here" }
   /** This space has nothing of it. */
@@ -98,7 +98,7 @@ export type Whereabouts =
   | { readonly kind: "moved"; readonly space: string };
 
 /** Whether an answer keeps all other spaces from getting the name. */
-export function isTaken(answer: Whereabouts): boolean {
+export function isTaken(answer: SubjectLocation): boolean {
   return answer.kind !== "absent" || answer.claim === "owned" || answer.claim === "wanted";
 }
 

@@ -37,10 +37,10 @@ import {
   defaultSpace,
   namesCollection,
   type Subject,
+  type SubjectLocation,
   unitOf,
-  type Whereabouts,
 } from "./names.ts";
-import { movingError, unclaimedError } from "./whereabouts.ts";
+import { movingError, unclaimedError } from "./subject-location.ts";
 
 /** An entry of {@link namesCollection}. Its key is the unit of a subject. Only a record never expires. */
 type NameEntry =
@@ -72,8 +72,8 @@ export class Owners implements NameWrites {
     this.#moves = moves;
   }
 
-  whereabouts(subject: Subject, context: Tables): Whereabouts {
-    const found = this.#moves.whereabouts(subject, context);
+  locate(subject: Subject, context: Tables): SubjectLocation {
+    const found = this.#moves.locate(subject, context);
     if (subject.sort === "lock" || found.kind === "here" || found.kind === "moving") return found;
     const entry = this.#entryOf(subject, context);
     const recorded = entry?.state === "given" ? entry : undefined;

@@ -96,9 +96,9 @@ export const checkReads: WriteOperation<ReadSet, void> = defineWrite({
   },
 });
 
-/** Changes nothing, but ties its collection to the others of its write, as every write does. See `Moves.tie`. */
-export const tieCollection: WriteOperation<null, void> = defineWrite({
-  name: "transaction.tie",
+/** Changes nothing, but records an affinity with the other collections of its write. See `Moves.noteAffinity`. */
+export const recordAffinity: WriteOperation<null, void> = defineWrite({
+  name: "transaction.affinity",
   needs: "add",
   input: noInput,
   output: layout.nothing,

@@ -25,14 +25,14 @@ import {
   type Request,
 } from "../../engine/wire.ts";
 import { ClientRights, encodeRefusal, unmetError } from "./client-rights.ts";
+import type { FairScheduler } from "./fair-scheduler.ts";
 import type { LeaseAudits } from "./lease-audits.ts";
 import type { KeyspaceMember } from "./member.ts";
 import type { PeerLoad } from "./peer-loads.ts";
 import type { ReadSlices } from "./read-slices.ts";
-import type { Turns } from "./turns.ts";
 import type { ServedWatch, Watches } from "./watches.ts";
 import type { FrameSource, Piece } from "./write-queue.ts";
-import type { WriteTurns } from "./write-turns.ts";
+import type { WriteScheduler } from "./write-scheduler.ts";
 
 /** What a link needs from its data node. */
 export interface Server {
@@ -42,8 +42,8 @@ export interface Server {
   readonly audits: LeaseAudits;
   readonly watches: Watches;
   readonly readSlices: ReadSlices;
-  readonly turns: Turns;
-  readonly writeTurns: WriteTurns;
+  readonly scheduler: FairScheduler;
+  readonly writeScheduler: WriteScheduler;
   /** The time for a request; `undefined` if this data node cannot serve requests yet. */
   stamp(): Stamp | undefined;
   status(): Omit<DataNodeStatus, "areWatchesCurrent">;
@@ -78,13 +78,13 @@ export class ClientLink implements FrameSource {
   };
   /** Answers reads, and lets watches catch up, for as long as it is this peer's turn. */
   readonly #work = (): void => {
-    const { turns, context } = this.#server;
+    const { scheduler, context } = this.#server;
     const startMs = context.clock.monotonic();
     this.#answerReads();
     this.#catchUp();
-    turns.demanded(this.#load, this.#backlogCost);
+    scheduler.demanded(this.#load, this.#backlogCost);
     if (this.#readyReads.length + this.#behind.size === 0) this.#backlogCost = 0;
-    if (turns.isBusy(this.#load)) turns.worked(context.clock.monotonic() - startMs);
+    if (scheduler.isBusy(this.#load)) scheduler.worked(context.clock.monotonic() - startMs);
   };
   /** The cost of that work since there was last none left. */
   #backlogCost = 0;
@@ -110,7 +110,7 @@ export class ClientLink implements FrameSource {
         load.reads -= this.#readyReads.splice(0).length;
         load.writes.closed(this);
         if (--load.links === 0) {
-          server.turns.left(load);
+          server.scheduler.left(load);
           load.readRate.stopWaiting();
           load.writes.rate.stopWaiting();
         }
@@ -142,7 +142,7 @@ export class ClientLink implements FrameSource {
     for (const { peer, id } of begun)
       if (peer === this.#link.peer && this.isOfClient && !this.#link.full)
         this.#link.send({ kind: "reserved", id });
-    this.#server.writeTurns.serve(this.#load);
+    this.#server.writeScheduler.serve(this.#load);
   }
 
   /** Rights and the time are looked up only now, because the writes may have waited for long. */
@@ -246,7 +246,7 @@ export class ClientLink implements FrameSource {
   #resume(): void {
     this.sendStatus();
     this.#load.writes.drained(this);
-    this.#server.writeTurns.serve(this.#load);
+    this.#server.writeScheduler.serve(this.#load);
     this.#work();
   }
 
@@ -254,9 +254,9 @@ export class ClientLink implements FrameSource {
    * True if this peer may use processor time now. If not, its work continues in a later time slice.
    */
   #admit(isBusy: boolean): boolean {
-    const { turns, readSlices } = this.#server;
+    const { scheduler, readSlices } = this.#server;
     const load = this.#load;
-    if ((!isBusy || turns.admit(load.resume)) && readSlices.admit(load.resume)) return true;
+    if ((!isBusy || scheduler.admit(load.resume)) && readSlices.admit(load.resume)) return true;
     load.waiting.add(this.#work);
     return false;
   }
@@ -265,7 +265,7 @@ export class ClientLink implements FrameSource {
   #admitRead(): boolean {
     const load = this.#load;
     if (load.readRate.available(load.resume) > 0)
-      return this.#admit(this.#server.turns.isBusy(load));
+      return this.#admit(this.#server.scheduler.isBusy(load));
     load.waiting.add(this.#work);
     return false;
   }
@@ -290,8 +290,8 @@ export class ClientLink implements FrameSource {
     const added = load.writes.add(this, id, frame);
     if (added === "full") return this.notWritten(id, "refused");
     // A peer that only holds locks is no reason to slow others down.
-    if (added !== "renewal") this.#server.turns.arrived(load);
-    this.#server.writeTurns.serve(load);
+    if (added !== "renewal") this.#server.scheduler.arrived(load);
+    this.#server.writeScheduler.serve(load);
   }
 
   /** Refusals are sent even if the link is full, so a peer that never reads them is cut off before they pile up. */
@@ -310,7 +310,7 @@ export class ClientLink implements FrameSource {
     }
     if (reads.length === 0) return; // it would wait at the barrier without counting against the limit
     this.#load.reads += reads.length;
-    this.#server.turns.arrived(this.#load);
+    this.#server.scheduler.arrived(this.#load);
     const readAt = this.#server.stamp()?.now;
     if (readAt === undefined || !(await this.#barrier())) return this.#notRead(reads);
     // The client may have shown a new ticket just before these reads.

@@ -61,7 +61,7 @@ export interface DataNodeWiring extends DataNodeOptions, Founding {
    * Whether the default space also keeps the data of every other space, so that definitions run unchanged on a laptop.
    * That ends when the node sees a data node of another space, and cannot be combined with `space`. Default: false.
    */
-  readonly standsIn?: boolean | undefined;
+  readonly servesEverySpace?: boolean | undefined;
   /**
    * Whether running data nodes may have this node's address as their seed. A data node in memory cannot know that it
    * has run before, so it then waits three seconds for them before it serves a key space alone. Default: false.

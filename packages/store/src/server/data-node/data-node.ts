@@ -45,6 +45,7 @@ import { ClientRights } from "./client-rights.ts";
 import { CrashedHolders } from "./crashed-holders.ts";
 import type { DataNodeWiring, Founding, ServedSpace } from "./data-node-api.ts";
 import { FailoverLog } from "./failover-log.ts";
+import { FairScheduler } from "./fair-scheduler.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseAudits } from "./lease-audits.ts";
 import { LeaseTimers } from "./lease-timers.ts";
@@ -56,9 +57,8 @@ import { whyBlank, whyFailed, whyOffline } from "./outages.ts";
 import { PeerLoads } from "./peer-loads.ts";
 import { QuotaKeeper } from "./quota-keeper.ts";
 import { ReadSlices } from "./read-slices.ts";
-import { Turns } from "./turns.ts";
 import { Watches } from "./watches.ts";
-import { WriteTurns } from "./write-turns.ts";
+import { WriteScheduler } from "./write-scheduler.ts";
 
 /** A change of leader must take well under the ten seconds of a lease, or it would cost every holder its lock. */
 const keyspaceTimings: Partial<GroupTimings> = {
@@ -218,8 +218,8 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
   readonly leases: LeaseTimers;
   readonly audits: LeaseAudits;
   readonly readSlices: ReadSlices;
-  readonly turns: Turns;
-  readonly writeTurns: WriteTurns;
+  readonly scheduler: FairScheduler;
+  readonly writeScheduler: WriteScheduler;
   readonly registry = new Registry(builtInKinds);
   readonly schedules: ScheduleTimers;
   machine: KeyspaceMachine;
@@ -273,8 +273,8 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     this.#discovery = discovery;
     this.watches = new Watches(machine);
     this.readSlices = new ReadSlices(context.clock);
-    this.turns = new Turns(context.clock);
-    this.writeTurns = new WriteTurns(context.clock, this.turns);
+    this.scheduler = new FairScheduler(context.clock);
+    this.writeScheduler = new WriteScheduler(context.clock, this.scheduler);
     this.leases = new LeaseTimers(context.clock);
     this.schedules = new ScheduleTimers(context);
     this.#loadTimers();
@@ -314,7 +314,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
       this.#crashes,
       this.#names,
       new FailoverLog(context, group.overview),
-      this.turns,
+      this.scheduler,
       this.audits,
       reporter,
       context.serve(keyspaceProtocol(space), (link) => {

@@ -1,12 +1,12 @@
 import type { Clock, PeerId } from "@mosaik/primitives";
 import { TokenBucket } from "@mosaik/primitives/internal";
 import { peerLimits } from "../../config.ts";
+import type { PeerActivity } from "./fair-scheduler.ts";
 import { RequestRate } from "./request-rate.ts";
-import type { Standing } from "./turns.ts";
 import { PeerWriteQueue } from "./write-queue.ts";
 
 /** The resources that one peer uses on a data node, summed over all its links. `peerLimits` bounds them. */
-export class PeerLoad implements Standing {
+export class PeerLoad implements PeerActivity {
   links = 0;
   watches = 0;
   watchBytes = 0;

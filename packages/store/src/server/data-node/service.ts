@@ -53,7 +53,7 @@ export function wiredDataNode(
   options: DataNodeWiring,
 ): ServiceFactory<DataNode, { discovery: Discovery; groups: Groups }> {
   const spaces = checkServedSpaces(options);
-  if (options.standsIn && options.space !== undefined)
+  if (options.servesEverySpace && options.space !== undefined)
     throw new TypeError("a data node that stands in for every space takes no `space`");
   return {
     package: { name: "@mosaik/store", version },

@@ -26,7 +26,7 @@ import {
 } from "../placement/wire.ts";
 import type { DataNodeInit, RunningSpace } from "./data-node.ts";
 import type { DataNode } from "./data-node-api.ts";
-import { StandIn } from "./stand-in.ts";
+import { FallbackOffer } from "./fallback-offer.ts";
 
 type Wait = { readonly signal?: AbortSignal | undefined };
 
@@ -92,8 +92,8 @@ export class RunningDataNode implements DataNode {
       discovery.catalog.subscribe(() => void this.#lookForDefaultSpace()),
     ];
     // A client that sees the default space must also see that it stands in, so this offer comes first.
-    if (options.standsIn && !file.hasMetOtherSpace)
-      this.#resources.push(new StandIn(context, discovery, () => replicas.metOtherSpace()));
+    if (options.servesEverySpace && !file.hasMetOtherSpace)
+      this.#resources.push(new FallbackOffer(context, discovery, () => replicas.metOtherSpace()));
   }
 
   async open(): Promise<void> {

@@ -35,7 +35,7 @@ import {
 import { isInSet, type Move, type MoveSet, moveSetLayout } from "../../engine/spaces/move.ts";
 import { movesOf } from "../../engine/spaces/moves.ts";
 import type { Subject } from "../../engine/spaces/names.ts";
-import { subjectLayout } from "../../engine/spaces/whereabouts.ts";
+import { subjectLayout } from "../../engine/spaces/subject-location.ts";
 import type { StoredCollection } from "../../engine/stored-collection.ts";
 import { type Entry, type Key, keyAfter, keyRange, prefixRange } from "../../engine/table.ts";
 import {
@@ -51,7 +51,7 @@ import {
 } from "../../work/jobs/schedule/record-operations.ts";
 import {
   activateSet,
-  beginMove,
+  beginSeek,
   callOffMove,
   checkMove,
   collectionsIn,
@@ -73,7 +73,7 @@ import {
 export interface MovedCollection extends CollectionInfo {
   readonly bounds?: Bounds | undefined;
   readonly configured: readonly BoundName[];
-  readonly ties: readonly string[];
+  readonly affinities: readonly string[];
   /** The peer against whose quota the record counts, if any. */
   readonly payer?: string | undefined;
 }
@@ -95,7 +95,7 @@ const movedLayout: Layout<MovedCollection> = layout.struct({
   configured: configuredLayout,
   entries: layout.uint(),
   bytes: layout.uint(),
-  ties: layout.list(layout.text(), moveLimits.ties),
+  affinities: layout.list(layout.text(), moveLimits.affinities),
   payer: layout.optional(layout.text(64)),
 });
 
@@ -138,18 +138,21 @@ export const surveySet: ReadOperation<
 });
 
 /** Lists what the collections after a name have been used with, as units. An empty page is the last. */
-export const readTies: ReadOperation<
+export const readAffinities: ReadOperation<
   string,
-  readonly (readonly [name: string, ties: readonly string[]])[]
+  readonly (readonly [name: string, affinities: readonly string[]])[]
 > = defineRead({
-  name: "move.ties",
+  name: "move.affinities",
   needs: needsOfMove,
   input: layout.text(collectionNameMax),
   output: layout.list(layout.tuple(layout.text(), layout.list(layout.text()))),
   run: (_table, after, context) =>
     context
-      .collections({ start: keyAfter(after), limit: moveLimits.tiesPage })
-      .map(({ name }) => [name, movesOf(context).store.inventory.peek(name)?.ties ?? []] as const),
+      .collections({ start: keyAfter(after), limit: moveLimits.affinitiesPage })
+      .map(
+        ({ name }) =>
+          [name, movesOf(context).store.inventory.peek(name)?.affinities ?? []] as const,
+      ),
 });
 
 /** Creates a collection at the target, unless it is there. */
@@ -369,8 +372,8 @@ export const moveKind: Kind = {
   operations: [
     getMoveState,
     surveySet,
-    readTies,
-    beginMove,
+    readAffinities,
+    beginSeek,
     reportProgress,
     stopLeases,
     checkMove,

@@ -22,8 +22,8 @@ import {
   type Subject,
   subjectOfUnit,
 } from "../../engine/spaces/names.ts";
-import { findWhereabouts } from "../../engine/spaces/whereabouts.ts";
-import { readTies, surveySet } from "./copy-operations.ts";
+import { locateSubject } from "../../engine/spaces/subject-location.ts";
+import { readAffinities, surveySet } from "./copy-operations.ts";
 import { getMoveState, type MoveState, movesCollection, otherMoveError } from "./operations.ts";
 
 /** What is to be moved, and where to. */
@@ -172,7 +172,7 @@ export async function planMove(
     throw new MosaikError("REJECTED", `the set cannot be moved: ${obstacles.join("; ")}`, {
       data: { obstacles },
     });
-  const objections = await findTies(client, from, set, wait);
+  const objections = await findAffinities(client, from, set, wait);
   const gapMs = Math.abs(source.time().now - target.time().now);
   if (gapMs > timeGapMsMax)
     objections.push(
@@ -230,7 +230,7 @@ async function findSource(
       asked.add(space);
       const answer = await client
         .inSpace(space)
-        .run(call(inventoryCollection, findWhereabouts, member), wait);
+        .run(call(inventoryCollection, locateSubject, member), wait);
       if ("space" in answer) space = answer.space;
       isAbsent = answer.kind === "absent";
     }
@@ -271,7 +271,7 @@ async function unfinishedSource(
 }
 
 /** Names the things that have been used together, and that the move would part. */
-async function findTies(
+async function findAffinities(
   client: KeyspaceClient,
   from: string,
   set: MoveSet,
@@ -285,12 +285,12 @@ async function findTies(
   const parted = new Map<string, Subject>();
   for (let after: string | undefined = ""; after !== undefined; ) {
     const page: readonly (readonly [string, readonly string[]])[] = await source.run(
-      call(movesCollection, readTies, after),
+      call(movesCollection, readAffinities, after),
       wait,
     );
-    for (const [name, ties] of page) {
+    for (const [name, affinities] of page) {
       const own: Subject = { sort: "collection", name };
-      for (const other of ties.map(subjectOfUnit)) {
+      for (const other of affinities.map(subjectOfUnit)) {
         if (isMoving(own) === isMoving(other)) continue;
         const [moving, staying] = isMoving(own) ? [own, other] : [other, own];
         parted.set(
@@ -303,8 +303,8 @@ async function findTies(
   }
   const objections: string[] = [];
   for (const [objection, staying] of [...parted].slice(0, moveLimits.names)) {
-    // A tie outlasts a collection that was dropped, or that an earlier move has taken away.
-    const { kind } = await source.run(call(inventoryCollection, findWhereabouts, staying), wait);
+    // An affinity outlasts a collection that was dropped, or that an earlier move has taken away.
+    const { kind } = await source.run(call(inventoryCollection, locateSubject, staying), wait);
     if (kind === "here" || (kind === "absent" && staying.sort !== "collection"))
       objections.push(objection);
   }

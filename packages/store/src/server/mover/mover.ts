@@ -16,7 +16,7 @@ import { leasesCollection, readLease, subjectOfLease } from "../../engine/lock/l
 import { type Call, call, type Operation } from "../../engine/operation.ts";
 import { isInSet, isSameSet, type Move, membersOf } from "../../engine/spaces/move.ts";
 import { describeSubject, type Subject } from "../../engine/spaces/names.ts";
-import { moveNoticeOf } from "../../engine/spaces/whereabouts.ts";
+import { moveNoticeOf } from "../../engine/spaces/subject-location.ts";
 import { keyAfter } from "../../engine/table.ts";
 import { getQueueStatus } from "../../work/jobs/queue/operations/reading.ts";
 import {
@@ -34,7 +34,7 @@ import {
 import { type MoveRequest, planMove, readMove, readMoveState } from "./move-plan.ts";
 import {
   activateSet,
-  beginMove,
+  beginSeek,
   callOffMove,
   checkMove,
   commitMove,
@@ -202,7 +202,7 @@ class Mover {
       }
       this.#progressMs = this.#client.context.clock.monotonic();
       await this.#attempt(() =>
-        this.#run(this.#source, beginMove, { from, to, set, after: version }).catch((error) =>
+        this.#run(this.#source, beginSeek, { from, to, set, after: version }).catch((error) =>
           this.#claimMember(error),
         ),
       );

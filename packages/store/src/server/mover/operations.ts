@@ -212,7 +212,7 @@ const step = { needs: needsOfMove, allowance: "always", output: layout.nothing }
  * Begins a move at its source. `after` is the version at which the driver has seen no move there, so a request that
  * was delayed does not begin a move that has been called off since.
  */
-export const beginMove: WriteOperation<
+export const beginSeek: WriteOperation<
   Pick<Move, "from" | "to" | "set"> & { readonly after: number },
   void
 > = defineWrite({

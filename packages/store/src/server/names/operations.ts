@@ -21,7 +21,7 @@ import { membersOf } from "../../engine/spaces/move.ts";
 import { movesOf } from "../../engine/spaces/moves.ts";
 import { namesCollection, type Subject, subjectOfUnit, unitOf } from "../../engine/spaces/names.ts";
 import { recordedIn } from "../../engine/spaces/owners.ts";
-import { subjectLayout } from "../../engine/spaces/whereabouts.ts";
+import { subjectLayout } from "../../engine/spaces/subject-location.ts";
 import { keyAfter, type ReadonlyTable, take, textKey } from "../../engine/table.ts";
 
 /** The most names in a page. Each of them causes a request or two, which are all under way at once. */
@@ -94,12 +94,12 @@ export const voidNotes: WriteOperation<null, void> = defineWrite({
 });
 
 /** Stores a record, or deletes it if `space` is the default space, unless it has changed after the version `after`. */
-export const mendRecord: WriteOperation<
+export const repairRecord: WriteOperation<
   { readonly subject: Subject; readonly space: string; readonly after: number },
   boolean
 > = defineWrite({
   ...step,
-  name: "names.mend",
+  name: "names.repair",
   input: layout.struct({ subject: subjectLayout, space: layout.text(), after: layout.uint64 }),
   output: layout.flag,
   run: (_table, { subject, space, after }, context) =>
@@ -140,7 +140,7 @@ export const namesKind: Kind = {
     confirmName,
     listNames,
     voidNotes,
-    mendRecord,
+    repairRecord,
     forgetMove,
     finishReading,
   ],

@@ -9,14 +9,14 @@ import {
   type Subject,
   subjectOfUnit,
 } from "../../engine/spaces/names.ts";
-import { findWhereabouts } from "../../engine/spaces/whereabouts.ts";
+import { locateSubject } from "../../engine/spaces/subject-location.ts";
 import {
   finishReading,
   forgetMove,
   type ListedName,
   listNames,
-  mendRecord,
   nameLists,
+  repairRecord,
   voidNotes,
 } from "./operations.ts";
 
@@ -49,8 +49,12 @@ export async function addRecords(client: KeyspaceClient, space: string): Promise
       // An old referral is better than no record, but must not replace the record of the space that it leads to.
       if (there.kind === "moved" && recorded !== undefined && !wasStored) return;
       if (there.kind === "moved" && recorded === there.space) return;
-      const mending = call(namesCollection, mendRecord, { subject, space, after: point.version });
-      if (await home.run(mending)) return;
+      const repairing = call(namesCollection, repairRecord, {
+        subject,
+        space,
+        after: point.version,
+      });
+      if (await home.run(repairing)) return;
     }
   };
   for (const list of nameLists) {
@@ -106,14 +110,16 @@ async function deleteRecords(
     const deleting = names.map(async ({ name, recorded }) => {
       const subject = subjectOfUnit(name);
       if (recorded !== undefined && (await isUnused(subject, recorded)))
-        await home.run(call(namesCollection, mendRecord, { subject, space: defaultSpace, after }));
+        await home.run(
+          call(namesCollection, repairRecord, { subject, space: defaultSpace, after }),
+        );
     });
     await Promise.all(deleting);
   }
 }
 
 function ask(space: SpaceClient, subject: Subject) {
-  return space.read(call(inventoryCollection, findWhereabouts, subject));
+  return space.read(call(inventoryCollection, locateSubject, subject));
 }
 
 async function* pagesOf(

@@ -3,7 +3,7 @@ import { checkCollectionName } from "../../client/definition.ts";
 import { searchSpaces } from "../../client/search-spaces.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import { about, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
-import { moveNoticeOf } from "../../engine/spaces/whereabouts.ts";
+import { moveNoticeOf } from "../../engine/spaces/subject-location.ts";
 import { findCollection, toolsCollection } from "./operations.ts";
 
 /** Options of the tools that take a name. With `space`, they look only there. */

@@ -174,7 +174,7 @@ export function wrongKind({ name, kind }: Opened, expected: string): MosaikError
   return new MosaikError("INCOMPATIBLE", message, { data: { collection: name, kind } });
 }
 
-/** The codec of a collection, or a stand-in for a custom codec. Numbers have a stored form that needs no codec. */
+/** The codec of a collection, or a placeholder for a custom codec. Numbers have a stored form that needs no codec. */
 export function storedCodec({ codec: id }: CollectionRef): Codec {
   const known = findCodec(id);
   if (known !== undefined) return known;

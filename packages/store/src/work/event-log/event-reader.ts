@@ -30,7 +30,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   readonly #format: EventFormat<Value>;
   readonly #onFallback: FallbackListener | undefined;
   readonly #ended = new AbortController();
-  readonly #news = new WatchSource<HeadChanges>({ changes: 0 });
+  readonly #head = new WatchSource<HeadChanges>({ changes: 0 });
   readonly #events: AsyncGenerator<LoggedEvent<Value>>;
 
   constructor(
@@ -79,15 +79,15 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   }
 
   #subscribe(): Disposable {
-    const news = this.#news;
-    const changed = (): void => news.set({ changes: news.value.changes + 1 });
+    const head = this.#head;
+    const changed = (): void => head.set({ changes: head.value.changes + 1 });
     return this.#client.subscribe(
       this.#log,
       { prefix: logKeys.head },
       {
         changes: changed,
         resync: changed,
-        failed: (failure) => news.set({ ...news.value, failure }),
+        failed: (failure) => head.set({ ...head.value, failure }),
       },
     );
   }
@@ -112,7 +112,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     try {
       let start = await first;
       for (let end = Number.POSITIVE_INFINITY; ; ) {
-        const { changes } = this.#news.value;
+        const { changes } = this.#head.value;
         const { output: page, point } = await this.#read(start, follows);
         if (!follows) end = Math.min(end, page.next);
         let { offset } = page;
@@ -131,7 +131,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
         }
         if (offset >= end) return;
         start = { kind: "resume", offset, version: point.version };
-        if (offset >= page.next) await this.#untilNews(changes);
+        if (offset >= page.next) await this.#untilHeadChanges(changes);
       }
     } catch (error) {
       // A reader that was to reach the end must not take a part of the log for all of it.
@@ -168,11 +168,11 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   }
 
   /** Waits until the head has changed more often than this. */
-  async #untilNews(changes: number): Promise<void> {
-    const hasNews = (news: HeadChanges): boolean =>
-      news.changes > changes || news.failure !== undefined;
-    await condition(this.#news, hasNews, { signal: this.#ended.signal });
-    const { failure } = this.#news.value;
+  async #untilHeadChanges(changes: number): Promise<void> {
+    const hasChanged = (head: HeadChanges): boolean =>
+      head.changes > changes || head.failure !== undefined;
+    await condition(this.#head, hasChanged, { signal: this.#ended.signal });
+    const { failure } = this.#head.value;
     if (failure !== undefined) throw failure;
   }
 }

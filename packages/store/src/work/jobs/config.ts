@@ -47,9 +47,9 @@ export const declineLogMs = 60_000;
  * How long a handler that may be busy, although it has open waits, stays in memory before it is dropped, in milliseconds.
  * The time grows with the records of its job, so that replays take only a small share of the life of a large workflow.
  */
-export const lullMs = { least: 10_000, perRecord: 10 } as const;
+export const lingerMs = { least: 10_000, perRecord: 10 } as const;
 /**
- * When a job wakes whose open waits may all have lost their races, in case its handler was busy for longer than the lull
+ * When a job wakes whose open waits may all have lost their races, in case its handler was busy for longer than the linger period
  * and then lost its worker: after at least five minutes, and after four times the age of its latest outcome.
  */
 export const recheck = { leastMs: 300_000, factor: 4 } as const;

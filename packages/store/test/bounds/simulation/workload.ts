@@ -195,7 +195,7 @@ class DefinitionsRun implements WorkloadRun {
   /** Returns the items of a collection, and checks that it has all that its bounds have kept. No write may be under way. */
   async #checkKept(story: Story): Promise<number[]> {
     const { subject, model } = story;
-    // This definition states nothing, so that looking does not mend a bound that was lowered.
+    // This definition states nothing, so that looking does not fix a bound that was lowered.
     const reader = await this.#insist(() => subject.define(undefined).open(nodeOf(this.#service)));
     const kept = await this.#insist(() => reader.read());
     // A restore takes back items and settings alike.

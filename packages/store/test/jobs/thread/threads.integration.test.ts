@@ -195,7 +195,7 @@ test.each([
   ["is missing", undefined, "Cannot find module"],
   ["has no default function", "export default 1;", "must be a function"],
   ["throws", 'throw new Error("no database");', "no database"],
-])("a module that %s gets no jobs until it is mended", async (_what, source, text) => {
+])("a module that %s gets no jobs until it is fixed", async (_what, source, text) => {
   const { queue, problems } = await start({ retry: { attempts: 1 } });
   const module = temporaryModule();
   if (source !== undefined) writeFileSync(module, source);

@@ -104,24 +104,27 @@ describe("parking", () => {
       }),
   );
 
-  it("a handler that is busy for longer than the lull survives a deploy", { tags: "slow" }, () =>
-    withQueue({}, async (queue, cluster) => {
-      const handler = async (_: number, run: JobRun) => {
-        await loseRace(run);
-        await cluster.sleep(15_000);
-        await run.step("ship", () => {});
-      };
-      const old = queue.work(handler);
-      await queue.add(1, { id: "1" });
-      await cluster.sleep(12_000);
-      await old.close();
-      queue.work(handler);
-      await cluster.sleep(400_000);
-      expect(await stateOf(queue, "1")).toBe("completed");
-    }),
+  it(
+    "a handler that is busy for longer than the linger period survives a deploy",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const handler = async (_: number, run: JobRun) => {
+          await loseRace(run);
+          await cluster.sleep(15_000);
+          await run.step("ship", () => {});
+        };
+        const old = queue.work(handler);
+        await queue.add(1, { id: "1" });
+        await cluster.sleep(12_000);
+        await old.close();
+        queue.work(handler);
+        await cluster.sleep(400_000);
+        expect(await stateOf(queue, "1")).toBe("completed");
+      }),
   );
 
-  it("a step that nobody awaits runs, even if the run was in a lull", () =>
+  it("a step that nobody awaits runs, even if the run was lingering", () =>
     withQueue({}, async (queue, cluster) => {
       let calls = 0;
       queue.work(async (_, run) => {

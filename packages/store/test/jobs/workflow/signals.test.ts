@@ -93,13 +93,13 @@ describe("a wait for a signal", () => {
 
   it("never takes a signal for a job that completes without it, whenever a timer wins", () =>
     withQueue({}, async (queue, cluster) => {
-      let isMended = false;
+      let isFixed = false;
       const jobs = [];
       for (let ms = 0; ms < 40; ms += 2) jobs.push(await queue.add(ms));
       for (const { id } of jobs) await queue.signal(id, Deposit, 7);
-      queue.work((ms, run) => Promise.race([wait(run), isMended ? hang() : cluster.sleep(ms)]));
+      queue.work((ms, run) => Promise.race([wait(run), isFixed ? hang() : cluster.sleep(ms)]));
       await Promise.allSettled(jobs.map((job) => queue.waitFor(job)));
-      isMended = true;
+      isFixed = true;
       for (const { id } of jobs) {
         await queue.retry(id);
         expect(await queue.waitFor(id)).toEqual({ timedOut: false, value: 7 });

@@ -15,7 +15,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 24,
   },
   {
-    name: "overtakes-detour",
+    name: "overtakes-rerouter",
     bug: "a client sends new writes while earlier ones are waiting for the move",
     needs: seedsWith("line", "log"),
     seed: 24,

@@ -85,7 +85,7 @@ export class Source implements LinkListener<LinkMessage> {
   /** For presence: when the latest `transferBytes` were complete, in monotonic time, and the bytes since then. */
   readonly #transfer = { at: Number.NEGATIVE_INFINITY, bytes: 0 };
   /** `ended`: it has closed gracefully. `refused`: it has no right to publish. */
-  #standing: "publishing" | "ended" | "refused" = "publishing";
+  #publisherState: "publishing" | "ended" | "refused" = "publishing";
   #mayPublishAll = false;
   #hasDiscarded = false;
   /** For presence: some of the subjects to which the publisher had no right on this link. */
@@ -109,7 +109,7 @@ export class Source implements LinkListener<LinkMessage> {
   }
 
   get state(): SubscribedTopic["publishers"][string] {
-    if (this.#standing === "refused") return "not-allowed";
+    if (this.#publisherState === "refused") return "not-allowed";
     if (this.#link === undefined) return "unlinked";
     return this.#isAwaited ? "linked" : "lagging";
   }
@@ -135,7 +135,7 @@ export class Source implements LinkListener<LinkMessage> {
     if (this.#link !== undefined) return;
     if (entry === undefined) return this.#leave();
     if (!isNewRun) return;
-    this.#standing = "publishing";
+    this.#publisherState = "publishing";
     this.#isAwaited = true;
     this.#dial();
   }
@@ -185,9 +185,9 @@ export class Source implements LinkListener<LinkMessage> {
     const info = this.#info;
     if (info === undefined) return;
     this.#mayPublishAll = gate.stillAllows(info, rightTo(topic, "publish", ">"));
-    if (this.#standing === "refused") {
+    if (this.#publisherState === "refused") {
       if (!gate.allows(info, rightToSome(topic, "publish"))) return;
-      this.#standing = "publishing";
+      this.#publisherState = "publishing";
       this.#dial();
     } else if (this.#link && !gate.stillAllows(info, rightToSome(topic, "publish"))) {
       this.#refuse(this.#link);
@@ -234,7 +234,7 @@ export class Source implements LinkListener<LinkMessage> {
         return;
       case "end":
         for (const { add } of this.#unanswered.splice(0)) this.#tellLate(add, message.idleMs);
-        this.#standing = "ended";
+        this.#publisherState = "ended";
         this.#endSilence();
         return this.#link?.close("done");
       default:
@@ -264,10 +264,11 @@ export class Source implements LinkListener<LinkMessage> {
       subscriber.warnings.warn(message, { peer: this.#peer });
     }
     if (!this.#isOffering) return this.#leave();
-    if (this.#standing === "publishing" && hadAnswered) subscriber.tellDisconnected(this.#peer);
+    if (this.#publisherState === "publishing" && hadAnswered)
+      subscriber.tellDisconnected(this.#peer);
     subscriber.settle();
     // A publisher that has ended may still be draining for others. A second link would report its messages as missed.
-    if (this.#standing === "publishing" && link !== undefined) this.#supervisor.lost(link);
+    if (this.#publisherState === "publishing" && link !== undefined) this.#supervisor.lost(link);
   }
 
   readonly #receive = (subject: string, bytes: Uint8Array): void => {
@@ -316,7 +317,7 @@ export class Source implements LinkListener<LinkMessage> {
 
   #refuse(link: TopicLink): void {
     const { topic, warnings } = this.#subscriber;
-    this.#standing = "refused";
+    this.#publisherState = "refused";
     this.#endSilence();
     warnings.warn(
       "a node publishes without the right to, so its messages are not accepted: it must match allow.publish, and have the grant if the network checks grants",
@@ -356,7 +357,7 @@ export class Source implements LinkListener<LinkMessage> {
     if (answered === undefined) return this.#link?.close("protocol-violation");
     this.#supervisor.answered();
     this.#endSilence();
-    this.#standing = "publishing";
+    this.#publisherState = "publishing";
     this.#applied = answered.completes ?? this.#applied;
     // Later changes may still be unanswered. On a node that subscribes all the time, some always are.
     if (answered.completes !== undefined) this.#isAwaited = true;
@@ -387,7 +388,7 @@ export class Source implements LinkListener<LinkMessage> {
   #leave(): void {
     this.close();
     // It went without a goodbye, so nobody can say what it published last.
-    if (this.#standing === "publishing") this.#subscriber.tellDisconnected(this.#peer);
+    if (this.#publisherState === "publishing") this.#subscriber.tellDisconnected(this.#peer);
     this.#subscriber.forget(this.#peer);
   }
 

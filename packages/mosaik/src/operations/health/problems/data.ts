@@ -290,7 +290,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
     if (isOutOfRoom) {
       const evidence = `${backlog}; it has pending events or dead letters, and the key space has no room for more of them`;
       const remedy =
-        "a shorter retention would remove events that the group still needs, so raise quotaBytes, delete other data, or mend or remove those events";
+        "a shorter retention would remove events that the group still needs, so raise quotaBytes, delete other data, or fix or remove those events";
       add("waits for room", {
         severity: "error",
         subject: { kind: "queue", id: name },
@@ -303,7 +303,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
       add("is held up by waiting events", {
         subject: { kind: "queue", id: name },
         evidence: `${backlog}; so many events wait for a retry or for their keys that it takes no further event`,
-        remedy: "mend what makes its events fail or wait, or discard them",
+        remedy: "fix what makes its events fail or wait, or discard them",
         command: `mosaik queue jobs '${name}'`,
       });
     }
@@ -344,7 +344,7 @@ function stalled(queue: string, stall: "failing" | "idle"): Details & { readonly
         evidence:
           "its attempts have failed or been interrupted for more than 5 minutes, and nothing has completed",
         remedy:
-          "read the errors in the workers' logs, and mend their cause before the attempts run out",
+          "read the errors in the workers' logs, and fix their cause before the attempts run out",
       };
     case "idle":
       return {

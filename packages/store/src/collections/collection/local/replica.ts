@@ -106,7 +106,7 @@ export abstract class CollectionReplica implements Disposable {
       epoch: 0,
       peer: "",
       collections: () => [],
-      whereabouts: () => ({ kind: "here" }) as const,
+      locate: () => ({ kind: "here" }) as const,
       checkPlace: () => {},
       has: () => true,
       boundsOf: () => undefined,

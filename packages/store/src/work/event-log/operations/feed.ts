@@ -33,7 +33,7 @@ import {
 import type {
   EventFacts,
   FeedRecord,
-  Loan,
+  InFlightEvent,
   Start,
 } from "../../jobs/queue/operations/feed-record.ts";
 import { ranks } from "../../jobs/queue/operations/job-index.ts";
@@ -59,10 +59,10 @@ import { type FoundEvent, LogEvents } from "./log-events.ts";
 import { type LogHead, logKeys, offsetOf, readLogHead, storeLogHead } from "./log-layout.ts";
 
 /** What tells how full the key space is. */
-type Room = Pick<WriteContext, "hasRoom" | "hasGroupReserve">;
+type QuotaCheck = Pick<WriteContext, "hasRoom" | "hasGroupReserve">;
 
 /** The values of the notes of events that a move has given back. Only a `job` is copied whatever that costs. */
-export const givenBackNotes: Readonly<Record<"job" | "waiting", Uint8Array>> = {
+export const rewindMarkers: Readonly<Record<"job" | "waiting", Uint8Array>> = {
   job: noValue,
   waiting: Uint8Array.of(1),
 };
@@ -78,7 +78,7 @@ function needsRoom(head: QueueHead, heldBytes = head.feed?.heldBytes ?? 0): bool
 }
 
 /** Whether a group could copy this many bytes. All groups of a log may fail at the same events, so they share the reserve. */
-function fits(room: Room, bytes: number, { groups }: LogHead): boolean {
+function fits(room: QuotaCheck, bytes: number, { groups }: LogHead): boolean {
   return room.hasRoom(bytes) || room.hasGroupReserve(bytes * groups);
 }
 
@@ -90,7 +90,7 @@ function bytesToTake({ heldBytes, cursors }: FeedRecord): number {
 /** Whether a queue is a consumer group that has an event to take or to lend, but no room for it. */
 export function waitsForRoom(
   head: QueueHead,
-  room: Room,
+  room: QuotaCheck,
   context: Pick<ReadContext, "table">,
 ): boolean {
   const { feed } = head;
@@ -118,22 +118,22 @@ export function isHeldAtLimit({ feed }: QueueHead, context: Pick<ReadContext, "t
 export function holdsUpCursor(table: ReadonlyTable, { feed }: QueueHead, id: Key): boolean {
   const key = readJobRecord(table, id)?.key ?? null;
   if (key !== null) return table.get(queueKeys.cursor + key) !== undefined;
-  return feed?.loans.some((loan) => loan.isAwaited && jobIdOf(loan.offset) === id) === true;
+  return feed?.inFlight.some((run) => run.isAwaited && jobIdOf(run.offset) === id) === true;
 }
 
 /** The range of a group's notes of the events before an offset that a move has given back to the log. */
-export function givenBackBefore(end: number): Range {
-  return { start: queueKeys.givenBack, end: queueKeys.givenBack + counterKey(end) };
+export function rewindMarkersBefore(end: number): Range {
+  return { start: queueKeys.rewindMarker, end: queueKeys.rewindMarker + counterKey(end) };
 }
 
 /** Changes a group without dealing out events. */
-export function amendGroup(
+export function updateGroup(
   group: Table,
   context: WriteContext,
-  amend: (queue: QueueWrite) => void,
+  update: (queue: QueueWrite) => void,
 ): void {
   const queue = new QueueWrite(group, context, { notices: [], linksLeft: 0 });
-  amend(queue);
+  update(queue);
   queue.store();
 }
 
@@ -167,10 +167,10 @@ export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, s
     savedBytes: 0,
     waitingGaps: 0,
     closedBefore: 0,
-    loans: [],
-    cursors: { events: 0, keys: 0, rests: 0, turns: 0 },
+    inFlight: [],
+    cursors: { events: 0, keys: 0, overflows: 0, turns: 0 },
     logTurn: 0,
-    sweep: null,
+    seek: null,
   };
   queue.head.rules = defaultQueueRules;
 }
@@ -186,7 +186,7 @@ export class GroupFeed {
   /** The hashes of the keys that are lent. It may also have some that no longer are. */
   #keyHashes: Set<number> | undefined;
   /** Whether the group has notes of events that a move has given back. A write looks only once. */
-  #hasNotes: boolean | undefined;
+  #hasRewindMarkers: boolean | undefined;
 
   constructor(queue: QueueWrite, record: FeedRecord) {
     this.#queue = queue;
@@ -237,14 +237,14 @@ export class GroupFeed {
    * about to remove them and to free `freedBytes`. Returns false if this write could not finish that.
    */
   copyBefore(end: number, freedBytes: number): boolean {
-    this.recall(({ offset }) => offset < end);
-    return this.#saveWaiting(end, freedBytes) && this.#takeBack(end, freedBytes);
+    this.materializeJobs(({ offset }) => offset < end);
+    return this.#saveWaiting(end, freedBytes) && this.#copyRewound(end, freedBytes);
   }
 
   /** Gives the next event to a worker. If its key is taken, it waits in a cursor instead, and the result is `undefined`. */
   takeNext(worker: number): JobAssignment | undefined {
     const offset = this.#record.cursor++;
-    this.#dropPassedNotes();
+    this.#dropPassedMarkers();
     const found = this.#events.at(offset);
     const { key } = found.event;
     if (key !== undefined) {
@@ -252,8 +252,8 @@ export class GroupFeed {
       if ((cursor !== undefined && sizeOf(cursor) > 0) || this.#awaitKey(key))
         return void this.cursors.push(key, offset);
     }
-    const assignment = this.#lend(found, worker, 0);
-    this.#limitLoans(found.event.value.length);
+    const assignment = this.#dispatch(found, worker, 0);
+    this.#limitInFlight(found.event.value.length);
     return assignment;
   }
 
@@ -270,20 +270,20 @@ export class GroupFeed {
     const events = this.#shiftBatch(cursor, worker);
     // The tokens of a batch are consecutive, so nothing else may draw one until it is complete.
     const batch = events.length > 1 ? this.#queue.context.nextToken() + 1 : 0;
-    const assignments = events.map((found) => this.#lend(found, worker, batch));
-    this.#limitLoans(Math.max(0, ...events.map(({ event }) => event.value.length)));
+    const assignments = events.map((found) => this.#dispatch(found, worker, batch));
+    this.#limitInFlight(Math.max(0, ...events.map(({ event }) => event.value.length)));
     if (sizeOf(cursor) > 0 && !this.#awaitKey(cursor.key)) this.cursors.giveTurn(cursor.key);
     return assignments;
   }
 
   /** Ends the loan of a run that has completed, and returns false if that run has no loan. */
   complete(worker: number, token: number): boolean {
-    const { loans } = this.#record;
-    const at = loans.findIndex((loan) => loan.token === token && loan.worker === worker);
+    const { inFlight } = this.#record;
+    const at = inFlight.findIndex((run) => run.token === token && run.worker === worker);
     if (at < 0) return false;
-    for (const loan of loans.splice(at, 1)) {
-      this.#count(loan, -1);
-      if (loan.isAwaited) this.cursors.giveTurn(this.#keyOf(loan));
+    for (const run of inFlight.splice(at, 1)) {
+      this.#count(run, -1);
+      if (run.isAwaited) this.cursors.giveTurn(this.#keyOf(run));
     }
     this.#queue.head.totals.completed++;
     this.#queue.head.failing = null;
@@ -292,52 +292,52 @@ export class GroupFeed {
 
   /** Recalls the loan of a run that has not completed, if it has one. The later events of its batch wait again. */
   interrupt(worker: number, token: number): void {
-    const { loans } = this.#record;
-    const ended = loans.find((loan) => loan.token === token && loan.worker === worker);
+    const { inFlight } = this.#record;
+    const ended = inFlight.find((run) => run.token === token && run.worker === worker);
     if (ended === undefined) return;
-    const later = this.#endLoans(
-      (loan) => ended.batch !== 0 && loan.batch === ended.batch && loan.token > token,
+    const later = this.#removeInFlight(
+      (run) => ended.batch !== 0 && run.batch === ended.batch && run.token > token,
     );
     // They keep their slots until the worker has given them back, because they may still be on their way to it.
-    for (const loan of later) postNotice(this.#queue.table, loan, "revoked");
+    for (const run of later) postNotice(this.#queue.table, run, "revoked");
     if (later.length > 0)
       this.cursors.unshift(
         this.#keyOf(ended),
         later.map(({ offset }) => offset),
       );
-    this.recall((loan) => loan === ended);
+    this.materializeJobs((run) => run === ended);
   }
 
   /** Turns the loans that pass a test into running jobs, together with the earlier loans of their batches. */
-  recall(isRecalled: (loan: Loan) => boolean): void {
-    const chosen = new Set(this.#record.loans.filter(isRecalled));
+  materializeJobs(isSelected: (run: InFlightEvent) => boolean): void {
+    const chosen = new Set(this.#record.inFlight.filter(isSelected));
     if (chosen.size === 0) return;
     const lastTokens = new Map([...chosen].map(({ batch, token }) => [batch, token]));
-    const recalled = this.#endLoans((loan) =>
-      loan.batch === 0 ? chosen.has(loan) : loan.token <= (lastTokens.get(loan.batch) ?? 0),
+    const removed = this.#removeInFlight((run) =>
+      run.batch === 0 ? chosen.has(run) : run.token <= (lastTokens.get(run.batch) ?? 0),
     );
     // In this order, each block is read once.
-    for (const loan of recalled.sort((a, b) => a.offset - b.offset))
-      this.#addJob(inBatch(this.#events.at(loan.offset), loan.batch), loan);
+    for (const run of removed.sort((a, b) => a.offset - b.offset))
+      this.#addJob(inBatch(this.#events.at(run.offset), run.batch), run);
   }
 
   /** Recalls the loans that stand for the jobs with these ids. */
-  recallJobs(ids: readonly Key[]): void {
+  materializeByIds(ids: readonly Key[]): void {
     const wanted = new Set(ids);
-    this.recall(({ offset }) => wanted.has(jobIdOf(offset)));
+    this.materializeJobs(({ offset }) => wanted.has(jobIdOf(offset)));
   }
 
   /** Lets the queue see that a loan holds a key. If another key has the same hash, its loans are recalled needlessly. */
-  recallKey(key: Key): void {
+  materializeByKey(key: Key): void {
     const keyHash = hashOf(key);
-    this.recall((loan) => loan.keyHash === keyHash);
+    this.materializeJobs((run) => run.keyHash === keyHash);
   }
 
   /**
    * Takes the events with these ids out of their cursors, and gives them jobs without their values. The caller has to end
    * those jobs at once, or they would overtake the earlier events of their keys.
    */
-  giveUpWaiting(ids: readonly Key[]): void {
+  discardWaiting(ids: readonly Key[]): void {
     if (this.#record.cursors.events === 0) return;
     const first = Math.max(this.#head.first, readFirstWaiting(this.#queue.table));
     for (const id of ids) {
@@ -373,11 +373,11 @@ export class GroupFeed {
   #awaitKey(key: Key): boolean {
     const { keys } = this.#queue;
     PLANTED: if (globalThis.plantedBug === "loan-holds-no-key") return keys.isInUse(key);
-    const { loans } = this.#record;
+    const { inFlight } = this.#record;
     const keyHash = hashOf(key);
-    this.#keyHashes ??= new Set(loans.map((loan) => loan.keyHash));
+    this.#keyHashes ??= new Set(inFlight.map((run) => run.keyHash));
     const last = this.#keyHashes.has(keyHash)
-      ? loans.findLast((loan) => loan.keyHash === keyHash)
+      ? inFlight.findLast((run) => run.keyHash === keyHash)
       : undefined;
     if (last === undefined) return keys.isInUse(key);
     if (this.#keyOf(last) === key) {
@@ -385,7 +385,7 @@ export class GroupFeed {
       return true;
     }
     // Another key has the same hash. Jobs tell keys apart.
-    this.recallKey(key);
+    this.materializeByKey(key);
     return keys.isInUse(key);
   }
 
@@ -413,16 +413,16 @@ export class GroupFeed {
     return events;
   }
 
-  /** Adds a loan. {@link #limitLoans} has to follow. */
-  #lend(found: FoundEvent, worker: number, batch: number): JobAssignment {
+  /** Adds a loan. {@link #limitInFlight} has to follow. */
+  #dispatch(found: FoundEvent, worker: number, batch: number): JobAssignment {
     const queue = this.#queue;
     const { offset, event, facts } = inBatch(found, batch);
     const token = queue.context.nextToken();
     const keyHash = event.key === undefined ? 0 : hashOf(event.key);
-    const loan = { offset, token, worker, keyHash, bytes: facts.bytes, batch, isAwaited: false };
-    this.#record.loans.push(loan);
+    const run = { offset, token, worker, keyHash, bytes: facts.bytes, batch, isAwaited: false };
+    this.#record.inFlight.push(run);
     this.#keyHashes?.add(keyHash);
-    this.#count(loan, 1);
+    this.#count(run, 1);
     // Such a large event becomes a job in this write, from which the worker reads it.
     const isMailed = event.value.length <= queueLimits.mailedValueBytes;
     const assignment: JobAssignment = {
@@ -448,26 +448,28 @@ export class GroupFeed {
   }
 
   /** One write may have to recall all loans, so they must be few and small. `newBytes` is the largest new value. */
-  #limitLoans(newBytes: number): void {
-    if (newBytes > logLimits.loanBytes)
-      this.recall(({ bytes }) => bytes > logLimits.loanBytes + logLimits.overheadBytes);
-    const { loans } = this.#record;
-    if (loans.length <= logLimits.loans) return;
-    const oldest = new Set(loans.slice(0, -logLimits.loans));
-    this.recall((loan) => oldest.has(loan));
+  #limitInFlight(newBytes: number): void {
+    if (newBytes > logLimits.inFlightValueBytes)
+      this.materializeJobs(
+        ({ bytes }) => bytes > logLimits.inFlightValueBytes + logLimits.overheadBytes,
+      );
+    const { inFlight } = this.#record;
+    if (inFlight.length <= logLimits.inFlight) return;
+    const oldest = new Set(inFlight.slice(0, -logLimits.inFlight));
+    this.materializeJobs((run) => oldest.has(run));
   }
 
   /** Removes the loans that pass a test, and returns them. */
-  #endLoans(isEnded: (loan: Loan) => boolean): Loan[] {
-    const ended = this.#record.loans.filter(isEnded);
-    this.#record.loans = this.#record.loans.filter((loan) => !isEnded(loan));
-    for (const loan of ended) this.#count(loan, -1);
+  #removeInFlight(isEnded: (run: InFlightEvent) => boolean): InFlightEvent[] {
+    const ended = this.#record.inFlight.filter(isEnded);
+    this.#record.inFlight = this.#record.inFlight.filter((run) => !isEnded(run));
+    for (const run of ended) this.#count(run, -1);
     return ended;
   }
 
-  #keyOf({ offset }: Loan): Key {
+  #keyOf({ offset }: InFlightEvent): Key {
     const { key } = this.#events.at(offset).event;
-    invariant(key !== undefined, "a loan that is awaited or in a batch has a key");
+    invariant(key !== undefined, "an in-flight event that is awaited or in a batch has a key");
     return key;
   }
 
@@ -486,7 +488,7 @@ export class GroupFeed {
         this.cursors.shift(cursor);
         const found = this.#events.at(offset);
         // Copies run one at a time. If each that ends made room for another, a busy key would never get back to batches.
-        const isCatchingUp = cursor.gap?.isApproached && this.#openGap(cursor) !== undefined;
+        const isCatchingUp = cursor.gap?.isCatchingUp && this.#openGap(cursor) !== undefined;
         if (!isCatchingUp && this.#maySave(found, freedBytes)) {
           this.#addJob(saved(found), undefined);
           cursor.gap = null;
@@ -527,20 +529,20 @@ export class GroupFeed {
       });
     }
     const { key } = cursor;
-    cursor.gap = { from: offset, isApproached: false };
+    cursor.gap = { from: offset, isCatchingUp: false };
     const gap = { atMs: facts.atMs, bytes: logLimits.overheadBytes, key, gapEnd: offset + 1 };
     this.#addJob(saved({ offset, event: { key, value: noValue }, facts: gap }), undefined);
   }
 
   /** Copies the events before an offset that a move has given back. The events between them become gaps. */
-  #takeBack(end: number, freedBytes: number): boolean {
+  #copyRewound(end: number, freedBytes: number): boolean {
     const { table, context } = this.#queue;
-    const notes = take(table, givenBackBefore(end), queueLimits.batchJobs);
-    for (const [at, [key, note]] of notes.entries()) {
+    const markers = take(table, rewindMarkersBefore(end), queueLimits.batchJobs);
+    for (const [at, [key, marker]] of markers.entries()) {
       if (at > 0 && context.isBudgetLow()) return false;
       if (!this.#passKeptJobs() && this.isOvertaken) return false;
-      const offset = readCounter(key, queueKeys.givenBack.length);
-      const wasJob = note.value.length === givenBackNotes.job.length;
+      const offset = readCounter(key, queueKeys.rewindMarker.length);
+      const wasJob = marker.value.length === rewindMarkers.job.length;
       table.delete(key);
       if (offset < this.#record.cursor) continue;
       const found = this.#events.at(offset);
@@ -548,7 +550,7 @@ export class GroupFeed {
       if (offset > this.#record.cursor) this.#addGap(offset, found.facts.atMs);
       this.#copyNext(wasJob ? found : saved(found));
     }
-    return notes.length < queueLimits.batchJobs;
+    return markers.length < queueLimits.batchJobs;
   }
 
   /**
@@ -570,11 +572,11 @@ export class GroupFeed {
   }
 
   /** The retention may never come to these notes. Two go with each event, so that those which were skipped go too. */
-  #dropPassedNotes(): void {
+  #dropPassedMarkers(): void {
     const { table } = this.#queue;
-    this.#hasNotes ??= take(table, givenBackBefore(this.#head.next), 1).length > 0;
-    if (!this.#hasNotes) return;
-    for (const [key] of take(table, givenBackBefore(this.#record.cursor), 2)) table.delete(key);
+    this.#hasRewindMarkers ??= take(table, rewindMarkersBefore(this.#head.next), 1).length > 0;
+    if (!this.#hasRewindMarkers) return;
+    for (const [key] of take(table, rewindMarkersBefore(this.#record.cursor), 2)) table.delete(key);
   }
 
   #addGap(gapEnd: number, atMs: number): void {
@@ -593,12 +595,12 @@ export class GroupFeed {
     this.#addJob(found, undefined);
   }
 
-  #count({ bytes }: Loan, sign: 1 | -1): void {
+  #count({ bytes }: InFlightEvent, sign: 1 | -1): void {
     this.#queue.head.counts.running += sign;
     this.#record.heldBytes += sign * bytes;
   }
 
-  #addJob({ offset, event, facts }: FoundEvent, run: Loan | undefined): void {
+  #addJob({ offset, event, facts }: FoundEvent, run: InFlightEvent | undefined): void {
     const queue = this.#queue;
     const { now, version } = queue.context;
     const { key, trace, value } = event;

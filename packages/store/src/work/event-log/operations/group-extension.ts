@@ -52,7 +52,7 @@ export class GroupExtension implements QueueExtension {
     if (after.key === null || !hasEnded(after.state)) return;
     this.feed?.cursors.giveTurn(after.key);
     const gap = this.feed?.cursors.find(after.key)?.gap;
-    if (gap && after.state === "completed") gap.isApproached = true;
+    if (gap && after.state === "completed") gap.isCatchingUp = true;
   }
 
   removed(job: JobRecord, how: "removed" | "replaced"): void {
@@ -68,12 +68,12 @@ export class GroupExtension implements QueueExtension {
 
   retrying({ key }: JobRecord): void {
     // The move would take the job for one of those that it has to remove.
-    if (this.#queue.head.feed?.sweep) {
+    if (this.#queue.head.feed?.seek) {
       const message =
         "the consumer group is being moved, so nothing was retried; try again in a moment";
       throw new MosaikError("REJECTED", message, { data: { reason: "moving" } });
     }
-    if (key !== null) this.feed?.recallKey(key);
+    if (key !== null) this.feed?.materializeByKey(key);
   }
 
   registering(group: CollectionRef, start: Start): void {
@@ -86,7 +86,7 @@ export class GroupExtension implements QueueExtension {
     if (feed === undefined || record === null) return undefined;
     return {
       beforeWaitingJobs: () => skipGap(feed, slots),
-      afterWaitingJobs: () => dealEvents(this.#queue, record, feed, slots),
+      afterWaitingJobs: () => dispatchEvents(this.#queue, record, feed, slots),
     };
   }
 
@@ -94,14 +94,15 @@ export class GroupExtension implements QueueExtension {
     return this.feed?.complete(worker, token) ?? false;
   }
 
-  recall(runs: RunSelection): void {
-    if ("ids" in runs) this.feed?.recallJobs(runs.ids);
-    else if (runs.token === undefined) this.feed?.recall(({ worker }) => worker === runs.worker);
+  materializeJobs(runs: RunSelection): void {
+    if ("ids" in runs) this.feed?.materializeByIds(runs.ids);
+    else if (runs.token === undefined)
+      this.feed?.materializeJobs(({ worker }) => worker === runs.worker);
     else this.feed?.interrupt(runs.worker, runs.token);
   }
 
   ending(ids: readonly Key[]): void {
-    this.feed?.giveUpWaiting(ids);
+    this.feed?.discardWaiting(ids);
   }
 
   store(): void {
@@ -147,7 +148,7 @@ function skipGap(feed: GroupFeed, slots: FreeSlots): void {
  * Fills the slots that the jobs of a consumer group have left. The cursors whose keys are free and the log take turns, so
  * that neither a long backlog of one key nor that of the log holds up the other.
  */
-function dealEvents(
+function dispatchEvents(
   queue: QueueWrite,
   record: FeedRecord,
   feed: GroupFeed,
@@ -160,7 +161,7 @@ function dealEvents(
   let passesLeft: number = logLimits.passedEvents;
 
   /** Returns false if this write can take nothing more from the log. */
-  function dealFromLog(worker: number): boolean {
+  function dispatchFromLog(worker: number): boolean {
     if (record.cursors.turns > 0) record.logTurn = context.nextToken();
     for (let left = jobsInTurn(workers.get(worker)); left > 0 && workers.isFree(worker); ) {
       if (!feed.hasNext) return true;
@@ -183,7 +184,7 @@ function dealEvents(
     const free = hasNext || cursor !== undefined ? slots.nextWorker(hasQuota) : undefined;
     if (free === undefined) return;
     if (cursor === undefined || (hasNext && record.logTurn < cursor.turn)) {
-      isLogOpen = dealFromLog(free);
+      isLogOpen = dispatchFromLog(free);
       continue;
     }
     if (!slots.mayStartAnother()) return;

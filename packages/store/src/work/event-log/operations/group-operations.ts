@@ -24,9 +24,9 @@ import { type BlockingRead, defineBlockingRead } from "../../jobs/queue/operatio
 import { heldJob } from "../../jobs/queue/operations/workers.ts";
 import type { ConsumerGroupMove, ConsumerGroupStatus } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
-import { amendGroup, attachGroup, hasEventsToTake, holdsUpCursor } from "./feed.ts";
+import { attachGroup, hasEventsToTake, holdsUpCursor, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
-import { beginMove } from "./group-move.ts";
+import { beginSeek } from "./group-seek.ts";
 import { type LogHead, logKeys, readLogHead, storeLogHead } from "./log-layout.ts";
 
 /** How far a consumer group has come, as far as that can be told without its log. */
@@ -125,7 +125,7 @@ export const moveGroup: WriteOperation<Start, ConsumerGroupMove> = defineWrite({
   allowance: "always",
   input: startLayout,
   output: layout.struct({ from: counterLayout, to: counterLayout, discarded: counterLayout }),
-  run: (table, start, context) => beginMove(table, context, start),
+  run: (table, start, context) => beginSeek(table, context, start),
 });
 
 /** Deletes a group, and returns its last status if there was one. @throws `REJECTED` while it has workers. */
@@ -168,8 +168,8 @@ export const acknowledgeEvent: WriteOperation<{ readonly id: Key; readonly token
     input: layout.struct(runFields),
     output: layout.nothing,
     run: (table, run, context) => {
-      amendGroup(table, context, (queue) =>
-        feedOf(queue)?.recall(({ token }) => token === run.token),
+      updateGroup(table, context, (queue) =>
+        feedOf(queue)?.materializeJobs(({ token }) => token === run.token),
       );
       const job = heldJob(table, run, context.peer);
       const event = job.settings?.event;
@@ -177,7 +177,7 @@ export const acknowledgeEvent: WriteOperation<{ readonly id: Key; readonly token
         const message = "this run has acknowledged its event already, so nothing was written";
         throw new MosaikError("ALREADY_EXISTS", message);
       }
-      amendGroup(table, context, (queue) => {
+      updateGroup(table, context, (queue) => {
         for (const id of earlierInBatch(queue, job)) acknowledge(queue, id, queue.indexedJob(id));
         acknowledge(queue, run.id, job);
       });

@@ -58,7 +58,7 @@ export function describeGroup(
     feed.savedBytes + feed.cursors.events * (eventBytes + logLimits.overheadBytes);
   const atRisk = toSaveBytes > logLimits.savedBytes ? firstWaiting : nextOffset;
   const backlogBytes = eventBytes * (head.next - atRisk);
-  const oldest = Math.min(firstWaiting, ...feed.loans.map(({ offset }) => offset));
+  const oldest = Math.min(firstWaiting, ...feed.inFlight.map(({ offset }) => offset));
   const oldestMs = Math.max(ageOf(oldest), ageOfJobs(table, now));
   return {
     log: names.log,

@@ -35,7 +35,7 @@ import { logLimits } from "./limits.ts";
 import type { LogEvents } from "./log-events.ts";
 
 /** The events of a key from the offset `from` up to `to`, which is excluded. `count` includes those that were discarded. */
-interface Rest {
+interface OverflowRange {
   from: number;
   to: number;
   count: number;
@@ -44,14 +44,14 @@ interface Rest {
 interface CursorRecord {
   /** In rising order. */
   offsets: readonly number[];
-  rest: Rest | null;
+  overflow: OverflowRange | null;
   /** Its place in the index of turns; 0 if it has none. */
   turn: number;
   /**
    * The gap that ends just before its events, and that the retention may extend. It is approached once a job before it
    * has completed.
    */
-  gap: { readonly from: number; isApproached: boolean } | null;
+  gap: { readonly from: number; isCatchingUp: boolean } | null;
 }
 
 /** A cursor that a write has used. Only `gap` may be changed outside this file. */
@@ -64,26 +64,26 @@ export interface KeyCursor extends CursorRecord {
 
 const cursorLayout: Layout<CursorRecord> = layout.struct({
   offsets: layout.list(counterLayout),
-  rest: layout.nullable(
+  overflow: layout.nullable(
     layout.struct({ from: counterLayout, to: counterLayout, count: counterLayout }),
   ),
   turn: counterLayout,
-  gap: layout.nullable(layout.struct({ from: counterLayout, isApproached: layout.flag })),
+  gap: layout.nullable(layout.struct({ from: counterLayout, isCatchingUp: layout.flag })),
 });
 
 /** No event of a cursor lies before this offset. It is `Infinity` if the cursor is empty. */
-export function startOf({ offsets, rest }: CursorRecord): number {
-  return offsets[0] ?? rest?.from ?? Number.POSITIVE_INFINITY;
+export function startOf({ offsets, overflow }: CursorRecord): number {
+  return offsets[0] ?? overflow?.from ?? Number.POSITIVE_INFINITY;
 }
 
 /** No event of a cursor lies at or after this offset. It is 0 if the cursor is empty. */
-export function endOf({ offsets, rest }: CursorRecord): number {
-  return rest?.to ?? (offsets.at(-1) ?? -1) + 1;
+export function endOf({ offsets, overflow }: CursorRecord): number {
+  return overflow?.to ?? (offsets.at(-1) ?? -1) + 1;
 }
 
 /** The number of events in a cursor. */
-export function sizeOf({ offsets, rest }: CursorRecord): number {
-  return offsets.length + (rest?.count ?? 0);
+export function sizeOf({ offsets, overflow }: CursorRecord): number {
+  return offsets.length + (overflow?.count ?? 0);
 }
 
 /** No event that waits for its key lies before this offset. It is `Infinity` if there is none. */
@@ -93,8 +93,8 @@ export function readFirstWaiting(group: ReadonlyTable): number {
 }
 
 /** Whether a group has as many cursors as it may, so that it takes no further event from its log. */
-export function isAtCursorLimit({ keys, rests }: CursorCounts): boolean {
-  return keys >= logLimits.cursors || rests >= logLimits.cursorRests;
+export function isAtCursorLimit({ keys, overflows }: CursorCounts): boolean {
+  return keys >= logLimits.cursors || overflows >= logLimits.cursorOverflows;
 }
 
 /** The changes of one write to the cursors of a group. Each record is changed in place, and stored once. */
@@ -155,13 +155,13 @@ export class KeyCursors {
   push(key: Key, offset: number): void {
     const cursor = this.#open(key);
     this.#counts.events++;
-    if (cursor.rest !== null) {
-      cursor.rest.to = offset + 1;
-      cursor.rest.count++;
+    if (cursor.overflow !== null) {
+      cursor.overflow.to = offset + 1;
+      cursor.overflow.count++;
     } else if (cursor.offsets.length < logLimits.cursorOffsets) cursor.offsets.push(offset);
     else {
-      cursor.rest = { from: offset, to: offset + 1, count: 1 };
-      this.#counts.rests++;
+      cursor.overflow = { from: offset, to: offset + 1, count: 1 };
+      this.#counts.overflows++;
     }
   }
 
@@ -173,9 +173,9 @@ export class KeyCursors {
 
   /** The offset of the first event of a cursor, or `undefined` if there is none, or this write cannot scan far enough. */
   peek(cursor: KeyCursor): number | undefined {
-    while (cursor.offsets.length === 0 && cursor.rest !== null && this.mayStep()) {
-      const offset = cursor.rest.from++;
-      if (this.#leaveRest(cursor, cursor.rest, offset)) cursor.offsets.push(offset);
+    while (cursor.offsets.length === 0 && cursor.overflow !== null && this.mayStep()) {
+      const offset = cursor.overflow.from++;
+      if (this.#leaveOverflow(cursor, cursor.overflow, offset)) cursor.offsets.push(offset);
     }
     return cursor.offsets[0];
   }
@@ -188,10 +188,10 @@ export class KeyCursors {
 
   /** Moves the end of a cursor back by one step, and returns the offset of the event that this has removed, if any. */
   stepBack(cursor: KeyCursor): number | undefined {
-    const { rest } = cursor;
-    const offset = rest === null ? cursor.offsets.pop() : --rest.to;
+    const { overflow } = cursor;
+    const offset = overflow === null ? cursor.offsets.pop() : --overflow.to;
     invariant(offset !== undefined, "an empty cursor has no end to move");
-    if (rest !== null && !this.#leaveRest(cursor, rest, offset)) return undefined;
+    if (overflow !== null && !this.#leaveOverflow(cursor, overflow, offset)) return undefined;
     this.#counts.events--;
     return offset;
   }
@@ -200,10 +200,10 @@ export class KeyCursors {
   remove(key: Key, offset: number): boolean {
     const cursor = this.find(key);
     if (cursor === undefined) return false;
-    const { offsets, rest } = cursor;
-    const isInRest = rest !== null && rest.from <= offset && offset < rest.to;
+    const { offsets, overflow } = cursor;
+    const isInOverflow = overflow !== null && overflow.from <= offset && offset < overflow.to;
     if (offsets.includes(offset)) offsets.splice(offsets.indexOf(offset), 1);
-    else if (isInRest && this.#table.get(discardedKey(offset)) === undefined)
+    else if (isInOverflow && this.#table.get(discardedKey(offset)) === undefined)
       this.#table.put(discardedKey(offset), noValue);
     else return false;
     this.#counts.events--;
@@ -254,18 +254,18 @@ export class KeyCursors {
   #open(key: Key): KeyCursor {
     const found = this.find(key);
     if (found !== undefined) return found;
-    const cursor = { key, offsets: [], rest: null, turn: 0, gap: null, storedStart: undefined };
+    const cursor = { key, offsets: [], overflow: null, turn: 0, gap: null, storedStart: undefined };
     this.#used.set(key, cursor);
     this.#counts.keys++;
     return cursor;
   }
 
   /** Notes that an offset is no longer in the range of a rest, and returns whether its event is waiting for that key. */
-  #leaveRest(cursor: KeyCursor, rest: Rest, offset: number): boolean {
+  #leaveOverflow(cursor: KeyCursor, overflow: OverflowRange, offset: number): boolean {
     if (this.#events.at(offset).event.key !== cursor.key) return false;
-    if (--rest.count === 0) {
-      cursor.rest = null;
-      this.#counts.rests--;
+    if (--overflow.count === 0) {
+      cursor.overflow = null;
+      this.#counts.overflows--;
     }
     return !this.#table.delete(discardedKey(offset));
   }

@@ -13,8 +13,8 @@ export const logLimits = {
   /** How often the retention by age runs at most, in milliseconds. */
   trimMs: 1_000,
   /** The most loans of a group, and the largest value of a loan, in bytes. One write may have to recall them all. */
-  loans: 2_048,
-  loanBytes: (4 * KiB) as number,
+  inFlight: 2_048,
+  inFlightValueBytes: (4 * KiB) as number,
   /** The most events of one key that are lent together, and the bytes of values at which such a batch is full. */
   keyBatchEvents: 256,
   keyBatchBytes: (256 * KiB) as number,
@@ -22,7 +22,7 @@ export const logLimits = {
   cursorOffsets: 512,
   /** A group takes no further event while this many keys have a cursor, or this many of those need a scan. */
   cursors: 16_384,
-  cursorRests: 64,
+  cursorOverflows: 64,
   /** The most events that one write passes because their keys are taken, and the most that it scans for the cursors. */
   passedEvents: 1_024,
   scannedEvents: 4_096,

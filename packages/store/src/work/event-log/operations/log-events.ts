@@ -25,7 +25,7 @@ export class LogEvents {
   at(offset: number): FoundEvent {
     const block = this.#blockOf(offset);
     const event = block.events[offset - block.firstOffset];
-    invariant(event !== undefined, "a log keeps the events of all loans and cursors");
+    invariant(event !== undefined, "a log keeps all events that are in flight or in a cursor");
     const bytes = event.value.length + logLimits.overheadBytes;
     return { offset, event, facts: { atMs: block.atMs, bytes, id: event.id, key: event.key } };
   }

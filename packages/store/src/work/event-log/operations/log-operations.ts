@@ -29,7 +29,7 @@ import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
-import { amendGroup } from "./feed.ts";
+import { updateGroup } from "./feed.ts";
 import { logLimits } from "./limits.ts";
 import {
   blockLayout,
@@ -183,12 +183,12 @@ function offerToGroups(
 ): void {
   // Dealing copies the events for each group. If a quota could refuse the append for that, it is left to their timers.
   const names = readGroupNames(table);
-  const dealsNow = context.payer === undefined && context.hasRoom(3 * bytes * names.length);
+  const dispatchesNow = context.payer === undefined && context.hasRoom(3 * bytes * names.length);
   for (const name of names) {
     const group = context.table(groupRef(log, name));
     if (take(group, prefixRange(queueKeys.freeWorker), 1).length === 0) continue;
-    if (dealsNow) change(group, context, () => {});
-    else amendGroup(group, context, (queue) => queue.wakeBy(context.now));
+    if (dispatchesNow) change(group, context, () => {});
+    else updateGroup(group, context, (queue) => queue.wakeBy(context.now));
   }
 }
 

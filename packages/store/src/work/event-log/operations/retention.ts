@@ -4,7 +4,7 @@ import { type Entry, type Key, type Table, take, valueLength } from "../../../en
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { noValue } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
-import { amendGroup, givenBackBefore } from "./feed.ts";
+import { rewindMarkersBefore, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
 import { readFirstWaiting } from "./key-cursors.ts";
 import { logLimits } from "./limits.ts";
@@ -77,26 +77,27 @@ function letGroupsCopy(
   if (last === undefined) return true;
   const end = endOfBlock(last[0]);
   const freedBytes = blocks.reduce((sum, [, block]) => sum + valueLength(block), 0);
-  let hasRecalled = false;
+  let hasCopied = false;
   for (const name of readGroupNames(table)) {
     const group = context.table(groupRef(log, name));
     const { feed } = readQueueHead(group);
     // A move that is under way still gives events back.
-    if (feed?.sweep) return false;
-    const hasLent = feed?.loans.some(({ offset }) => offset < end) === true;
+    if (feed?.seek) return false;
+    const hasInFlight = feed?.inFlight.some(({ offset }) => offset < end) === true;
     // A cursor still has to scan its range of the log if all of its events were discarded.
     const hasWaiting = Boolean(feed?.cursors.keys) && readFirstWaiting(group) < end;
     // The waiting events may be many, so the timer copies them. A quota could refuse an append for that.
     if (hasWaiting && context.peer !== "") return false;
-    if (!hasLent && !hasWaiting && take(group, givenBackBefore(end), 1).length === 0) continue;
-    if (hasRecalled && context.isBudgetLow()) return false;
+    if (!hasInFlight && !hasWaiting && take(group, rewindMarkersBefore(end), 1).length === 0)
+      continue;
+    if (hasCopied && context.isBudgetLow()) return false;
     // Dealing would lend more of the events that are about to go.
     let isDone = true;
-    amendGroup(group, context, (queue) => {
+    updateGroup(group, context, (queue) => {
       isDone = feedOf(queue)?.copyBefore(end, freedBytes) ?? true;
     });
     if (!isDone) return false;
-    hasRecalled = true;
+    hasCopied = true;
   }
   return true;
 }

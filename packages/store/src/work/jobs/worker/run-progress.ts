@@ -13,13 +13,13 @@ export class RunProgress {
 
   /** Takes a value, and returns false if an earlier run has come further. */
   set(value: Uint8Array, stepLog: StepLog | undefined, isInStep: boolean): boolean {
-    const { handedSequence = 0, progressSequence = 0 } = stepLog ?? {};
-    let isRepeated = !isInStep && handedSequence < progressSequence;
+    const { deliveredSequence = 0, progressSequence = 0 } = stepLog ?? {};
+    let isRepeated = !isInStep && deliveredSequence < progressSequence;
     PLANTED: if (globalThis.plantedBug === "progress-replayed") isRepeated = false;
     this.#ignored = isRepeated ? value : undefined;
     if (isRepeated) return false;
     // A replay skips the function of a step, and is past this call once it has the outcome of that step.
-    const sequence = Math.max(progressSequence, handedSequence + (isInStep ? 1 : 0));
+    const sequence = Math.max(progressSequence, deliveredSequence + (isInStep ? 1 : 0));
     this.latest = { value, sequence };
     return true;
   }
@@ -27,7 +27,7 @@ export class RunProgress {
   /** The handler goes no further. If it has not caught up, it has taken another course, and its last value counts. */
   settle(stepLog: StepLog | undefined): void {
     if (this.#ignored === undefined || stepLog === undefined) return;
-    if (stepLog.handedSequence < stepLog.progressSequence)
-      this.latest = { value: this.#ignored, sequence: stepLog.handedSequence };
+    if (stepLog.deliveredSequence < stepLog.progressSequence)
+      this.latest = { value: this.#ignored, sequence: stepLog.deliveredSequence };
   }
 }

@@ -11,7 +11,7 @@ import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import {
   compensationAttemptsMin,
-  lullMs,
+  lingerMs,
   recheck,
   replayWaitMs,
   retryDefaults,
@@ -122,7 +122,7 @@ export class Run<Value> {
   #jobRun: { token: number } | undefined;
   readonly #settings: JobSettings;
   readonly #controller = new AbortController();
-  /** The timer of `timeoutMs`, or that of a lull while the run is suspended. */
+  /** The timer of `timeoutMs`, or of the linger period while the run is suspended. */
   #timeout: Timer | undefined;
   #isSuspended = false;
   /** Whether its job has woken, so that the suspended run only waits for a slot. */
@@ -350,15 +350,16 @@ export class Run<Value> {
     this.#span?.end();
     this.#span = undefined;
     this.#listener.emit({ kind: "suspended", id: this.#id, attempt: this.#assignment.attempt });
-    if (pause === "lull" && this.#listener.mayPark(pause)) {
-      const forMs = lullMs.least + lullMs.perRecord * (this.#workflow?.stepLog.records().size ?? 0);
-      // If the worker is lost during the lull, nobody knows whether the handler was waiting, so the job wakes after it.
+    if (pause === "linger" && this.#listener.mayPark(pause)) {
+      const forMs =
+        lingerMs.least + lingerMs.perRecord * (this.#workflow?.stepLog.records().size ?? 0);
+      // If the worker is lost during the linger period, nobody knows whether the handler was waiting, so the job wakes after it.
       this.#reportPause(pause, 2 * forMs);
       this.#timeout = clock.after(forMs, () => this.#drop());
-    } else if (pause === "lull" && this.#isLeaving) {
+    } else if (pause === "linger" && this.#isLeaving) {
       // The handler may be busy, and cannot ask for its job back once its worker has closed.
       this.#reportPause("hand-over", 0);
-    } else if (pause === "lull" || pause === "wait") this.#drop();
+    } else if (pause === "linger" || pause === "wait") this.#drop();
     else this.#reportPause(pause, pause === "hand-over" ? 0 : null);
     this.#release();
   }
@@ -375,7 +376,7 @@ export class Run<Value> {
   /** Tells the data nodes how the job sleeps. */
   #reportPause(pause: Pause, wakeInMs: number | null): void {
     if (this.#isWoken) return;
-    const isParked = (pause === "backoff" || pause === "lull") && this.#listener.mayPark(pause);
+    const isParked = (pause === "backoff" || pause === "linger") && this.#listener.mayPark(pause);
     const sequence = this.#workflow?.stepLog.sequence ?? 0;
     const run = {
       id: this.#key,

@@ -138,7 +138,7 @@ export class Worker<Value> implements JobWorker {
   readonly #handlers = new Set<number>();
   /** The parked runs that must continue here, and those that are only kept for a while, by their tokens. */
   readonly #parked = new Map<number, Run<Value>>();
-  readonly #lulled = new Map<number, Run<Value>>();
+  readonly #lingering = new Map<number, Run<Value>>();
   /** Starts the jobs that have woken while all slots were taken, in the order of their assignments. */
   readonly #woken = new Set<{ readonly timer: Timer; start(): void }>();
   /**
@@ -281,7 +281,7 @@ export class Worker<Value> implements JobWorker {
       waitAtMost(clock, ms, Promise.resolve(condition(this.#progress, holds)));
     if (this.#state === "working") this.#state = "stopping";
     for (const { run } of this.#held.values()) run?.leave();
-    for (const run of [...this.#parked.values(), ...this.#lulled.values()]) run.leave();
+    for (const run of [...this.#parked.values(), ...this.#lingering.values()]) run.leave();
     this.#startWaiting();
     this.#changed();
     if (!(await until(timeoutMs, () => this.#held.size === 0))) {
@@ -365,7 +365,7 @@ export class Worker<Value> implements JobWorker {
     } else if (this.#parked.size >= parkedHandlers && this.#fullProblem === undefined) {
       const message =
         `a worker of the queue "${queue.name}" takes no new jobs while ${parkedHandlers} of its handlers wait for the ` +
-        "next attempt of a step; mend what those steps call, or start more workers";
+        "next attempt of a step; fix what those steps call, or start more workers";
       const facts = { queue: queue.name };
       client.context.log.warn(message, facts);
       this.#fullProblem = client.context.diagnostics.addProblem("worker.full", message, facts);
@@ -536,10 +536,10 @@ export class Worker<Value> implements JobWorker {
   /** Gives up all jobs without a report, and returns their number. */
   #abortAll(reason: unknown): number {
     const held = [...this.#held.values()];
-    const parked = [...this.#parked.values(), ...this.#lulled.values()];
+    const parked = [...this.#parked.values(), ...this.#lingering.values()];
     this.#held.clear();
     this.#parked.clear();
-    this.#lulled.clear();
+    this.#lingering.clear();
     for (const { timer } of this.#woken) timer.cancel();
     this.#woken.clear();
     this.#prefetch?.clear();
@@ -727,8 +727,8 @@ export class Worker<Value> implements JobWorker {
   }
 
   #unpark(token: number): Run<Value> | undefined {
-    const run = this.#parked.get(token) ?? this.#lulled.get(token);
-    this.#lulled.delete(token);
+    const run = this.#parked.get(token) ?? this.#lingering.get(token);
+    this.#lingering.delete(token);
     if (this.#parked.delete(token)) this.#changed();
     return run;
   }
@@ -740,14 +740,14 @@ export class Worker<Value> implements JobWorker {
       mayPark: (pause) =>
         this.#state === "working" &&
         this.#registration?.number === worker &&
-        (pause !== "lull" || this.#lulled.size < queueLimits.parkedHandlers),
+        (pause !== "linger" || this.#lingering.size < queueLimits.parkedHandlers),
       suspended: (run, report, pause) => {
         const { token, isParked } = report;
         this.#held.get(token)?.registration.lease.forget(token);
         this.#held.delete(token);
         this.#unpark(token);
         if (run !== undefined && isParked)
-          (pause === "lull" ? this.#lulled : this.#parked).set(token, run);
+          (pause === "linger" ? this.#lingering : this.#parked).set(token, run);
         if (this.#state === "closed") return;
         this.#reports.set(token, { worker, report, attempt: 0, sends: 0 });
         this.#changed();

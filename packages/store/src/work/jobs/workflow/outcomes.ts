@@ -27,11 +27,11 @@ export class Outcomes {
 
   learn(name: Key, record: SeenRecord): void {
     this.records.set(name, record);
-    if (this.#askerOf(name) !== undefined) this.#noteIfEnded(name);
+    if (this.#requestsWith(name) !== undefined) this.#noteIfEnded(name);
   }
 
-  /** Returns a promise of a record, which {@link handOutNext} resolves. */
-  ask(name: Key, asker: OutcomeSource): Promise<SeenRecord> {
+  /** Returns a promise of a record, which {@link deliverNext} resolves. */
+  ask(name: Key, source: OutcomeSource): Promise<SeenRecord> {
     // An earlier attempt of the step around it has begun this step too. That call would otherwise never settle.
     const earlier = this.#asked.step.get(name);
     if (earlier !== undefined) {
@@ -41,13 +41,13 @@ export class Outcomes {
       earlier.reject(reason);
     }
     const outcome = Promise.withResolvers<SeenRecord>();
-    this.#asked[asker].set(name, outcome);
+    this.#asked[source].set(name, outcome);
     this.#noteIfEnded(name);
     return outcome.promise;
   }
 
-  isAsked(asker: OutcomeSource): boolean {
-    return this.#asked[asker].size > 0;
+  isAsked(source: OutcomeSource): boolean {
+    return this.#asked[source].size > 0;
   }
 
   /** The earliest outcome that was asked for, unless its sequence is above a limit. */
@@ -56,7 +56,7 @@ export class Outcomes {
     this.#isSorted = true;
     for (let last = this.#ready.at(-1); last !== undefined; last = this.#ready.at(-1)) {
       const { name, record } = last;
-      if (this.records.get(name) === record && this.#askerOf(name) !== undefined)
+      if (this.records.get(name) === record && this.#requestsWith(name) !== undefined)
         return record.sequence <= sequenceMax ? record : undefined;
       this.#ready.pop();
     }
@@ -64,22 +64,22 @@ export class Outcomes {
   }
 
   /** Resolves the promise of the outcome that {@link next} has just returned. */
-  handOutNext(): void {
+  deliverNext(): void {
     const next = this.#ready.pop();
-    const asked = next && this.#askerOf(next.name);
+    const asked = next && this.#requestsWith(next.name);
     invariant(next !== undefined && asked !== undefined, "the next outcome was asked for");
     asked.get(next.name)?.resolve(next.record);
     asked.delete(next.name);
   }
 
   /** Forgets what was asked for, and returns the functions that reject those promises. */
-  drop(asker: OutcomeSource): ((reason: unknown) => void)[] {
-    const rejections = [...this.#asked[asker].values()].map(({ reject }) => reject);
-    this.#asked[asker].clear();
+  drop(source: OutcomeSource): ((reason: unknown) => void)[] {
+    const rejections = [...this.#asked[source].values()].map(({ reject }) => reject);
+    this.#asked[source].clear();
     return rejections;
   }
 
-  #askerOf(name: Key) {
+  #requestsWith(name: Key) {
     const { step, wait } = this.#asked;
     if (step.has(name)) return step;
     return wait.has(name) ? wait : undefined;

@@ -111,7 +111,7 @@ export class Replay {
   get wasHeldUp(): boolean {
     if (this.#found.size === this.#init.wanted.size) return false;
     if (this.#end !== undefined) return this.#end === "transient";
-    return this.#withheldAt !== this.#init.stepLog.handedOut;
+    return this.#withheldAt !== this.#init.stepLog.deliveredCount;
   }
 
   /** Says why a wanted step was not found, as far as that is known. */
@@ -207,7 +207,7 @@ export class Replay {
 
   /** What the handler gets for a call that has no outcome. */
   #withhold(kind: StepKind | "wait"): Promise<never> {
-    if (!this.#isOver) this.#withheldAt = this.#init.stepLog.handedOut;
+    if (!this.#isOver) this.#withheldAt = this.#init.stepLog.deliveredCount;
     if (kind !== "step" && kind !== "child") return never();
     const withheld = this.#over.promise.then(() => this.#init.stepLog.rejectLater(replayEnded));
     withheld.catch(() => {});
@@ -219,8 +219,9 @@ export class Replay {
     this.#timer?.cancel();
     if (this.#isOver) return;
     const { stepLog, clock } = this.#init;
-    if (stepLog.isHandingOut) {
-      if (stepLog.isPatient) this.#timer = clock.after(pollMs, () => this.#turn.schedule());
+    if (stepLog.isDelivering) {
+      if (stepLog.isWaitingForHandler)
+        this.#timer = clock.after(pollMs, () => this.#turn.schedule());
       else this.#turn.schedule();
       return;
     }

@@ -76,7 +76,7 @@ export class Signals {
   }
 
   /** If the open wait has a winner, returns a function that stores it as the outcome of the wait. */
-  nextOffer(): (() => Promise<void>) | undefined {
+  nextDelivery(): (() => Promise<void>) | undefined {
     const stepLog = this.#stepLog;
     const wait = this.#wait;
     if (wait === undefined) return undefined;
@@ -85,20 +85,20 @@ export class Signals {
     const isInTime = ({ sequence }: SeenRecord): boolean =>
       sequence > 0 && sequence <= stepLog.sequence && sequence < timedOutAt;
     let firstAt = Number.POSITIVE_INFINITY;
-    let offer: (() => Promise<void>) | undefined;
+    let delivery: (() => Promise<void>) | undefined;
     for (const name of wait.readers.keys()) {
       const [signal] = this.#inbox.get(name) ?? [];
       if (signal === undefined || !isInTime(signal) || signal.arrival > firstAt) continue;
       firstAt = signal.arrival;
-      offer = () => this.#giveSignal(wait, signal);
+      delivery = () => this.#giveSignal(wait, signal);
     }
     for (const name of wait.children) {
       const child = stepLog.get(name);
       if (child === undefined || !isInTime(child) || child.sequence > firstAt) continue;
       firstAt = child.sequence;
-      offer = () => this.#giveChild(wait, name, child);
+      delivery = () => this.#giveChild(wait, name, child);
     }
-    return offer;
+    return delivery;
   }
 
   /** Decodes the signal that a record holds. @throws if the wait does not take that signal, or its value does not fit. */

@@ -26,12 +26,12 @@ import { never } from "./step-promise.ts";
  * Why a run gives up its slot.
  *
  * - `wait`: the handler has begun to sleep, and can be dropped.
- * - `lull`: it waits for an event, or has got an outcome since it began its waits. It stays for a while, because it may be
+ * - `linger`: it waits for an event, or has got an outcome since it began its waits. It stays for a while, because it may be
  *   busy with something that the step log cannot see, or be needed again soon.
  * - `backoff`: a step waits for its next attempt, so the handler has to stay.
  * - `hand-over`: another run is to continue at once.
  */
-export type Pause = "wait" | "lull" | "backoff" | "hand-over";
+export type Pause = "wait" | "linger" | "backoff" | "hand-over";
 
 /** Stands for the sequence of a record that has not ended. */
 const unended = Number.MAX_SAFE_INTEGER;
@@ -68,8 +68,8 @@ export interface StepLogInit {
 export class StepLog {
   readonly signals: Signals;
   /** The number of outcomes that the handler has got, and the highest sequence among them. */
-  handedOut = 0;
-  handedSequence = 0;
+  deliveredCount = 0;
+  deliveredSequence = 0;
   readonly #init: StepLogInit;
   readonly #outcomes = new Outcomes();
   /** The names that this run has used. */
@@ -80,17 +80,17 @@ export class StepLog {
   /** All outcomes up to this sequence are known. */
   #sequence = 0;
   #progressSequence = 0;
-  /** The value of `handedOut` when the handler last began to listen to a wait. */
+  /** The value of `deliveredCount` when the handler last began to listen to a wait. */
   #listenedAt = 0;
-  /** The value of `handedOut` when the handler last began or listened to anything. */
-  #wentOnAt = 0;
+  /** The value of `deliveredCount` when the handler last began or listened to anything. */
+  #activeAt = 0;
   /** Whether the handler has listened to a wait for a signal or a child. */
   #hasAwaitedEvents = false;
   /** When the latest known record has ended, by the clock of the key space. */
   #lastEndedAt = 0;
   /** The records of earlier runs that the handler may not have reached yet, with the earliest at the end. */
-  #ahead: { readonly name: Key; readonly sequence: number }[] = [];
-  /** The value of `handedOut` when the handler last did nothing for a long time. */
+  #unreached: { readonly name: Key; readonly sequence: number }[] = [];
+  /** The value of `deliveredCount` when the handler last did nothing for a long time. */
   #quietAt: number | undefined;
   /** Runs from the moment at which the run begins to wait for that, until the handler gets another outcome. */
   #quietTimer: Timer | undefined;
@@ -146,7 +146,7 @@ export class StepLog {
 
   /** If the waits that the handler listens to may have lost a race, how long ago its latest outcome was stored. */
   get unsureForMs(): number | undefined {
-    if (this.#listenedAt === this.handedOut) return undefined;
+    if (this.#listenedAt === this.deliveredCount) return undefined;
     return Math.max(0, Math.round(this.#now() - this.#lastEndedAt));
   }
 
@@ -155,12 +155,12 @@ export class StepLog {
   }
 
   /** Whether the handler has asked for an outcome that is known, and will get it. */
-  get isHandingOut(): boolean {
+  get isDelivering(): boolean {
     return this.#end === undefined && this.#outcomes.next(this.#sequence) !== undefined;
   }
 
   /** Whether the run gives a handler that may be busy the time to go on. */
-  get isPatient(): boolean {
+  get isWaitingForHandler(): boolean {
     return this.#quietTimer !== undefined;
   }
 
@@ -192,8 +192,8 @@ export class StepLog {
       await this.#readUntilCurrent("all");
       this.throwIfEnded();
     }
-    this.#ahead = [...this.records()]
-      .filter(([, record]) => isOnPath(record))
+    this.#unreached = [...this.records()]
+      .filter(([, record]) => isClaimedByReplay(record))
       .map(([name, { state, sequence }]) => ({
         name,
         sequence: state === "waiting" ? unended : sequence,
@@ -314,13 +314,13 @@ export class StepLog {
   }
 
   /** Notes that the handler begins or listens to a step or a wait. */
-  wentOn(): void {
-    this.#wentOnAt = this.handedOut;
+  noteActivity(): void {
+    this.#activeAt = this.deliveredCount;
   }
 
   /** Notes that the handler listens to a wait that has not ended, perhaps once more. */
   listened(): void {
-    this.#listenedAt = this.handedOut;
+    this.#listenedAt = this.deliveredCount;
     this.awake()?.catch(() => {});
     this.#turn.schedule();
   }
@@ -498,9 +498,9 @@ export class StepLog {
     // A run that compensates has nothing but steps to finish, so it is at a boundary whenever none is running.
     const isAtBoundary = this.#isAtBoundary || (this.#isLeaving && this.ending !== undefined);
     if (isAtBoundary && isIdle) return this.#suspend("hand-over");
-    const offer = this.signals.nextOffer();
+    const delivery = this.signals.nextDelivery();
     // It is rejected only if the run has ended.
-    if (offer !== undefined) return void this.holding(offer()).catch(() => {});
+    if (delivery !== undefined) return void this.holding(delivery()).catch(() => {});
     const next = this.#outcomes.next(this.#sequence);
     if (next !== undefined) {
       if (this.#isCatchingUp(next)) return this.#awaitQuiet();
@@ -508,9 +508,9 @@ export class StepLog {
       if (this.#isAtBoundary && next.kind === "sleep") return;
       this.#quietTimer?.cancel();
       this.#quietTimer = undefined;
-      this.handedOut++;
-      this.handedSequence = Math.max(this.handedSequence, next.sequence);
-      this.#outcomes.handOutNext();
+      this.deliveredCount++;
+      this.deliveredSequence = Math.max(this.deliveredSequence, next.sequence);
+      this.#outcomes.deliverNext();
       this.#turn.schedule();
     } else if (!isIdle || this.#staysAwake || !this.#pause()) this.#setTimer();
   }
@@ -521,10 +521,12 @@ export class StepLog {
    */
   #isCatchingUp(outcome: SeenRecord): boolean {
     // A release may have removed the record, so a run waits in vain only once.
-    if (this.#quietAt === this.handedOut) this.#ahead = [];
-    for (let first = this.#ahead.at(-1); first !== undefined; first = this.#ahead.at(-1)) {
-      if (this.#claimed.has(first.name) || first.sequence < this.handedSequence) this.#ahead.pop();
-      else if (this.#wentOnAt === this.handedOut || this.#outcomes.isAsked("step")) return false;
+    if (this.#quietAt === this.deliveredCount) this.#unreached = [];
+    for (let first = this.#unreached.at(-1); first !== undefined; first = this.#unreached.at(-1)) {
+      if (this.#claimed.has(first.name) || first.sequence < this.deliveredSequence)
+        this.#unreached.pop();
+      else if (this.#activeAt === this.deliveredCount || this.#outcomes.isAsked("step"))
+        return false;
       else return first.sequence < outcome.sequence;
     }
     return false;
@@ -533,7 +535,7 @@ export class StepLog {
   /** Gives a handler that may be busy with its own work the time to go on. Signals that arrive do not extend it. */
   #awaitQuiet(): void {
     this.#quietTimer ??= this.#init.client.context.clock.after(this.#init.replayWaitMs, () => {
-      this.#quietAt = this.handedOut;
+      this.#quietAt = this.deliveredCount;
       this.#turn.schedule();
     });
   }
@@ -548,7 +550,7 @@ export class StepLog {
       scope.onUnlock = () => this.#turn.schedule();
       return false;
     } else
-      this.#suspend(this.#hasAwaitedEvents || this.unsureForMs !== undefined ? "lull" : "wait");
+      this.#suspend(this.#hasAwaitedEvents || this.unsureForMs !== undefined ? "linger" : "wait");
     return true;
   }
 
@@ -630,7 +632,7 @@ export class StepLog {
 }
 
 /** Whether a replay claims a record. None claims a dropped signal, and one that compensates claims no child. */
-function isOnPath({ kind, state }: SeenRecord): boolean {
+function isClaimedByReplay({ kind, state }: SeenRecord): boolean {
   return kind === "signal" ? state !== "failed" : kind !== "child";
 }
 

@@ -72,7 +72,7 @@ export interface StepsInit {
 }
 
 /** What a handler begins. */
-interface Beginning {
+interface HandlerCall {
   readonly name: string;
   /** `child` starts a child, and `result` waits for it. */
   readonly kind: StepKind | "result";
@@ -83,7 +83,7 @@ interface Beginning {
 }
 
 /** What errors call the things that a handler begins. */
-const nouns: Record<Beginning["kind"], string> = {
+const nouns: Record<HandlerCall["kind"], string> = {
   step: "the step",
   compensation: "the compensation",
   sleep: "the sleep",
@@ -142,7 +142,7 @@ export class Steps {
   readonly #stepLog: StepLog;
   readonly #results: StepValues<unknown>;
   /** All that the handler has begun, and whose outcome it has not got. */
-  readonly #begun = new Set<Beginning>();
+  readonly #openCalls = new Set<HandlerCall>();
   /** The steps whose outcomes the handler has not got. */
   readonly #open = new Set<OpenStep>();
   /** The steps that were open when the handler ended. */
@@ -156,7 +156,7 @@ export class Steps {
   /** The children that the handler has started, except those whose failures it has got and gone on from. */
   readonly #openChildren = new Set<Key>();
   /** The errors of the steps that failed before anybody listened to them. */
-  readonly #unheard = new Map<OpenStep, Error>();
+  readonly #unhandled = new Map<OpenStep, Error>();
   /** The names that the running attempts have used for steps inside them, by the names of their steps. */
   readonly #nested = new Map<string, Key[]>();
   /** The refused children that the handler has been told of since it last began a step or a wait. */
@@ -166,7 +166,7 @@ export class Steps {
   /** A step has completed that began after the outcomes up to this sequence. */
   #movedOnAfter = 0;
   /** The latest wait for a signal that the handler has listened to. No other wait takes a signal. */
-  #signalWait: Beginning | undefined;
+  #signalWait: HandlerCall | undefined;
   #handlerEnd: "returned" | "threw" | undefined;
   /** Tells {@link finish} that a step has come further. */
   #onProgress: (() => void) | undefined;
@@ -231,7 +231,7 @@ export class Steps {
       settings: mergeSettings(this.#init.settings, own ?? null),
       timeoutMs: own?.timeoutMs,
       hasCompensation,
-      after: this.#stepLog.handedSequence,
+      after: this.#stepLog.deliveredSequence,
       outer,
       release: released?.resolve,
       isListenedTo: false,
@@ -242,7 +242,7 @@ export class Steps {
     };
     const onListen = (): void => {
       step.isListenedTo = true;
-      this.#unheard.delete(step);
+      this.#unhandled.delete(step);
     };
     return this.begin({ name, kind, onListen, released: released?.promise }, (key) =>
       this.#runStep(step, key),
@@ -261,48 +261,50 @@ export class Steps {
 
   /** Claims a name, and does the work for it. `listening` resolves when the handler first listens to the result. */
   begin<Value>(
-    beginning: Beginning & { readonly kind: StepKind },
+    handlerCall: HandlerCall & { readonly kind: StepKind },
     work: (key: Key, listening: Promise<void>) => Promise<Value>,
   ): Promise<Value> {
-    return this.follow(beginning, (listening) => {
-      const start = () => this.#start(beginning, (key) => work(key, listening));
+    return this.follow(handlerCall, (listening) => {
+      const start = () => this.#start(handlerCall, (key) => work(key, listening));
       return this.#stepLog.awake()?.then(start) ?? start();
     });
   }
 
   /** Gives the handler a promise of some work, and notes whenever the handler listens to it. */
   follow<Value>(
-    beginning: Beginning,
+    handlerCall: HandlerCall,
     work: (listening: Promise<void>) => Promise<Value>,
   ): Promise<Value> {
     const stepLog = this.#stepLog;
-    const { kind, onListen } = beginning;
+    const { kind, onListen } = handlerCall;
     const listening = Promise.withResolvers<void>();
-    stepLog.wentOn();
-    const rival = this.#rivalOf(beginning);
-    const close = (): void => void this.#begun.delete(beginning);
+    stepLog.noteActivity();
+    const conflict = this.#findConflict(handlerCall);
+    const close = (): void => void this.#openCalls.delete(handlerCall);
     // The function of a step begins at once, and may begin more.
-    this.#begun.add(beginning);
+    this.#openCalls.add(handlerCall);
     let outcome: Promise<Value>;
     try {
-      outcome = rival ? this.#refuseBeside(beginning, rival) : work(listening.promise);
+      outcome = conflict
+        ? this.#refuseConcurrentWait(handlerCall, conflict)
+        : work(listening.promise);
     } catch (error) {
       close();
       throw error;
     }
-    this.#keepOuterStepOpen(beginning, outcome.then(close, close));
+    this.#keepOuterStepOpen(handlerCall, outcome.then(close, close));
     return StepPromise.of(outcome, () => {
-      stepLog.wentOn();
+      stepLog.noteActivity();
       listening.resolve();
       onListen?.();
-      if (!isWait(kind) || !this.#begun.has(beginning)) return;
-      if (kind === "signal") this.#signalWait = beginning;
+      if (!isWait(kind) || !this.#openCalls.has(handlerCall)) return;
+      if (kind === "signal") this.#signalWait = handlerCall;
       stepLog.listened();
     });
   }
 
   /** A recorded step never runs again, so no later run would finish what its function has begun. */
-  #keepOuterStepOpen({ released }: Beginning, ended: Promise<void>): void {
+  #keepOuterStepOpen({ released }: HandlerCall, ended: Promise<void>): void {
     PLANTED: if (globalThis.plantedBug === "inner-step-outlives-outer") return;
     const outer = this.#callingAttempt;
     if (outer === undefined || outer.writes === "ended") return;
@@ -324,16 +326,16 @@ export class Steps {
   }
 
   /** False once the run gives no signal to a wait any more. What it has left open will then never end. */
-  get #givesSignals(): boolean {
+  get #deliversSignals(): boolean {
     const { hasEnded, isAtBoundary, ending } = this.#stepLog;
     return !hasEnded && !isAtBoundary && ending === undefined && this.#handlerEnd === undefined;
   }
 
   /** What is open beside a new wait for a signal, or the wait for a signal that is open beside anything new. */
-  #rivalOf({ kind }: Beginning): Beginning | undefined {
-    if (!this.#givesSignals) return undefined;
+  #findConflict({ kind }: HandlerCall): HandlerCall | undefined {
+    if (!this.#deliversSignals) return undefined;
     // If a wait for a signal is open, nothing else is.
-    const [open] = this.#begun;
+    const [open] = this.#openCalls;
     return kind === "signal" || open?.kind === "signal" ? open : undefined;
   }
 
@@ -341,14 +343,14 @@ export class Steps {
    * Ends a run in which a wait for a signal does not stand alone. Nobody could tell whether the handler still listens to
    * that wait, so a signal might go to a wait that has lost a race.
    */
-  async #refuseBeside(later: Beginning, open: Beginning): Promise<never> {
+  async #refuseConcurrentWait(later: HandlerCall, open: HandlerCall): Promise<never> {
     // A suspended run could not report its end.
     const waking = this.#stepLog.awake();
     if (waking !== undefined) await waking;
     return this.#refuseWhileOpen(`${nouns[later.kind]} "${later.name}" has begun`, open);
   }
 
-  #refuseWhileOpen(event: string, open: Beginning): never {
+  #refuseWhileOpen(event: string, open: HandlerCall): never {
     const stepLog = this.#stepLog;
     const message =
       `${event} while ${nouns[open.kind]} "${open.name}" was open, but a wait for a signal must stand alone; use ` +
@@ -368,7 +370,7 @@ export class Steps {
     const stepLog = this.#stepLog;
     // Such a wait has lost a race against a timer or a request, and may be taking a signal at this very moment.
     const wait = this.#signalWait;
-    const isLeftOpen = wait !== undefined && this.#begun.has(wait) && this.#givesSignals;
+    const isLeftOpen = wait !== undefined && this.#openCalls.has(wait) && this.#deliversSignals;
     // The steps that the handler has begun while the run was suspended start first.
     const waking = stepLog.awake()?.catch(() => {});
     if (waking !== undefined) await waking;
@@ -384,8 +386,8 @@ export class Steps {
         this.#onProgress = resolve;
       });
     }
-    const [unheard] = this.#unheard.values();
-    if (unheard !== undefined && handlerEnd === "returned") throw unheard;
+    const [unhandled] = this.#unhandled.values();
+    if (unhandled !== undefined && handlerEnd === "returned") throw unhandled;
   }
 
   /** Tells the functions of the steps that the run has ended. */
@@ -456,7 +458,7 @@ export class Steps {
   }
 
   #start<Value>(
-    { name, kind }: Beginning & { readonly kind: StepKind },
+    { name, kind }: HandlerCall & { readonly kind: StepKind },
     work: (key: Key) => Promise<Value>,
   ): Promise<Value> {
     const stepLog = this.#stepLog;
@@ -565,7 +567,7 @@ export class Steps {
       },
     );
     this.noteFailure(failure, key);
-    if (!step.isListenedTo) this.#unheard.set(step, failure);
+    if (!step.isListenedTo) this.#unhandled.set(step, failure);
     // A helper function that the handler has left behind would pass it on to nobody, and crash the process.
     if (this.#handlerEnd !== undefined || step.outer?.hasReturned) ignoreRejectionsWith(failure);
     throw failure;
@@ -647,14 +649,14 @@ export class Steps {
       const result = await attempt.step.run(this.#forFunction(attempt));
       this.#noteReturn(attempt);
       if (attempt.writes instanceof RunWrites) await attempt.writes.finish();
-      for (const [inner, failure] of this.#unheard) if (inner.outer === attempt) throw failure;
+      for (const [inner, failure] of this.#unhandled) if (inner.outer === attempt) throw failure;
       return result;
     } catch (thrown) {
       this.#noteReturn(attempt);
       if (attempt.writes instanceof RunWrites) await attempt.writes.settled();
       // The failure of this attempt stands for those inside it.
-      for (const inner of this.#unheard.keys())
-        if (inner.outer === attempt) this.#unheard.delete(inner);
+      for (const inner of this.#unhandled.keys())
+        if (inner.outer === attempt) this.#unhandled.delete(inner);
       throw thrown;
     } finally {
       attempt.writes = "ended";
@@ -777,7 +779,7 @@ export class Steps {
   }
 
   #refuseCommitBeforeInnerSteps(attempt: StepAttempt): void {
-    const inner = [...this.#open, ...this.#unheard.keys()].find(
+    const inner = [...this.#open, ...this.#unhandled.keys()].find(
       (step) => step.outer === attempt && !mayHaveLostRace(step),
     );
     if (inner === undefined) return;
@@ -882,7 +884,7 @@ class StepContext implements Step {
   }
 }
 
-function isWait(kind: Beginning["kind"]): boolean {
+function isWait(kind: HandlerCall["kind"]): boolean {
   return kind === "sleep" || kind === "signal" || kind === "result";
 }
 

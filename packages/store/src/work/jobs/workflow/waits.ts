@@ -149,7 +149,7 @@ export class Waits {
       ]),
     );
     const stepLog = this.#stepLog;
-    const after = stepLog.handedSequence;
+    const after = stepLog.deliveredSequence;
     return this.#steps.begin({ name, kind: "signal" }, async (key, listening) => {
       const signals = [...readers.keys()];
       const wait = { name: key, readers, children: [...members.children.keys()], after };

@@ -32,7 +32,7 @@ export function assignJobs(queue: QueueWrite): void {
   if (queue.mode === "paused" || head.workers === 0) return;
   if (waiting + declined === 0 && !queue.isSupplied) return;
   // A move of a consumer group has yet to remove jobs that must not start. The write that ends it comes here again.
-  if (head.feed?.sweep) return;
+  if (head.feed?.seek) return;
   // The timer also starts the jobs again if the move is called off.
   if (table.isLeaving) return queue.wakeBy(queue.context.now + moveBackoff.longestMs);
   if (head.pausedUntil > queue.context.now) return queue.wakeBy(head.pausedUntil);

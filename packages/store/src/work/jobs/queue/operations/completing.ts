@@ -125,7 +125,7 @@ export function applyReports(
         freed.push(token);
         continue;
       }
-      queue.recall({ worker, token });
+      queue.materializeJobs({ worker, token });
     }
     const job = queue.job(id);
     const ownJob = job?.token === token && job.worker === worker ? job : undefined;

@@ -45,7 +45,7 @@ export interface QueueExtension {
   /** Completes a run that has no record, and returns false for any other run. */
   complete?(worker: number, token: number): boolean;
   /** Gives these runs their records, because the queue is about to look for their jobs. */
-  recall?(runs: RunSelection): void;
+  materializeJobs?(runs: RunSelection): void;
   /** Gives records to the waiting work with these ids, because the queue is about to end those jobs. */
   ending?(ids: readonly Key[]): void;
   /** An aborted run no longer holds its key. */

@@ -17,12 +17,12 @@ export interface FeedRecord {
   waitingGaps: number;
   closedBefore: number;
   /** In the order of their tokens. */
-  loans: Loan[];
+  inFlight: InFlightEvent[];
   readonly cursors: CursorCounts;
   /** The place of the log among the turns of the cursors. */
   logTurn: number;
-  /** It is set while a move is still removing jobs; see event-log/operations/group-move.ts. */
-  sweep: MoveSweep | null;
+  /** It is set while a move is still removing jobs; see event-log/operations/group-seek.ts. */
+  seek: PendingSeek | null;
 }
 
 /** What a group knows about the events that wait for their keys; see event-log/operations/key-cursors.ts. */
@@ -31,12 +31,12 @@ export interface CursorCounts {
   events: number;
   /** The number of cursors, of those with a rest, and of those with a turn. */
   keys: number;
-  rests: number;
+  overflows: number;
   turns: number;
 }
 
 /** The jobs and the waiting events that a move of a group has yet to remove. */
-interface MoveSweep {
+interface PendingSeek {
   /** The jobs from this offset on go, because the group will take their events from the log again. */
   readonly fromOffset: number;
   /** Whether all other unfinished jobs go too, because the group has skipped forward. */
@@ -48,7 +48,7 @@ interface MoveSweep {
 }
 
 /** The first run of an event, for which no job is stored; see event-log/operations/feed.ts. */
-export interface Loan {
+export interface InFlightEvent {
   readonly offset: number;
   readonly token: number;
   readonly worker: number;
@@ -94,11 +94,11 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
   cursors: layout.struct({
     events: counterLayout,
     keys: counterLayout,
-    rests: counterLayout,
+    overflows: counterLayout,
     turns: counterLayout,
   }),
   logTurn: counterLayout,
-  sweep: layout.nullable(
+  seek: layout.nullable(
     layout.struct({
       fromOffset: counterLayout,
       skips: layout.flag,
@@ -106,10 +106,10 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
       next: keyLayout,
     }),
   ),
-  loans: {
-    write(writer, loans: Loan[]) {
-      writer.u16(loans.length);
-      for (const { offset, token, worker, keyHash, bytes, batch, isAwaited } of loans) {
+  inFlight: {
+    write(writer, inFlight: InFlightEvent[]) {
+      writer.u16(inFlight.length);
+      for (const { offset, token, worker, keyHash, bytes, batch, isAwaited } of inFlight) {
         writer.position(offset).position(token).position(worker).u32(keyHash).u16(bytes);
         // Every write stores all loans, so the place in the batch and the flag share two bytes.
         const place = batch === 0 ? 0 : token - batch + 1;

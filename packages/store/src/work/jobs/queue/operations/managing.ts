@@ -249,7 +249,7 @@ function remove(queue: QueueWrite, id: Key, key: Key | undefined): RemovedJob | 
 
 function idsToEnd(queue: QueueWrite, selection: JobSelection): readonly Key[] {
   const { state, sparesBlocking } = selection;
-  queue.recall({ ids: selection.ids });
+  queue.materializeJobs({ ids: selection.ids });
   // Work without a record cannot have been listed in a state.
   if (state === undefined)
     for (const extension of queue.extensions) extension.ending?.(selection.ids);

@@ -168,8 +168,8 @@ export class QueueWrite {
   }
 
   /** Makes sure that the jobs of these runs have records. */
-  recall(runs: RunSelection): void {
-    for (const extension of this.extensions) extension.recall?.(runs);
+  materializeJobs(runs: RunSelection): void {
+    for (const extension of this.extensions) extension.materializeJobs?.(runs);
   }
 
   /** Whether a job must not start, because the timer is about to end it. */

@@ -36,7 +36,7 @@ export function leaveRuns(queue: QueueWrite, worker: number, stopping: ReadonlyS
 }
 
 function* runningJobs(queue: QueueWrite, worker: number): Generator<readonly [Key, JobRecord]> {
-  queue.recall({ worker });
+  queue.materializeJobs({ worker });
   for (const key of queue.index.read(prefixRange(runningPrefix(worker)), queueLimits.concurrency)) {
     const id = idInIndex(key);
     yield [id, queue.indexedJob(id)];

@@ -104,7 +104,7 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
       const kept = earlier && children.job(earlier.id);
       if (earlier !== undefined && kept?.order === earlier.order) {
         if (!mustRestart(kept))
-          return linkTo(earlier.id, takeUp(children, earlier.id, job.capacity));
+          return linkTo(earlier.id, reuseChild(children, earlier.id, job.capacity));
         // A child whose steps were undone has nothing to go on with, so a new job takes its place.
         return linkTo(earlier.id, add(children, { ...job, id: earlier.id }, isLeftOver));
       }
@@ -120,7 +120,7 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
 });
 
 /** A parent that is retried goes on with the child that it had, so that the child keeps its own steps. */
-function takeUp(children: QueueWrite, id: Key, capacity: number | undefined): JobRecord {
+function reuseChild(children: QueueWrite, id: Key, capacity: number | undefined): JobRecord {
   refuseIfCompensating(children.indexedJob(id));
   retryJob(children, id, capacity);
   return children.indexedJob(id);

@@ -115,7 +115,7 @@ export class Family {
     for (let left = queueLimits.checkedAncestors; link !== undefined && left > 0; left--) {
       const { parent, stepLog } = link;
       const above = this.#context.has(parent.queue) ? this.#context.table(parent.queue) : undefined;
-      if (above?.get(childKey(link)) === undefined) return isBeingCut(table, link);
+      if (above?.get(childKey(link)) === undefined) return isOrphanedByDrop(table, link);
       if (above.get(cascadeKey(stepLog)) !== undefined) return true;
       const ancestor = readJobRecord(above, parent.id);
       if (ancestor?.order !== parent.order || hasEnded(ancestor.state)) return false;
@@ -182,7 +182,7 @@ export class Family {
     for (const [, { value }] of entries) {
       const link = layout.decode(familyLinkLayout, value);
       if (cascade.kind === "cancel") this.#abandon(link);
-      else if (link.child.order < cascade.before) this.#cut(link, cascade);
+      else if (link.child.order < cascade.before) this.#endDroppedLink(link, cascade);
     }
     if (entries.length < limit) {
       this.#table.delete(key);
@@ -212,14 +212,17 @@ export class Family {
   }
 
   /** Ends a link if its other end was in a queue that has been dropped. */
-  #cut(
+  #endDroppedLink(
     link: FamilyLink,
     { queue, prefix }: { readonly queue: string; readonly prefix: Key },
   ): void {
     if (prefix === queueKeys.parent) {
       if (link.parent.queue.name === queue) this.#cancel(link.child);
     } else if (link.child.queue.name === queue) {
-      this.#hear(link, { failure: "removed", error: "the queue of the child was dropped" });
+      this.#recordChildEnd(link, {
+        failure: "removed",
+        error: "the queue of the child was dropped",
+      });
     }
   }
 
@@ -229,11 +232,14 @@ export class Family {
 
   #tellParent(link: FamilyLink, end: ChildEnd): void {
     const { queue } = link.parent;
-    this.#relay.notices.push({ queue, deliver: (other) => this.#familyOf(other).#hear(link, end) });
+    this.#relay.notices.push({
+      queue,
+      deliver: (other) => this.#familyOf(other).#recordChildEnd(link, end),
+    });
   }
 
   /** Stores the end of a child in the step log of its parent, where the child's retention cannot reach it. */
-  #hear(link: FamilyLink, reported: ChildEnd): void {
+  #recordChildEnd(link: FamilyLink, reported: ChildEnd): void {
     if (!this.#unlink(childKey(link), link)) return;
     const { parent, child, stepLog, name } = link;
     const job = this.#host.job(parent.id);
@@ -264,7 +270,7 @@ const tooLarge: ChildEnd = {
 };
 
 /** Whether the queue of a child is still cancelling the children of a queue that was dropped, such as this one. */
-function isBeingCut(table: Table, { parent, child }: FamilyLink): boolean {
+function isOrphanedByDrop(table: Table, { parent, child }: FamilyLink): boolean {
   return take(table, prefixRange(queueKeys.cascade), queueLimits.batchJobs).some(
     ([, { value }]) => {
       const cascade = layout.decode(cascadeLayout, value);

@@ -328,7 +328,7 @@ export class StepLogs {
       state === "waiting" &&
       change.dueInMs === undefined;
     // A transaction may commit just after its attempt was reported as failed, because its outcome was unknown.
-    const isNews =
+    const isNew =
       before === undefined ||
       isRefusal ||
       (before.state === "waiting" &&
@@ -336,7 +336,7 @@ export class StepLogs {
         (state === "completed" ||
           attempts + postponements > before.attempts + before.postponements ||
           hasBegun));
-    if (!isNews) return "ignored";
+    if (!isNew) return "ignored";
     const isWaiting = state === "waiting";
     const step: StepRecord = {
       kind,

@@ -1,8 +1,8 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import { turnLimits } from "../../config.ts";
 
-/** What {@link Turns} notes about a peer. The times are monotonic. */
-export interface Standing {
+/** What {@link FairScheduler} notes about a peer. The times are monotonic. */
+export interface PeerActivity {
   busyUntilMs: number;
   politeUntilMs: number;
   /** Since when it has been making polite requests without a long pause, and when it last asked or was answered. */
@@ -25,9 +25,9 @@ export interface Standing {
  * A polite peer counts as active for about as long again as it has been making requests. A lone
  * request therefore slows the busy peers down only for a moment, and may have to wait for a full turn.
  */
-export class Turns {
+export class FairScheduler {
   readonly #clock: Pick<Clock, "monotonic" | "after">;
-  readonly #polite = new Set<Standing>();
+  readonly #polite = new Set<PeerActivity>();
   /** The work that waits for the end of the rest, oldest first. */
   readonly #waiting = new Set<() => void>();
   /** The time that busy peers have worked and not yet rested for. */
@@ -47,12 +47,12 @@ export class Turns {
     return false;
   }
 
-  isBusy(peer: Standing): boolean {
+  isBusy(peer: PeerActivity): boolean {
     return this.#clock.monotonic() < peer.busyUntilMs;
   }
 
   /** Notes that a request of a peer has arrived. */
-  arrived(peer: Standing): void {
+  arrived(peer: PeerActivity): void {
     const nowMs = this.#clock.monotonic();
     if (nowMs < peer.busyUntilMs) return;
     const { pauseMsMax, politeMsMin, politeMsMax } = turnLimits;
@@ -65,7 +65,7 @@ export class Turns {
   }
 
   /** Notes the cost of all that a peer has asked for at one time. */
-  demanded(peer: Standing, cost: number): void {
+  demanded(peer: PeerActivity, cost: number): void {
     // The wait for an answer is not a pause, or a peer that the busy ones hold up would never count as steady.
     peer.activeAtMs = this.#clock.monotonic();
     if (cost > turnLimits.smallCost) peer.asksLittle = false;
@@ -76,7 +76,7 @@ export class Turns {
   }
 
   /** Forgets a peer whose last link has closed. */
-  left(peer: Standing): void {
+  left(peer: PeerActivity): void {
     this.#polite.delete(peer);
   }
 

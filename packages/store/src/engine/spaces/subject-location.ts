@@ -9,7 +9,13 @@ import { type Layout, layout } from "@mosaik/primitives/internal";
 import { lockNameBytesMax } from "../../config.ts";
 import { defineRead, type ReadOperation, type Requirement } from "../operation.ts";
 import { need, needToList } from "../rights.ts";
-import { describeSubject, type Subject, subjectOfUnit, unitOf, type Whereabouts } from "./names.ts";
+import {
+  describeSubject,
+  type Subject,
+  type SubjectLocation,
+  subjectOfUnit,
+  unitOf,
+} from "./names.ts";
 
 /** The layout of a {@link Subject}. */
 export const subjectLayout: Layout<Subject> = layout.struct({
@@ -18,7 +24,7 @@ export const subjectLayout: Layout<Subject> = layout.struct({
 });
 
 /** Tells where a subject is. Any grant for the subject is enough. */
-export const findWhereabouts: ReadOperation<Subject, Whereabouts> = defineRead({
+export const locateSubject: ReadOperation<Subject, SubjectLocation> = defineRead({
   name: "inventory.where",
   needs: (subject) => [needToFind(subject)],
   input: subjectLayout,
@@ -32,7 +38,7 @@ export const findWhereabouts: ReadOperation<Subject, Whereabouts> = defineRead({
     moving: { space: layout.text(), progressAt: layout.float },
     moved: { space: layout.text() },
   }),
-  run: (_table, subject, context) => context.whereabouts(subject),
+  run: (_table, subject, context) => context.locate(subject),
 });
 
 function needToFind({ sort, name }: Subject): Requirement {

@@ -14,7 +14,7 @@ import { defaultSpace } from "../../engine/spaces/names.ts";
  * Offers the default space in place of every other, until it sees a data node of another space. The offer never comes
  * back: while that data node is down, clients would otherwise find its collections empty here.
  */
-export class StandIn implements Disposable {
+export class FallbackOffer implements Disposable {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
   readonly #ended: () => void;

@@ -24,16 +24,16 @@ import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import type { ConsumerGroupMove } from "../event-api.ts";
-import { amendGroup, givenBackNotes } from "./feed.ts";
+import { rewindMarkers, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
 import { endOf, type KeyCursors } from "./key-cursors.ts";
 import { logLimits } from "./limits.ts";
 import { offsetOf, readLogHead } from "./log-layout.ts";
 
 /** Moves the cursor of a group, and begins to remove jobs. @throws `NOT_FOUND` if there is no such group or offset. */
-export function beginMove(table: Table, context: WriteContext, start: Start): ConsumerGroupMove {
+export function beginSeek(table: Table, context: WriteContext, start: Start): ConsumerGroupMove {
   // The search for jobs reads stored records, so the loans need theirs first.
-  amendGroup(table, context, (queue) => feedOf(queue)?.recall(() => true));
+  updateGroup(table, context, (queue) => feedOf(queue)?.materializeJobs(() => true));
   return change(table, context, (queue) => {
     const { feed, counts } = queue.head;
     if (feed === null)
@@ -50,37 +50,37 @@ export function beginMove(table: Table, context: WriteContext, start: Start): Co
     feed.cursor = to;
     feed.missed = 0;
     // An earlier move may not be done yet.
-    feed.sweep = {
-      fromOffset: Math.min(fromOffset, feed.sweep?.fromOffset ?? fromOffset),
-      skips: skips || feed.sweep?.skips === true,
+    feed.seek = {
+      fromOffset: Math.min(fromOffset, feed.seek?.fromOffset ?? fromOffset),
+      skips: skips || feed.seek?.skips === true,
       nextKey: "",
       next: "",
     };
     PLANTED: if (globalThis.plantedBug === "rewind-drops-pending")
-      feed.sweep = { ...feed.sweep, skips: true };
-    continueMove(queue);
+      feed.seek = { ...feed.seek, skips: true };
+    continueSeek(queue);
     return { from, to, discarded: Math.max(0, to - from) + (skips ? unfinished : 0) };
   });
 }
 
 /** Removes the next batch of jobs, if the queue is a group that is being moved. */
-export function continueMove(queue: QueueWrite): void {
+export function continueSeek(queue: QueueWrite): void {
   const { feed } = queue.head;
-  const cursors = feed?.sweep ? feedOf(queue)?.cursors : undefined;
-  if (!feed?.sweep || cursors === undefined) return;
-  const { fromOffset, skips, next } = feed.sweep;
+  const cursors = feed?.seek ? feedOf(queue)?.cursors : undefined;
+  if (!feed?.seek || cursors === undefined) return;
+  const { fromOffset, skips, next } = feed.seek;
   const nextKey =
-    feed.sweep.nextKey === null
+    feed.seek.nextKey === null
       ? null
-      : shortenCursors(queue, cursors, feed.sweep.nextKey, feed.sweep);
-  feed.sweep = { fromOffset, skips, nextKey, next };
+      : shortenCursors(queue, cursors, feed.seek.nextKey, feed.seek);
+  feed.seek = { fromOffset, skips, nextKey, next };
   if (nextKey !== null) return queue.wakeBy(queue.context.now);
   const range = { ...prefixRange(queueKeys.job), start: queueKeys.job + next };
   const found = take(queue.table, range, queueLimits.batchJobs + 1);
   for (const [at, [key]] of found.entries()) {
     const id = key.slice(queueKeys.job.length);
     if (at === queueLimits.batchJobs || (at > 0 && queue.context.isBudgetLow())) {
-      feed.sweep = { fromOffset, skips, nextKey, next: id };
+      feed.seek = { fromOffset, skips, nextKey, next: id };
       return queue.wakeBy(queue.context.now);
     }
     // A large result has an entry among the records.
@@ -89,9 +89,9 @@ export function continueMove(queue: QueueWrite): void {
     const offset = Number(decodeKey(id));
     if (offset >= fromOffset || (skips && !hasEnded(job.state))) queue.remove(id, job);
     if (offset >= fromOffset)
-      queue.table.put(queueKeys.givenBack + counterKey(offset), givenBackNotes.job);
+      queue.table.put(queueKeys.rewindMarker + counterKey(offset), rewindMarkers.job);
   }
-  feed.sweep = null;
+  feed.seek = null;
 }
 
 /** Removes waiting events from the cursors from a key on. Returns the key at which to go on, or `null` if none is left. */
@@ -109,9 +109,9 @@ function shortenCursors(
       const offset = cursors.stepBack(cursor);
       // The group could not save more events than these from the retention anyway.
       const eventsLeft = head.feed?.cursors.events ?? 0;
-      const isWorthNoting = eventsLeft * logLimits.overheadBytes < logLimits.savedBytes;
-      if (offset !== undefined && offset >= fromOffset && isWorthNoting)
-        table.put(queueKeys.givenBack + counterKey(offset), givenBackNotes.waiting);
+      const isWorthMarking = eventsLeft * logLimits.overheadBytes < logLimits.savedBytes;
+      if (offset !== undefined && offset >= fromOffset && isWorthMarking)
+        table.put(queueKeys.rewindMarker + counterKey(offset), rewindMarkers.waiting);
     }
   }
   return keys[queueLimits.batchJobs] ?? null;

@@ -1,17 +1,17 @@
 import { type Clock, isMosaikError } from "@mosaik/primitives";
 import { sleep, waitAtMost } from "@mosaik/primitives/internal";
 import { movePollMs, requestTimeoutMs } from "../config.ts";
-import { type Subject, subjectOf, unitOf, type Whereabouts } from "../engine/spaces/names.ts";
-import { type MoveNotice, movingError } from "../engine/spaces/whereabouts.ts";
+import { type Subject, type SubjectLocation, subjectOf, unitOf } from "../engine/spaces/names.ts";
+import { type MoveNotice, movingError } from "../engine/spaces/subject-location.ts";
 import { ByteBudget, collectionsOf, isOfOneCollection, type RoutedWrite } from "./requests.ts";
 import type { WriteSession } from "./write-session.ts";
 
-/** What a detour needs from the client of its space, and from the client of all spaces. */
-export interface DetourHost {
+/** What a rerouter needs from the client of its space, and from the client of all spaces. */
+export interface RerouterHost {
   readonly clock: Clock;
   readonly space: string;
   readonly session: WriteSession;
-  whereabouts(subject: Subject): Promise<Whereabouts>;
+  locate(subject: Subject): Promise<SubjectLocation>;
   /** Claims a name for this space, and returns its owner. */
   claim(subject: Subject): Promise<string>;
   /** The space that a referral leads to. It is another if the one that it names has passed the subject on, and is gone. */
@@ -35,8 +35,8 @@ export interface DetourHost {
  * 2. From then on, it passes every write to that collection here instead of sending it.
  * 3. The client switches to the new space only in the step that sends these writes on.
  */
-export class Detour {
-  readonly #host: DetourHost;
+export class WriteRerouter {
+  readonly #host: RerouterHost;
   readonly #budget = new ByteBudget();
   #writes: RoutedWrite[] = [];
   /** The subjects of those writes and of the redirections, by their units, with their new space once it is known. */
@@ -52,21 +52,21 @@ export class Detour {
   #isRunning = false;
   #mustDrain = false;
 
-  constructor(host: DetourHost) {
+  constructor(host: RerouterHost) {
     this.#host = host;
   }
 
   /** Whether a write must not overtake those that wait here. */
   holdsUp(write: RoutedWrite): boolean {
-    PLANTED: if (globalThis.plantedBug === "overtakes-detour") return false;
+    PLANTED: if (globalThis.plantedBug === "overtakes-rerouter") return false;
     return (
       this.#subjects.size > 0 && subjectsOf(write).some((one) => this.#subjects.has(unitOf(one)))
     );
   }
 
-  /** Takes a write that was refused, or one that this detour {@link holdsUp}. */
+  /** Takes a write that was refused, or one that this rerouter {@link holdsUp}. */
   add(write: RoutedWrite, refusal?: MoveNotice): void {
-    write.detouredAtMs ??= this.#host.clock.monotonic();
+    write.heldSinceMs ??= this.#host.clock.monotonic();
     // It may hold up a further collection, whose earlier writes are still under way.
     this.#mustDrain ||= !isOfOneCollection(write);
     try {
@@ -124,7 +124,7 @@ export class Detour {
       try {
         const answer =
           movedTo === undefined
-            ? await this.#host.whereabouts(subject)
+            ? await this.#host.locate(subject)
             : ({ kind: "moved", space: movedTo } as const);
         if (answer.kind === "moved")
           this.#note(subject, await this.#host.follow(subject, answer.space));
@@ -146,7 +146,7 @@ export class Detour {
     if (progressAt === this.#progressAt) return;
     this.#progressAt = progressAt;
     const nowMs = this.#host.clock.monotonic();
-    for (const write of this.#writes) write.detouredAtMs = nowMs;
+    for (const write of this.#writes) write.heldSinceMs = nowMs;
   }
 
   /** If the claim ends after `free` has been used, the next round finds that the space owns the name. */
@@ -194,7 +194,7 @@ export class Detour {
       const failure = units.map((unit) => this.#failures.get(unit)).find(Boolean);
       // A claim has time limits of its own, and its error names the cause.
       const isClaiming = units.some((unit) => this.#claims.has(unit));
-      const isStalled = !isClaiming && nowMs >= (write.detouredAtMs ?? nowMs) + requestTimeoutMs;
+      const isStalled = !isClaiming && nowMs >= (write.heldSinceMs ?? nowMs) + requestTimeoutMs;
       if (failure !== undefined) write.failed(failure);
       else if (isStalled || (blocking !== undefined && write.deadline?.aborted))
         write.failed(movingError(blocking ?? first));

@@ -1,7 +1,7 @@
 import type { Clock } from "@mosaik/primitives";
 import { budgets, turnLimits } from "../../config.ts";
+import type { FairScheduler } from "./fair-scheduler.ts";
 import type { PeerLoad } from "./peer-loads.ts";
-import type { Turns } from "./turns.ts";
 import type { Piece } from "./write-queue.ts";
 
 /**
@@ -11,9 +11,9 @@ import type { Piece } from "./write-queue.ts";
  * goes to the peer that has cost the least so far (start-time fair queueing). Beside polite peers,
  * the window is small, and is filled again only after it has emptied and the busy peers have rested.
  */
-export class WriteTurns {
+export class WriteScheduler {
   readonly #clock: Clock;
-  readonly #turns: Turns;
+  readonly #scheduler: FairScheduler;
   /** The busy peers that may have writes to propose. */
   readonly #waiting = new Set<PeerLoad>();
   /** The pieces of busy peers that are in the log and not yet applied. */
@@ -26,17 +26,17 @@ export class WriteTurns {
   /** The `servedCost` with which the latest turn began. A peer that was idle has saved nothing up. */
   #servedCostMin = 0;
 
-  constructor(clock: Clock, turns: Turns) {
+  constructor(clock: Clock, scheduler: FairScheduler) {
     this.#clock = clock;
-    this.#turns = turns;
+    this.#scheduler = scheduler;
   }
 
   /** Proposes the writes of a peer, now or in its turn. Call it whenever its queue has changed. */
   serve(peer: PeerLoad): void {
     const { writes } = peer;
     if (writes.isEmpty) return;
-    this.#turns.demanded(peer, writes.expectedCost);
-    const isBusy = this.#turns.isBusy(peer);
+    this.#scheduler.demanded(peer, writes.expectedCost);
+    const isBusy = this.#scheduler.isBusy(peer);
     for (;;) {
       // With a count of 0, only renewals are taken.
       const piece = writes.take(isBusy ? 0 : this.#allowedWrites(peer), Number.POSITIVE_INFINITY);
@@ -51,8 +51,9 @@ export class WriteTurns {
 
   readonly #fillWindow = (): void => {
     if (this.#waiting.size === 0) return;
-    const { hasPolitePeers } = this.#turns;
-    if (hasPolitePeers && (this.#window.size > 0 || !this.#turns.admit(this.#fillWindow))) return;
+    const { hasPolitePeers } = this.#scheduler;
+    if (hasPolitePeers && (this.#window.size > 0 || !this.#scheduler.admit(this.#fillWindow)))
+      return;
     if (this.#window.size === 0)
       this.#round = { startMs: this.#clock.monotonic(), cost: 0, isSmall: true };
     let room = hasPolitePeers ? turnLimits.smallWindowCost : turnLimits.windowCost;
@@ -82,14 +83,14 @@ export class WriteTurns {
     const result = await piece.lane.source.propose(piece);
     const cost = typeof result === "string" ? 0 : result.cost;
     peer.writes.settle(piece, result);
-    this.#turns.demanded(peer, cost);
+    this.#scheduler.demanded(peer, cost);
     if (this.#window.delete(piece)) {
       peer.servedCost += cost - piece.expectedCost;
       this.#round.cost += cost;
       if (this.#window.size === 0 && this.#round.isSmall) {
         // The time beyond what the cost can explain was spent waiting for disks and other data nodes.
         const tookMs = this.#clock.monotonic() - this.#round.startMs;
-        this.#turns.worked(Math.min(tookMs, this.#round.cost * turnLimits.msPerCostMax));
+        this.#scheduler.worked(Math.min(tookMs, this.#round.cost * turnLimits.msPerCostMax));
       }
     }
     this.serve(peer);

@@ -3,10 +3,10 @@ import { z } from "zod";
 import { defineMap } from "../../src/collections/map/map.ts";
 import { turnLimits } from "../../src/config.ts";
 import { joinParts, type WriteFrame } from "../../src/engine/frames.ts";
+import { FairScheduler } from "../../src/server/data-node/fair-scheduler.ts";
 import { PeerLoad } from "../../src/server/data-node/peer-loads.ts";
-import { Turns } from "../../src/server/data-node/turns.ts";
 import type { FrameSource } from "../../src/server/data-node/write-queue.ts";
-import { WriteTurns } from "../../src/server/data-node/write-turns.ts";
+import { WriteScheduler } from "../../src/server/data-node/write-scheduler.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 
 const Rows = defineMap("rows", { schema: z.number() });
@@ -86,8 +86,8 @@ test(
 /** The writes that a data node applies in ten seconds, one after the other in 2 ms each, for a peer that has always more. */
 async function bulkWrites(cluster: Cluster, politeEveryMs?: number): Promise<number> {
   const clock = cluster.world.clock();
-  using turns = new Turns(clock);
-  const writeTurns = new WriteTurns(clock, turns);
+  using scheduler = new FairScheduler(clock);
+  const writeScheduler = new WriteScheduler(clock, scheduler);
   const [bulk, polite] = [new PeerLoad(clock), new PeerLoad(clock)];
   const endMs = clock.monotonic() + 10_000;
   const writes = joinParts([new Uint8Array(4_000)]);
@@ -99,8 +99,8 @@ async function bulkWrites(cluster: Cluster, politeEveryMs?: number): Promise<num
       sequence: ++sequence,
       writes,
     } as WriteFrame); // all that the queue reads
-    turns.arrived(bulk);
-    writeTurns.serve(bulk);
+    scheduler.arrived(bulk);
+    writeScheduler.serve(bulk);
   };
   const source: FrameSource = {
     isFull: false,
@@ -119,7 +119,7 @@ async function bulkWrites(cluster: Cluster, politeEveryMs?: number): Promise<num
   };
   for (let left = 8; left > 0; left--) send();
   for (; clock.monotonic() < endMs; await cluster.sleep(politeEveryMs ?? 1_000))
-    if (politeEveryMs !== undefined) turns.arrived(polite);
+    if (politeEveryMs !== undefined) scheduler.arrived(polite);
   return applied;
 }
 
@@ -136,12 +136,12 @@ test.each([
 ])("beside a polite request that costs $cost, busy peers rest: $rests", ({ cost, rests }) =>
   inCluster(async (cluster) => {
     const clock = cluster.world.clock();
-    using turns = new Turns(clock);
+    using scheduler = new FairScheduler(clock);
     const polite = new PeerLoad(clock);
-    turns.arrived(polite);
-    turns.demanded(polite, cost);
-    turns.worked(10);
-    expect(turns.hasPolitePeers).toBe(true);
-    expect(turns.admit(() => {})).toBe(!rests);
+    scheduler.arrived(polite);
+    scheduler.demanded(polite, cost);
+    scheduler.worked(10);
+    expect(scheduler.hasPolitePeers).toBe(true);
+    expect(scheduler.admit(() => {})).toBe(!rests);
   }),
 );

@@ -1,11 +1,11 @@
 import { World } from "@mosaik/testing";
 import { expect, test } from "vitest";
-import { Detour } from "../../src/client/detour.ts";
 import type { RoutedWrite } from "../../src/client/requests.ts";
+import { WriteRerouter } from "../../src/client/write-rerouter.ts";
 import type { WriteSession } from "../../src/client/write-session.ts";
 import { readPage } from "../../src/engine/common-operations.ts";
 import { call } from "../../src/engine/operation.ts";
-import { moveNoticeOf, movingError } from "../../src/engine/spaces/whereabouts.ts";
+import { moveNoticeOf, movingError } from "../../src/engine/spaces/subject-location.ts";
 
 let lastPosition = 0;
 
@@ -22,11 +22,11 @@ function writeTo(...names: string[]): RoutedWrite {
   };
 }
 
-/** A detour in which the collection `frozen` is being moved. */
-function detourIn(world: World) {
+/** A rerouter in which the collection `frozen` is being moved. */
+function rerouterIn(world: World) {
   const submitted: RoutedWrite[] = [];
   const relocated: string[] = [];
-  const detour = new Detour({
+  const rerouter = new WriteRerouter({
     clock: world.clock(),
     session: {
       isDraining: false,
@@ -34,7 +34,7 @@ function detourIn(world: World) {
       drain() {},
       async drained() {},
     } as unknown as WriteSession, // an idle session
-    whereabouts: async ({ name }) =>
+    locate: async ({ name }) =>
       name === "frozen" ? { kind: "moving", space: "default", progressAt: 1 } : { kind: "here" },
     space: "default",
     claim: async () => "default",
@@ -42,33 +42,33 @@ function detourIn(world: World) {
     relocate: ({ name }) => relocated.push(name),
     submit: (write) => submitted.push(write),
   });
-  return { detour, submitted, relocated };
+  return { rerouter, submitted, relocated };
 }
 
 test("a write is not sent on while a later write to its collection has to wait", async () => {
   const world = new World({ seed: 1 });
-  const { detour, submitted } = detourIn(world);
+  const { rerouter, submitted } = rerouterIn(world);
   const unrelated = writeTo("other");
   // The session would pass the second write back, behind the third.
-  for (const write of [unrelated, writeTo("log"), writeTo("log", "frozen")]) detour.add(write);
+  for (const write of [unrelated, writeTo("log"), writeTo("log", "frozen")]) rerouter.add(write);
   await world.run(1_000);
   expect(submitted).toEqual([unrelated]);
 });
 
 test("writes are sent on in the order of their calls, however they have come here", async () => {
   const world = new World({ seed: 1 });
-  const { detour, submitted } = detourIn(world);
+  const { rerouter, submitted } = rerouterIn(world);
   const writes = [writeTo("log"), writeTo("log", "map")];
-  for (const write of writes.toReversed()) detour.add(write);
+  for (const write of writes.toReversed()) rerouter.add(write);
   await world.run(1_000);
   expect(submitted).toEqual(writes);
 });
 
 test("the client does not switch to the new space while a write to that collection still waits", async () => {
   const world = new World({ seed: 1 });
-  const { detour, submitted, relocated } = detourIn(world);
+  const { rerouter, submitted, relocated } = rerouterIn(world);
   const notice = moveNoticeOf(movingError({ sort: "collection", name: "log" }, "events"));
-  detour.add(writeTo("log", "frozen"), notice);
+  rerouter.add(writeTo("log", "frozen"), notice);
   await world.run(1_000);
   expect({ submitted, relocated }).toEqual({ submitted: [], relocated: [] });
 });
