@@ -29,7 +29,9 @@ export interface StoredCollection extends CollectionRef {
   ages?: AgeIndex | undefined;
   /** Whether it is listed as a cache that is larger than its limit, or whose index is incomplete. */
   isUntidy: boolean;
-  /** The units that it has been used with in one write, so that a move does not part them unawares. */
+  /**
+   * The units that have been used in one write with this collection, so that a move notices if it would separate them.
+   */
   affinities: readonly string[];
 }
 

@@ -194,8 +194,9 @@ export class Moves {
   }
 
   /**
-   * Notes that a write has used these units together. Each collection among them remembers the first few of the others,
-   * which is enough to notice a move that would part any two. It forgets its oldest affinities to make room.
+   * Records an affinity between units that one write has used together. Each collection among them remembers the first
+   * few of the others, which is enough to notice a move that would separate any two. It forgets its oldest affinities
+   * to make room.
    */
   noteAffinity(units: ReadonlySet<string>): void {
     const affinities = [...units].slice(0, moveLimits.affinities).map(affinityTo);

@@ -89,7 +89,8 @@ export class ConsumerGroup<Value> {
   /** Yields the dead letters that the group has, in the order in which they have failed. */
   async *deadLetters(options?: WaitOptions): AsyncIterableIterator<DeadLetter<Value>> {
     checkOptions("deadLetters()", options, waitOptions);
-    // A loop that retries each of them would otherwise meet those again that fail again, and never end.
+    // Stop after the dead letters that exist now. A loop that retries each one would otherwise never end if they fail
+    // again.
     let left = (await this.status(options))?.deadLetters ?? 0;
     const source = { kind: "state", state: "failed" } as const;
     for (let after: Key | undefined; left > 0; ) {

@@ -66,7 +66,10 @@ export class EventFormat<Value> {
     this.#codec = codec ?? superjsonCodec;
   }
 
-  /** The paths of the fields of a stored event in which `output`, its decoded form, has something else, which may be a fallback. */
+  /**
+   * Returns the paths of the fields whose decoded value in `output` differs from the stored value, as it does when the
+   * schema has used a fallback.
+   */
   fallbacksIn(bytes: Uint8Array, output: Value): string[] {
     const stored = decodeValue(this.#codec, bytes);
     if (!stored.ok || isSameValue(stored.value, output)) return [];
@@ -125,7 +128,7 @@ export function readStart(start: EventStart): Start {
   );
 }
 
-/** The gap for which the job at an offset stands, or `undefined` if it stands for an event. */
+/** Returns the gap that the job at the offset `from` represents, or `undefined` if the job is an ordinary event. */
 export function gapOf(
   from: number,
   { gapEnd, key }: Pick<EventFacts, "gapEnd" | "key">,
@@ -134,7 +137,7 @@ export function gapOf(
   return { from, to: gapEnd, ...(key !== undefined && { key: decodeName(key) }) };
 }
 
-/** The error for a gap that nobody has asked to be told about. */
+/** The error for a gap that a reader or a worker without `onGap` has reached. */
 export function eventsMissed(log: string, { from, to, key }: EventGap): MosaikError {
   const events = key === undefined ? "the events" : `the events with the key "${key}"`;
   const message =

@@ -225,7 +225,8 @@ export class EventLog<Value, Input = Value> {
   }
 
   #appendOne(event: NewEvent, signal: AbortSignal | undefined): Promise<Appended> {
-    // An event shares a write with others only if it cannot be withdrawn alone.
+    // An append with an abort signal gets its own write, because aborting a shared write would also abort the other
+    // events.
     if (signal === undefined)
       return this.#client.runGathered(this.#log, appendEvents, event, bytesOfEvent(event));
     const appending = this.#client.run(call(this.#log, appendEvents, [event]), { signal });

@@ -12,7 +12,7 @@ import { type EventPage, readEvents } from "./operations/log-operations.ts";
 
 /** What a subscription has told a reader about the head of its log. */
 interface HeadChanges {
-  /** How often the head may have changed. */
+  /** Counts the notifications that the head may have changed. */
   readonly changes: number;
   readonly failure?: MosaikError;
 }
@@ -21,8 +21,8 @@ interface HeadChanges {
 export type FallbackListener = (offset: number, fields: readonly string[]) => void;
 
 /**
- * Reads a log a page at a time, when its loop asks for more. At the end of the log it waits until the head changes. So
- * nothing is buffered for a slow reader, and the past and the present take the same path.
+ * Reads a log one page at a time, whenever the caller's loop asks for more. At the end of the log, it waits until the
+ * head changes. Nothing is buffered for a slow reader, and old and new events are read by the same code.
  */
 export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Value>> {
   readonly #client: KeyspaceClient;
@@ -68,7 +68,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     return this.#events.next();
   }
 
-  /** A generator alone could not be ended while it waits for the next event. */
+  /** Aborts first, because a generator does not react to `return()` while it waits for the next event. */
   return(): Promise<IteratorResult<LoggedEvent<Value>>> {
     this.#ended.abort();
     return this.#events.return(undefined);
@@ -134,7 +134,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
         if (offset >= page.next) await this.#untilHeadChanges(changes);
       }
     } catch (error) {
-      // A reader that was to reach the end must not take a part of the log for all of it.
+      // With `follow: false`, an abort must throw. Otherwise the caller would believe that it has read the whole log.
       if (!follows && signal.aborted) callerSignal?.throwIfAborted();
       if (!signal.aborted && !(follows && isMosaikError(error, "CLOSED"))) throw error;
     } finally {
@@ -161,13 +161,14 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   #read(start: Start, isPatient: boolean): Promise<ReadResult<EventPage>> {
     const { signal } = this.#ended;
     const read = call(this.#log, readEvents, start);
-    // A reader that follows the log gets every event anyway, and would only lag behind the appends of its own node.
+    // A reader that follows the log gets every event eventually, so its reads need not wait for this node's pending
+    // appends.
     return isPatient
       ? readPatiently(this.#client, read, { signal, isUnordered: true })
       : this.#client.read(read, { signal });
   }
 
-  /** Waits until the head has changed more often than this. */
+  /** Waits until there have been more than `changes` notifications about the head. */
   async #untilHeadChanges(changes: number): Promise<void> {
     const hasChanged = (head: HeadChanges): boolean =>
       head.changes > changes || head.failure !== undefined;

@@ -68,7 +68,7 @@ export function startEventWorker<Value>(
   const settings = readSettings(options) ?? {};
   const start = readStart(options.start ?? "first");
   const ended = new AbortController();
-  // The registration of the worker reports any failure that lasts.
+  // The error can be ignored: if its cause persists, the worker reports it when it fails to register.
   if (start.kind === "latest") createAtLatest(client, names, ended.signal).catch(() => {});
   return new Worker<EventJob<Value>>({
     client,
@@ -130,7 +130,7 @@ function runFormat<Value>(
       const value = facts.gapEnd === undefined ? values.decode(bytes, Number(id)) : undefined;
       return { facts, value: value as Value }; // only a gap has none, and no handler is called for it
     },
-    // A group stores neither.
+    // A consumer group stores neither results nor progress.
     encodeResult: () => null,
     encodeProgress: () => new Uint8Array(),
   };

@@ -66,7 +66,7 @@ export class Producer {
     const { sim, journal } = this.#stage;
     const { dice } = this.#process;
     const serial = journal.events.length;
-    // An event above 4 KiB is never lent, and one above 32 KiB has a block of its own.
+    // An event above 4 KiB becomes a job at once, and one above 32 KiB has a block of its own.
     const paddingLength = dice.chance(0.03) ? dice.pick([5_000, 5_000, 34_000]) : 10;
     const event: EventFacts = {
       serial,

@@ -1,17 +1,21 @@
 /**
- * A consumer group is a job queue that a log feeds. So its events have the leases, attempts, keys, declines and dead
- * letters of jobs, and its members are ordinary workers.
+ * A consumer group is a job queue that takes its jobs from a log. Its events therefore have the leases, attempts, keys
+ * and dead letters of jobs, and its members are ordinary workers.
  *
- * 1. The group takes an event only when a worker has a free slot. Its backlog is a cursor, and costs nothing.
- * 2. Each event before the cursor waits in the cursor of its key, is a loan, is a job, or has been handled. A gap is a job too.
- * 3. A loan is a run that has no record yet. Most events complete in their first run, and then never need one. Before
- *    anything else happens to a loan, it is recalled: it becomes the running job that it has stood for.
- * 4. When a key is free, the first events of its cursor are lent to one worker as a batch. That worker starts each of them
- *    only if the one before it has completed. So if one of them does not complete, those behind it return to the cursor.
- * 5. The jobs of a key come before its loans, and those before the events in its cursor. So a loan is recalled together
- *    with the earlier loans of its batch. Jobs start one at a time, which is how a batch is repeated after a crash.
- * 6. A job has a copy of its event. The log still has the event of each loan and each cursor.
- * 7. The group lends an event only if there would be room to copy all that it holds. Its jobs can then always start.
+ * 1. The group takes an event from the log only when a worker has a free slot. Its backlog stays in the log, and the
+ *    group stores only its cursor, which is the offset of the next event.
+ * 2. Each event before that offset has been handled, is in flight, is a job, or waits in the cursor of its key (see
+ *    key-cursors.ts). A gap is a job too.
+ * 3. An in-flight event is in its first run, and has no job record. Most events complete in that run, and never need a
+ *    record. Before anything else happens to such an event, it is materialized: it is stored as a running job.
+ * 4. When a key is free, the first events of its cursor are dispatched to one worker as a batch. The worker starts each
+ *    event only after the previous event has completed. If an event does not complete, the later events return to the
+ *    cursor.
+ * 5. For each key, jobs run first, then in-flight events, and then the events in its cursor. An event is therefore
+ *    materialized together with the earlier events of its batch. After a crash, these jobs are repeated one at a time.
+ * 6. A job has its own copy of its event. The log must keep all events that are in flight or in the cursor of a key.
+ * 7. The group dispatches an event only if the key space has room to materialize all events that the group holds, so
+ *    that their jobs can always start.
  *
  * @module
  */
@@ -58,10 +62,13 @@ import { logLimits } from "./limits.ts";
 import { type FoundEvent, LogEvents } from "./log-events.ts";
 import { type LogHead, logKeys, offsetOf, readLogHead, storeLogHead } from "./log-layout.ts";
 
-/** What tells how full the key space is. */
+/** The methods of a write that check whether the key space has room for more bytes. */
 type QuotaCheck = Pick<WriteContext, "hasRoom" | "hasGroupReserve">;
 
-/** The values of the notes of events that a move has given back. Only a `job` is copied whatever that costs. */
+/**
+ * The values of rewind markers (see group-seek.ts), which say what an event was before the seek. An event that was a
+ * `job` is always copied before the retention removes it. A `waiting` event is copied only if there is room.
+ */
 export const rewindMarkers: Readonly<Record<"job" | "waiting", Uint8Array>> = {
   job: noValue,
   waiting: Uint8Array.of(1),
@@ -72,7 +79,10 @@ export function jobIdOf(offset: number): Key {
   return encodeKey(String(offset));
 }
 
-/** Without room, a group still takes one event at a time, unless that could pile up pending events or dead letters. */
+/**
+ * Whether a group must check the quota before it takes an event. A group that holds no events and no dead letters need
+ * not, so it still handles one event at a time in a full key space.
+ */
 function needsRoom(head: QueueHead, heldBytes = head.feed?.heldBytes ?? 0): boolean {
   return heldBytes + head.counts.failed > 0;
 }
@@ -82,12 +92,15 @@ function fits(room: QuotaCheck, bytes: number, { groups }: LogHead): boolean {
   return room.hasRoom(bytes) || room.hasGroupReserve(bytes * groups);
 }
 
-/** The room that a group needs to take an event from its log. New cursors must leave room for lending the events of the old. */
+/**
+ * The free bytes that a group needs to take an event from its log. Cursors count too, so that new cursors cannot use up
+ * the room that is needed to dispatch the events which already wait.
+ */
 function bytesToTake({ heldBytes, cursors }: FeedRecord): number {
   return heldBytes + cursors.keys * logLimits.overheadBytes;
 }
 
-/** Whether a queue is a consumer group that has an event to take or to lend, but no room for it. */
+/** Whether a queue is a consumer group that has an event to dispatch, but no room for it in the key space. */
 export function waitsForRoom(
   head: QueueHead,
   room: QuotaCheck,
@@ -100,7 +113,7 @@ export function waitsForRoom(
   return feed.cursor < log.next && !fits(room, bytesToTake(feed), log);
 }
 
-/** Whether a queue is a consumer group that would take or lend another event if a worker had a slot and room. */
+/** Whether a queue is a consumer group that would dispatch another event, given a free slot and enough room. */
 export function hasEventsToTake({ feed }: QueueHead, context: Pick<ReadContext, "table">): boolean {
   if (feed === null || feed.heldBytes >= logLimits.heldBytes) return false;
   if (feed.cursors.turns > 0) return true;
@@ -121,12 +134,12 @@ export function holdsUpCursor(table: ReadonlyTable, { feed }: QueueHead, id: Key
   return feed?.inFlight.some((run) => run.isAwaited && jobIdOf(run.offset) === id) === true;
 }
 
-/** The range of a group's notes of the events before an offset that a move has given back to the log. */
+/** The key range of a group's rewind markers for the offsets below `end`. */
 export function rewindMarkersBefore(end: number): Range {
   return { start: queueKeys.rewindMarker, end: queueKeys.rewindMarker + counterKey(end) };
 }
 
-/** Changes a group without dealing out events. */
+/** Changes a group without dispatching events to its workers. */
 export function updateGroup(
   group: Table,
   context: WriteContext,
@@ -175,7 +188,7 @@ export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, s
   queue.head.rules = defaultQueueRules;
 }
 
-/** The changes of one write to the cursors and the loans of a consumer group. */
+/** The changes of one write to the cursors and the in-flight events of a consumer group. */
 export class GroupFeed {
   readonly cursors: KeyCursors;
   readonly #queue: QueueWrite;
@@ -183,9 +196,9 @@ export class GroupFeed {
   readonly #log: ReadonlyTable;
   readonly #events: LogEvents;
   #logHead: LogHead | undefined;
-  /** The hashes of the keys that are lent. It may also have some that no longer are. */
+  /** The key hashes of the in-flight events. Hashes are never removed, so a match has to be confirmed. */
   #keyHashes: Set<number> | undefined;
-  /** Whether the group has notes of events that a move has given back. A write looks only once. */
+  /** Whether the group has rewind markers. It is looked up once for each write. */
   #hasRewindMarkers: boolean | undefined;
 
   constructor(queue: QueueWrite, record: FeedRecord) {
@@ -212,7 +225,7 @@ export class GroupFeed {
     return cursor < this.#head.next && !this.isOvertaken && !isAtCursorLimit(cursors);
   }
 
-  /** Whether the group has room to take another event from its log, which a worker is to pay for. */
+  /** Whether the group has room for another event from its log, which would count against this worker's quota. */
   admitsMore(worker: number): boolean {
     return this.#admits(worker, this.#record.heldBytes, bytesToTake(this.#record));
   }
@@ -233,8 +246,8 @@ export class GroupFeed {
   }
 
   /**
-   * Copies the events before an offset that the group has lent, has passed or has given back, because the retention is
-   * about to remove them and to free `freedBytes`. Returns false if this write could not finish that.
+   * Copies the events below the offset `end` that are in flight, wait for their keys or have a rewind marker. The
+   * retention is about to remove them, which will free `freedBytes`. Returns false if a later write has to continue.
    */
   copyBefore(end: number, freedBytes: number): boolean {
     this.materializeJobs(({ offset }) => offset < end);
@@ -258,8 +271,9 @@ export class GroupFeed {
   }
 
   /**
-   * Uses the turn of a cursor to lend a batch of its events to a worker. The batch is empty if the key is taken, or if the
-   * scan has found nothing yet. The result is `undefined`, and the cursor keeps its turn, if the group has no room.
+   * Dispatches a batch of a cursor's events to a worker, and ends the cursor's turn. The batch is empty if the key is
+   * in use, or if the scan has found no event yet. If the group has no room, the result is `undefined` and the cursor
+   * keeps its turn.
    */
   takeBatch(cursor: KeyCursor, worker: number): JobAssignment[] | undefined {
     const { heldBytes } = this.#record;
@@ -268,7 +282,8 @@ export class GroupFeed {
     if (this.#awaitKey(cursor.key)) return [];
     cursor.gap = null;
     const events = this.#shiftBatch(cursor, worker);
-    // The tokens of a batch are consecutive, so nothing else may draw one until it is complete.
+    // The tokens of a batch must be consecutive, so nothing else may call `nextToken()` until all events are
+    // dispatched.
     const batch = events.length > 1 ? this.#queue.context.nextToken() + 1 : 0;
     const assignments = events.map((found) => this.#dispatch(found, worker, batch));
     this.#limitInFlight(Math.max(0, ...events.map(({ event }) => event.value.length)));
@@ -276,7 +291,7 @@ export class GroupFeed {
     return assignments;
   }
 
-  /** Ends the loan of a run that has completed, and returns false if that run has no loan. */
+  /** Completes the in-flight event of a run. Returns false if the run has no such event. */
   complete(worker: number, token: number): boolean {
     const { inFlight } = this.#record;
     const at = inFlight.findIndex((run) => run.token === token && run.worker === worker);
@@ -290,7 +305,10 @@ export class GroupFeed {
     return true;
   }
 
-  /** Recalls the loan of a run that has not completed, if it has one. The later events of its batch wait again. */
+  /**
+   * Materializes the in-flight event of a run that has not completed. The later events of its batch return to their
+   * cursor.
+   */
   interrupt(worker: number, token: number): void {
     const { inFlight } = this.#record;
     const ended = inFlight.find((run) => run.token === token && run.worker === worker);
@@ -308,7 +326,7 @@ export class GroupFeed {
     this.materializeJobs((run) => run === ended);
   }
 
-  /** Turns the loans that pass a test into running jobs, together with the earlier loans of their batches. */
+  /** Stores the selected in-flight events as running jobs, together with the earlier events of their batches. */
   materializeJobs(isSelected: (run: InFlightEvent) => boolean): void {
     const chosen = new Set(this.#record.inFlight.filter(isSelected));
     if (chosen.size === 0) return;
@@ -321,13 +339,16 @@ export class GroupFeed {
       this.#addJob(inBatch(this.#events.at(run.offset), run.batch), run);
   }
 
-  /** Recalls the loans that stand for the jobs with these ids. */
+  /** Materializes the in-flight events that have these job ids. */
   materializeByIds(ids: readonly Key[]): void {
     const wanted = new Set(ids);
     this.materializeJobs(({ offset }) => wanted.has(jobIdOf(offset)));
   }
 
-  /** Lets the queue see that a loan holds a key. If another key has the same hash, its loans are recalled needlessly. */
+  /**
+   * Materializes the in-flight events of a key, so that the queue sees that the key is in use. A hash collision also
+   * materializes the events of another key, which is harmless.
+   */
   materializeByKey(key: Key): void {
     const keyHash = hashOf(key);
     this.materializeJobs((run) => run.keyHash === keyHash);
@@ -350,14 +371,20 @@ export class GroupFeed {
     }
   }
 
-  /** Stores the cursors. The empty ones go only now, which may let the group take events from its log again. */
+  /**
+   * Stores the cursors and deletes the empty ones. If that brings the group below its limit of cursors, the timer
+   * resumes dispatching.
+   */
   store(): void {
     const wasAtLimit = isAtCursorLimit(this.#record.cursors);
     this.cursors.store();
     if (wasAtLimit && this.hasNext) this.#queue.wakeBy(this.#queue.context.now);
   }
 
-  /** Whether the group may hold more, if all that it has to find room for counts `bytes`. If only room is lacking, the timer is set. */
+  /**
+   * Whether a group that holds `heldBytes` may take another event, for which the key space must have `bytes` free. If a
+   * quota prevents that, the timer is set to try again.
+   */
   #admits(worker: number, heldBytes: number, bytes: number): boolean {
     const { context, head, workers } = this.#queue;
     if (heldBytes >= logLimits.heldBytes) return false;
@@ -369,7 +396,7 @@ export class GroupFeed {
     return false;
   }
 
-  /** Returns whether a key is taken. If so, its cursor is sure to get a turn when that may have changed. */
+  /** Returns whether a key is in use. If it is, its cursor will get a turn when the key is released. */
   #awaitKey(key: Key): boolean {
     const { keys } = this.#queue;
     PLANTED: if (globalThis.plantedBug === "loan-holds-no-key") return keys.isInUse(key);
@@ -384,7 +411,7 @@ export class GroupFeed {
       last.isAwaited = true;
       return true;
     }
-    // Another key has the same hash. Jobs tell keys apart.
+    // The hash belongs to another key. Job records have the full key, so materialize the events and ask the queue.
     this.materializeByKey(key);
     return keys.isInUse(key);
   }
@@ -413,7 +440,7 @@ export class GroupFeed {
     return events;
   }
 
-  /** Adds a loan. {@link #limitInFlight} has to follow. */
+  /** Assigns an event to a worker as an in-flight event. The caller must call {@link #limitInFlight} afterwards. */
   #dispatch(found: FoundEvent, worker: number, batch: number): JobAssignment {
     const queue = this.#queue;
     const { offset, event, facts } = inBatch(found, batch);
@@ -423,7 +450,8 @@ export class GroupFeed {
     this.#record.inFlight.push(run);
     this.#keyHashes?.add(keyHash);
     this.#count(run, 1);
-    // Such a large event becomes a job in this write, from which the worker reads it.
+    // An event that is too large for the mailbox is materialized in this write, and the worker reads the value from its
+    // job.
     const isMailed = event.value.length <= queueLimits.mailedValueBytes;
     const assignment: JobAssignment = {
       id: jobIdOf(offset),
@@ -447,7 +475,10 @@ export class GroupFeed {
     return assignment;
   }
 
-  /** One write may have to recall all loans, so they must be few and small. `newBytes` is the largest new value. */
+  /**
+   * Materializes the in-flight events that are too large or too many, because a single write must be able to
+   * materialize all that remain. `newBytes` is the size of the largest value that was just dispatched.
+   */
   #limitInFlight(newBytes: number): void {
     if (newBytes > logLimits.inFlightValueBytes)
       this.materializeJobs(
@@ -459,7 +490,7 @@ export class GroupFeed {
     this.materializeJobs((run) => oldest.has(run));
   }
 
-  /** Removes the loans that pass a test, and returns them. */
+  /** Removes the matching in-flight events, and returns them. */
   #removeInFlight(isEnded: (run: InFlightEvent) => boolean): InFlightEvent[] {
     const ended = this.#record.inFlight.filter(isEnded);
     this.#record.inFlight = this.#record.inFlight.filter((run) => !isEnded(run));
@@ -476,7 +507,7 @@ export class GroupFeed {
   /** Turns the events before an offset that wait in cursors into jobs or gaps. Returns false if this write could not finish that. */
   #saveWaiting(end: number, freedBytes: number): boolean {
     const keys = this.cursors.listBefore(end, queueLimits.batchJobs);
-    // The jobs may be able to start, and the cursors may have been at their limit.
+    // Dispatch again soon: the new jobs may be able to start, and the group may fall below its limit of cursors.
     if (keys.length > 0) this.#queue.wakeBy(this.#queue.context.now);
     let copiesLeft: number = queueLimits.batchJobs;
     for (const key of keys) {
@@ -487,7 +518,8 @@ export class GroupFeed {
         if (offset === undefined || copiesLeft === 0 || !this.cursors.mayStep()) return false;
         this.cursors.shift(cursor);
         const found = this.#events.at(offset);
-        // Copies run one at a time. If each that ends made room for another, a busy key would never get back to batches.
+        // A key that is working through its copied events gets no further copies. Copies run one at a time, so a busy
+        // key would never return to batches if each finished copy were replaced by another.
         const isCatchingUp = cursor.gap?.isCatchingUp && this.#openGap(cursor) !== undefined;
         if (!isCatchingUp && this.#maySave(found, freedBytes)) {
           this.#addJob(saved(found), undefined);
@@ -502,11 +534,15 @@ export class GroupFeed {
   #maySave({ event }: FoundEvent, freedBytes: number): boolean {
     const { savedBytes } = this.#record;
     if (savedBytes >= logLimits.savedBytes) return false;
-    // The copies leave as much room as they take, or one failing key could fill the key space and stop every writer.
+    // Leave at least as much room free as the copies use. Otherwise one failing key could fill the key space and stop
+    // every writer.
     return this.#queue.context.hasRoom(savedBytes + event.value.length - freedBytes);
   }
 
-  /** The job of the gap that ends just before the events of a cursor, unless a worker may have heard of it. */
+  /**
+   * Returns the job of the gap just before a cursor's events, if the gap can still be extended because no worker has
+   * seen it.
+   */
   #openGap({ gap }: KeyCursor): readonly [id: Key, job: JobRecord, facts: EventFacts] | undefined {
     if (gap === null || gap.from < this.#record.closedBefore) return undefined;
     const id = jobIdOf(gap.from);
@@ -534,7 +570,9 @@ export class GroupFeed {
     this.#addJob(saved({ offset, event: { key, value: noValue }, facts: gap }), undefined);
   }
 
-  /** Copies the events before an offset that a move has given back. The events between them become gaps. */
+  /**
+   * Copies the events below the offset `end` that have a rewind marker. The unmarked events between them become gaps.
+   */
   #copyRewound(end: number, freedBytes: number): boolean {
     const { table, context } = this.#queue;
     const markers = take(table, rewindMarkersBefore(end), queueLimits.batchJobs);
@@ -554,8 +592,8 @@ export class GroupFeed {
   }
 
   /**
-   * After a move to an offset that the log no longer has, the group may still have jobs at the cursor. It has not missed
-   * their events. Returns whether the cursor is at the start of a gap now.
+   * Advances the cursor past removed events that the group still has as jobs, and so has not missed. Such jobs exist
+   * after a seek to an offset that the log no longer has. Returns whether the cursor is now at the start of a gap.
    */
   #passKeptJobs(): boolean {
     const queue = this.#queue;
@@ -571,7 +609,10 @@ export class GroupFeed {
     return false;
   }
 
-  /** The retention may never come to these notes. Two go with each event, so that those which were skipped go too. */
+  /**
+   * Deletes rewind markers that the cursor has passed, since the retention may never reach them. Deleting two for each
+   * event also clears the markers that a seek has skipped.
+   */
   #dropPassedMarkers(): void {
     const { table } = this.#queue;
     this.#hasRewindMarkers ??= take(table, rewindMarkersBefore(this.#head.next), 1).length > 0;
@@ -589,7 +630,10 @@ export class GroupFeed {
     this.#addJob({ offset: cursor, event: { value: noValue }, facts: gap }, undefined);
   }
 
-  /** Takes the event at the cursor as a waiting job. The retention has left no loan and no waiting event before it. */
+  /**
+   * Stores the event at the cursor as a waiting job. It overtakes nothing, because no earlier event is still in flight
+   * or in a cursor.
+   */
   #copyNext(found: FoundEvent): void {
     this.#record.closedBefore = ++this.#record.cursor;
     this.#addJob(found, undefined);
@@ -604,7 +648,7 @@ export class GroupFeed {
     const queue = this.#queue;
     const { now, version } = queue.context;
     const { key, trace, value } = event;
-    // The events of a key must start in the order of their offsets, and tokens have risen with those.
+    // The events of a key must start in the order of their offsets. Their tokens were issued in that order.
     const order = run?.token ?? queue.context.nextToken();
     const waiting = newRecord(
       { key, trace, value, settings: { event: facts } },

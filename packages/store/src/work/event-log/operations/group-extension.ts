@@ -67,7 +67,7 @@ export class GroupExtension implements QueueExtension {
   }
 
   retrying({ key }: JobRecord): void {
-    // The move would take the job for one of those that it has to remove.
+    // The unfinished seek would mistake the retried job for a job that it has to remove.
     if (this.#queue.head.feed?.seek) {
       const message =
         "the consumer group is being moved, so nothing was retried; try again in a moment";
@@ -128,7 +128,7 @@ function leaveBatch(job: JobRecord): JobRecord {
   return { ...alone, losses: 0 };
 }
 
-/** Counts a job in or out of what its group holds. */
+/** Adds a job to the group's counters of bytes and gaps, or subtracts it if `sign` is -1. */
 function count(feed: FeedRecord, { state, settings }: JobRecord, sign: 1 | -1): void {
   const event = settings?.event;
   if (event === undefined || hasEnded(state)) return;
@@ -145,8 +145,8 @@ function skipGap(feed: GroupFeed, slots: FreeSlots): void {
 }
 
 /**
- * Fills the slots that the jobs of a consumer group have left. The cursors whose keys are free and the log take turns, so
- * that neither a long backlog of one key nor that of the log holds up the other.
+ * Dispatches events to the slots that are still free after the group's jobs have started. The log takes turns with the
+ * cursors whose keys are free, so that a long backlog in either cannot starve the other.
  */
 function dispatchEvents(
   queue: QueueWrite,
@@ -155,7 +155,8 @@ function dispatchEvents(
   slots: FreeSlots,
 ): void {
   const { workers, context } = queue;
-  // An append deals to all groups of its log, so it cannot afford even one event for each of them.
+  // An append dispatches to all groups of its log. Once its budget is low, the remaining groups are left to their
+  // timers.
   if (context.isBudgetLow()) return queue.wakeBy(context.now);
   const hasQuota = (worker: number): boolean => !feed.isOutOfQuota(worker);
   let passesLeft: number = logLimits.passedEvents;

@@ -1,13 +1,14 @@
 /**
- * How a consumer group moves to another place in its log.
+ * How a consumer group seeks to another position in its log. This implements `ConsumerGroup.move()`.
  *
  * 1. The jobs from the new position on are removed, whatever their state, and the group takes their events from the log
  *    again. If they stayed, they would run before the earlier events of their keys.
- * 2. The jobs before the position stay. Only a move forward discards those that are unfinished, and says how many.
- * 3. A group may have more jobs than one write can remove. The timer continues, and no job starts until it is done.
- * 4. The offsets of the removed jobs are noted. If the retention comes to such an event before the group does, the group
- *    copies it again. A log without a retention needs the notes too, because it can be given one at any time. A note is
- *    deleted once the group has passed its event.
+ * 2. The jobs before the position stay. Only a forward seek discards the unfinished ones, and reports their number.
+ * 3. A group may have more jobs than one write can remove. The timer continues the seek, and no job starts until it is
+ *    done.
+ * 4. Each job that rule 1 removes leaves a rewind marker with its offset. If the retention reaches a marked event
+ *    before the group does, the group copies the event again. A log without a retention needs markers too, because a
+ *    retention can be set at any time. A marker is deleted once the group has passed its event.
  * 5. The events that wait in the cursors of keys are treated like unfinished jobs.
  *
  * @module
@@ -32,7 +33,7 @@ import { offsetOf, readLogHead } from "./log-layout.ts";
 
 /** Moves the cursor of a group, and begins to remove jobs. @throws `NOT_FOUND` if there is no such group or offset. */
 export function beginSeek(table: Table, context: WriteContext, start: Start): ConsumerGroupMove {
-  // The search for jobs reads stored records, so the loans need theirs first.
+  // The seek finds jobs by their stored records, so the in-flight events have to be materialized first.
   updateGroup(table, context, (queue) => feedOf(queue)?.materializeJobs(() => true));
   return change(table, context, (queue) => {
     const { feed, counts } = queue.head;
@@ -41,15 +42,16 @@ export function beginSeek(table: Table, context: WriteContext, start: Start): Co
     const log = context.table(feed.log);
     const head = readLogHead(log);
     const [from, to] = [feed.cursor, offsetOf(log, head, start)];
-    // "first" lies ahead of a group that the retention has overtaken, but does not ask to give up what the group has.
+    // If the retention has overtaken the group, "first" lies ahead of its cursor. That seek must not discard unfinished
+    // events.
     const skips = start.kind === "latest" || to > Math.max(from, head.first);
     const unfinished =
       counts.waiting + counts.delayed + counts.declined + counts.running + feed.cursors.events;
-    // A job has the only copy of an event that the log no longer has.
+    // Keep the jobs whose events the log has removed, because they have the only copies.
     const fromOffset = Math.max(to, head.first);
     feed.cursor = to;
     feed.missed = 0;
-    // An earlier move may not be done yet.
+    // An earlier seek may be unfinished, so this seek takes over its remaining work.
     feed.seek = {
       fromOffset: Math.min(fromOffset, feed.seek?.fromOffset ?? fromOffset),
       skips: skips || feed.seek?.skips === true,
@@ -63,7 +65,7 @@ export function beginSeek(table: Table, context: WriteContext, start: Start): Co
   });
 }
 
-/** Removes the next batch of jobs, if the queue is a group that is being moved. */
+/** Removes the next batch of jobs, if the queue is a consumer group with an unfinished seek. */
 export function continueSeek(queue: QueueWrite): void {
   const { feed } = queue.head;
   const cursors = feed?.seek ? feedOf(queue)?.cursors : undefined;
@@ -83,7 +85,7 @@ export function continueSeek(queue: QueueWrite): void {
       feed.seek = { fromOffset, skips, nextKey, next: id };
       return queue.wakeBy(queue.context.now);
     }
-    // A large result has an entry among the records.
+    // Not every key in this range is a job: large results are stored here too.
     const job = queue.job(id);
     if (job === undefined) continue;
     const offset = Number(decodeKey(id));
@@ -94,7 +96,10 @@ export function continueSeek(queue: QueueWrite): void {
   feed.seek = null;
 }
 
-/** Removes waiting events from the cursors from a key on. Returns the key at which to go on, or `null` if none is left. */
+/**
+ * Removes waiting events from the cursors, starting at `fromKey`. Returns the key at which to continue, or `null` when
+ * done.
+ */
 function shortenCursors(
   { table, head }: QueueWrite,
   cursors: KeyCursors,
@@ -107,7 +112,7 @@ function shortenCursors(
     while (endOf(cursor) > (skips ? 0 : fromOffset)) {
       if (!cursors.mayStep()) return key;
       const offset = cursors.stepBack(cursor);
-      // The group could not save more events than these from the retention anyway.
+      // Mark only as many events as the group could copy within `logLimits.savedBytes`.
       const eventsLeft = head.feed?.cursors.events ?? 0;
       const isWorthMarking = eventsLeft * logLimits.overheadBytes < logLimits.savedBytes;
       if (offset !== undefined && offset >= fromOffset && isWorthMarking)

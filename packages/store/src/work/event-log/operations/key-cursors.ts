@@ -1,17 +1,19 @@
 /**
- * The events that wait for their keys. They stay in the log, and each such key has a cursor of bounded size.
+ * The events that wait because their key is in use. They stay in the log, and each such key has a cursor of bounded
+ * size.
  *
- * 1. A cursor lists the offsets of its first events. The others are its rest: all events of its key in a range of the
- *    log, which a scan finds again. Only a few cursors may have a rest, so no event is scanned more than a few times.
- * 2. A cursor gets a turn when its key may have become free. Keys that must wait are never searched.
- * 3. The log has all events of a cursor. The retention finds the cursors that it reaches in the index of their starts.
+ * 1. A cursor lists the offsets of its first events. For further events it stores only an overflow range of the log,
+ *    which is scanned for the key later. Only a few cursors may overflow, so no event is scanned more than a few times.
+ * 2. When its key may have become free, a cursor gets a turn: a place in the line of cursors that are ready to
+ *    dispatch. Dispatching therefore never has to search through blocked keys.
+ * 3. The log has all events of a cursor. The retention finds the affected cursors in the index of their first offsets.
  *
  * | key | value |
  * |---|---|
  * | `p` key | the {@link CursorRecord} |
  * | `q` offset, key | nothing: the index of the offsets at which the cursors start |
  * | `O` turn, key | nothing: the index of the cursors that have a turn |
- * | `N` offset | nothing: an event in a rest that was discarded |
+ * | `N` offset | nothing: marks a discarded event in an overflow range |
  *
  * @module
  */
@@ -48,8 +50,8 @@ interface CursorRecord {
   /** Its place in the index of turns; 0 if it has none. */
   turn: number;
   /**
-   * The gap that ends just before its events, and that the retention may extend. It is approached once a job before it
-   * has completed.
+   * The gap that ends just before the cursor's events, and that the retention may extend. `isCatchingUp` is set once a
+   * job of the key has completed, which shows that the key is making progress towards the gap.
    */
   gap: { readonly from: number; isCatchingUp: boolean } | null;
 }
@@ -165,7 +167,7 @@ export class KeyCursors {
     }
   }
 
-  /** Lets events that were lent wait again, before all others of their key. */
+  /** Puts dispatched events back at the front of their key's cursor. */
   unshift(key: Key, offsets: readonly number[]): void {
     this.#open(key).offsets.unshift(...offsets);
     this.#counts.events += offsets.length;
@@ -240,7 +242,8 @@ export class KeyCursors {
       const start = startKey(key, cursor);
       if (storedStart !== undefined && storedStart !== start) table.delete(storedStart);
       if (start !== undefined && start !== storedStart) table.put(start, noValue);
-      // An empty cursor stays with its gap, or a key that fails for long would get a gap for each event.
+      // Keep an empty cursor that has a gap. Otherwise a key that fails for a long time would get a separate gap for
+      // each event.
       if (start !== undefined || cursor.gap !== null) {
         table.put(queueKeys.cursor + key, layout.encode(cursorLayout, cursor));
         continue;
@@ -260,7 +263,10 @@ export class KeyCursors {
     return cursor;
   }
 
-  /** Notes that an offset is no longer in the range of a rest, and returns whether its event is waiting for that key. */
+  /**
+   * Updates the counts after an offset has left an overflow range. Returns true if its event has the cursor's key and
+   * was not discarded.
+   */
   #leaveOverflow(cursor: KeyCursor, overflow: OverflowRange, offset: number): boolean {
     if (this.#events.at(offset).event.key !== cursor.key) return false;
     if (--overflow.count === 0) {

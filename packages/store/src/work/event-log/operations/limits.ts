@@ -12,10 +12,13 @@ export const logLimits = {
   sourceMs: (90 * 86_400_000) as number,
   /** How often the retention by age runs at most, in milliseconds. */
   trimMs: 1_000,
-  /** The most loans of a group, and the largest value of a loan, in bytes. One write may have to recall them all. */
+  /**
+   * The most in-flight events of a group, and the largest value of such an event, in bytes. One write may have to
+   * materialize them all.
+   */
   inFlight: 2_048,
   inFlightValueBytes: (4 * KiB) as number,
-  /** The most events of one key that are lent together, and the bytes of values at which such a batch is full. */
+  /** The most events of one key that are dispatched together, and the bytes of values at which such a batch is full. */
   keyBatchEvents: 256,
   keyBatchBytes: (256 * KiB) as number,
   /** The most offsets that the cursor of a key lists. Its further events have to be found by a scan. */
@@ -23,7 +26,10 @@ export const logLimits = {
   /** A group takes no further event while this many keys have a cursor, or this many of those need a scan. */
   cursors: 16_384,
   cursorOverflows: 64,
-  /** The most events that one write passes because their keys are taken, and the most that it scans for the cursors. */
+  /**
+   * The most events that one write adds to cursors because their keys are in use, and the most that it scans in
+   * overflow ranges.
+   */
   passedEvents: 1_024,
   scannedEvents: 4_096,
   /** The most events that a client discards in one write, which reads each waiting event to learn its key. */
@@ -34,6 +40,9 @@ export const logLimits = {
   heldBytes: (64 * KiB * KiB) as number,
   /** A group saves waiting events from the retention until its copies count this much, in bytes. The others become gaps. */
   savedBytes: (64 * KiB * KiB) as number,
-  /** What an event counts beside its value, for its record, its indexes and an error. A cursor counts the same. */
+  /**
+   * The bytes that are charged for an event in addition to its value, for its record, its indexes and an error. A
+   * cursor is charged the same.
+   */
   overheadBytes: (4 * KiB) as number,
 } as const;

@@ -156,9 +156,11 @@ export function timeOfBlock(block: Entry): number {
 }
 
 /**
- * Returns the offset at which to begin. It lies before `head.first` if the retention has removed events that were asked for.
+ * Returns the offset at which to begin. It lies before `head.first` if the retention has removed events that were asked
+ * for.
  *
- * @throws `NOT_FOUND` for an offset beyond the end, and `DATA_LOST` if the log is no longer the log of a position.
+ * @throws `NOT_FOUND` for an offset beyond the end, and `DATA_LOST` if the log was dropped or rolled back after a
+ * position was read.
  */
 export function offsetOf(table: ReadonlyTable, head: LogHead, start: Start): number {
   switch (start.kind) {
@@ -166,7 +168,7 @@ export function offsetOf(table: ReadonlyTable, head: LogHead, start: Start): num
       return head.first;
     case "latest":
       return head.next;
-    // Nothing tells which of the removed events were too old anyway, so all of them count as missed.
+    // The times of the removed events are unknown, so if any of them was asked for, all of them count as missed.
     case "time":
       if (head.first > 0 && head.trimmedAtMs >= start.sinceMs) return 0;
       return search(table, head, (block) => timeOfBlock(block) >= start.sinceMs);
@@ -188,7 +190,10 @@ export function offsetOf(table: ReadonlyTable, head: LogHead, start: Start): num
   }
 }
 
-/** Versions rise even across a restore, so a block that has taken the place of another is newer than the position. */
+/**
+ * Whether the events before a position are still those that were read. Versions rise even across a restore, so a block
+ * that has replaced another has a higher version than the position.
+ */
 function isUnchangedBefore(
   table: ReadonlyTable,
   head: LogHead,

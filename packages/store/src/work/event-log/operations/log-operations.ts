@@ -181,7 +181,8 @@ function offerToGroups(
   log: CollectionRef,
   bytes: number,
 ): void {
-  // Dealing copies the events for each group. If a quota could refuse the append for that, it is left to their timers.
+  // Dispatching copies the events for each group. If the copies could make the append exceed a quota, the groups'
+  // timers dispatch instead.
   const names = readGroupNames(table);
   const dispatchesNow = context.payer === undefined && context.hasRoom(3 * bytes * names.length);
   for (const name of names) {
@@ -216,8 +217,8 @@ const markLayout = layout.struct({
 });
 
 /**
- * Appends those items that come after all recorded items of their run. Unlike ids, one mark for each run also keeps the
- * order, and does not end with the duplicate window.
+ * Appends the items of a producer's run that are not recorded yet. Duplicates are found with a high-water mark for each
+ * run. Unlike event ids, the mark also preserves the order, and outlasts the duplicate window.
  */
 export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite({
   name: "log.record",

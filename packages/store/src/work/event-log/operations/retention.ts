@@ -66,7 +66,10 @@ function findDueBlocks(
   return { due, nextAt: undefined };
 }
 
-/** Lets all groups copy the events in some blocks that they have lent, passed or given back. Returns false if this write could not finish that. */
+/**
+ * Lets every group copy the events that it still needs from blocks that are about to be removed. Returns false if a
+ * later write has to continue.
+ */
 function letGroupsCopy(
   table: Table,
   context: WriteContext,
@@ -81,17 +84,18 @@ function letGroupsCopy(
   for (const name of readGroupNames(table)) {
     const group = context.table(groupRef(log, name));
     const { feed } = readQueueHead(group);
-    // A move that is under way still gives events back.
+    // An unfinished seek may still add rewind markers for these blocks.
     if (feed?.seek) return false;
     const hasInFlight = feed?.inFlight.some(({ offset }) => offset < end) === true;
     // A cursor still has to scan its range of the log if all of its events were discarded.
     const hasWaiting = Boolean(feed?.cursors.keys) && readFirstWaiting(group) < end;
-    // The waiting events may be many, so the timer copies them. A quota could refuse an append for that.
+    // Leave the waiting events to the timer. They may be so many that copying them would make a client's append exceed
+    // its quota.
     if (hasWaiting && context.peer !== "") return false;
     if (!hasInFlight && !hasWaiting && take(group, rewindMarkersBefore(end), 1).length === 0)
       continue;
     if (hasCopied && context.isBudgetLow()) return false;
-    // Dealing would lend more of the events that are about to go.
+    // Do not dispatch here, because that would put more events of these blocks in flight.
     let isDone = true;
     updateGroup(group, context, (queue) => {
       isDone = feedOf(queue)?.copyBefore(end, freedBytes) ?? true;

@@ -90,7 +90,8 @@ export class Children {
       };
       stepLog.forget(key);
       const sending = inSpan(span, () => this.#send(start, queue));
-      // A later run has the child at once, so the handler must be able to wait for it before it gets later outcomes.
+      // On a replay, `startChild()` returns at once. Hold back other outcomes meanwhile, so that this run sees the same
+      // order.
       const childId = await stepLog.holding(sending);
       const child = { id: decodeJobId(childId), queue: queue.name };
       this.#started.set(identityOf(child), { name, key, format });
@@ -206,8 +207,8 @@ export class Children {
 
   async #refuse(key: Key, error: MosaikError): Promise<never> {
     const { client, steps } = this.#init;
-    // In a turn of its own, the refusal ends a handler that does not catch it before a parallel
-    // branch can begin a step, which would make the refusal final.
+    // Throw in a separate turn of the event loop. An uncaught refusal then ends the handler before a parallel branch
+    // can begin a step, which would store the refusal for all later runs.
     await sleep(client.context.clock, 0);
     const { code, detail, message, data } = error;
     steps.noteRefusal(error, {

@@ -51,7 +51,7 @@ export class Compensations {
     }
     const replay = new Replay({ ...this.#init, sequence: ending.sequence, wanted });
     const found = await replay.find(handle, run);
-    // Declining would be wrong, because this release has the steps, and no other may ever come.
+    // Retry instead of declining the job: this release has the steps, and another release may never be deployed.
     if (replay.wasHeldUp && ending.failures === 0) {
       const message = "the handler was held up on its way to the steps that have to be undone";
       throw new RetryLaterError(message, { delayMs: this.#init.waitMs });

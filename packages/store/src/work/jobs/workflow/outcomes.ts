@@ -6,7 +6,7 @@ import type { StepRecord } from "./operations/step-layout.ts";
 /** What a run needs to know of a record. */
 export type SeenRecord = Omit<StepRecord, "number" | "startedAt">;
 
-/** Whether a record is that of a race which a child has won. Such a record names the child, as the child's own does. */
+/** Whether a child has won a race. The records of the race and of the child then have the same `target`. */
 export function isWonBy(race: SeenRecord, child: SeenRecord | undefined): boolean {
   if (race.kind !== "signal" || race.target === null || child?.target == null) return false;
   return equalBytes(race.target, child.target);
@@ -14,7 +14,10 @@ export function isWonBy(race: SeenRecord, child: SeenRecord | undefined): boolea
 
 type OutcomeSource = "step" | "wait";
 
-/** The records that a run knows, and the outcomes that its handler has asked for. No call looks at all of them. */
+/**
+ * The records that a run knows, and the outcomes that its handler has asked for. No method scans all records, since a
+ * job may have thousands.
+ */
 export class Outcomes {
   readonly records: Map<Key, SeenRecord> = new Map();
   readonly #asked: Record<OutcomeSource, Map<Key, PromiseWithResolvers<SeenRecord>>> = {
@@ -32,7 +35,8 @@ export class Outcomes {
 
   /** Returns a promise of a record, which {@link deliverNext} resolves. */
   ask(name: Key, source: OutcomeSource): Promise<SeenRecord> {
-    // An earlier attempt of the step around it has begun this step too. That call would otherwise never settle.
+    // An earlier attempt of the enclosing step has also begun this step. Reject that call, which would otherwise never
+    // settle.
     const earlier = this.#asked.step.get(name);
     if (earlier !== undefined) {
       const message = "a later attempt of the step around it has taken this step over";

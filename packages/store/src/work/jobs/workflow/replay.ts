@@ -63,7 +63,10 @@ export class Replay {
   #skipped: string | undefined;
   #blocked: string | undefined;
   #thrown: string | undefined;
-  /** How many outcomes the handler had got when a call of it last got none; `undefined` once a step has been skipped. */
+  /**
+   * The step log's `deliveredCount` when an outcome was last withheld from the handler. It is reset once all unfinished
+   * steps are skipped.
+   */
   #withheldAt: number | undefined;
   /** Whether the handler has ended, and if so whether another run would end in the same way. */
   #end: "final" | "transient" | undefined;
@@ -79,7 +82,7 @@ export class Replay {
     run: JobRun,
   ): Promise<ReadonlyMap<string, FoundStep>> {
     if (this.#init.wanted.size === 0) return this.#found;
-    // A copy would keep its token when the run continues after a pause.
+    // Change `run` in place. A copy would keep the old token when the run resumes after a pause.
     const replayed = Object.assign(run, this.#forHandler({ ...run }));
     // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
     new Promise((resolve) => resolve(handle(replayed))).then(
@@ -199,7 +202,10 @@ export class Replay {
     return state !== "waiting" && sequence <= this.#init.sequence;
   }
 
-  /** A compensation that waited forever would keep its job from ending. */
+  /**
+   * Withholds the outcome of a call by the handler. Inside a compensation it throws instead, because the job could
+   * otherwise never end.
+   */
   #refuse(kind: StepKind | "wait"): Promise<never> {
     if (this.#init.steps.callingStep === undefined) return this.#withhold(kind);
     throw new TypeError("a compensation cannot begin steps, waits or children of its own");

@@ -37,8 +37,8 @@ export interface SignalWait {
 }
 
 /**
- * The signals of a job that no wait has received. They stay with the data nodes until a run gives them to a wait. A wait
- * for a signal stands alone, so a run has at most one such wait, and nothing else that could end first.
+ * The signals of a job that no wait has received. They stay on the data nodes until a run delivers them to a wait.
+ * Nothing may run concurrently with a wait for a signal, so a run has at most one such wait.
  */
 export class Signals {
   readonly #init: SignalsInit;

@@ -25,10 +25,10 @@ import { never } from "./step-promise.ts";
 /**
  * Why a run gives up its slot.
  *
- * - `wait`: the handler has begun to sleep, and can be dropped.
- * - `linger`: it waits for an event, or has got an outcome since it began its waits. It stays for a while, because it may be
- *   busy with something that the step log cannot see, or be needed again soon.
- * - `backoff`: a step waits for its next attempt, so the handler has to stay.
+ * - `wait`: the handler has begun to sleep, and can be dropped from memory.
+ * - `linger`: the handler waits for a signal or a child, or has received an outcome since it began its waits. It stays
+ *   in memory for a while, because it may be busy with work outside of steps, or be needed again soon.
+ * - `backoff`: a step waits for its next attempt, so the handler has to stay in memory.
  * - `hand-over`: another run is to continue at once.
  */
 export type Pause = "wait" | "linger" | "backoff" | "hand-over";
@@ -58,23 +58,24 @@ export interface StepLogInit {
 }
 
 /**
- * The records of a job, as one run sees them.
+ * The records of a job, as one run sees them. The handler *listens* to a step or a wait when it awaits its promise or
+ * calls `then` on it; see step-promise.ts.
  *
- * 1. Outcomes are handed to the handler in the order of their sequences, one in each turn of the event loop. The handler
- *    has then reacted to one before it gets the next, so every run sees the same winner of a race.
- * 2. An outcome is handed out only after all earlier ones are known, and so only after it has been stored.
- * 3. The run is suspended when nothing is under way, and the handler listens to a record that has not ended.
+ * 1. Outcomes are delivered to the handler in the order of their sequences, one in each turn of the event loop. The
+ *    handler reacts to each outcome before it gets the next, so every run sees the same winner of a race.
+ * 2. An outcome is delivered only after it has been stored, and all earlier outcomes are known.
+ * 3. The run is suspended when no work is in progress, and the handler listens to a record that has not ended.
  */
 export class StepLog {
   readonly signals: Signals;
-  /** The number of outcomes that the handler has got, and the highest sequence among them. */
+  /** The number of outcomes that were delivered to the handler, and the highest sequence among them. */
   deliveredCount = 0;
   deliveredSequence = 0;
   readonly #init: StepLogInit;
   readonly #outcomes = new Outcomes();
   /** The names that this run has used. */
   readonly #claimed = new Set<Key>();
-  /** They are called when the run ends. */
+  /** The functions that reject pending promises when the run ends. */
   readonly #rejections = new Set<(reason: unknown) => void>();
   readonly #turn: OncePerTurn;
   /** All outcomes up to this sequence are known. */
@@ -90,9 +91,11 @@ export class StepLog {
   #lastEndedAt = 0;
   /** The records of earlier runs that the handler may not have reached yet, with the earliest at the end. */
   #unreached: { readonly name: Key; readonly sequence: number }[] = [];
-  /** The value of `deliveredCount` when the handler last did nothing for a long time. */
+  /** The value of `deliveredCount` when `#quietTimer` last expired. */
   #quietAt: number | undefined;
-  /** Runs from the moment at which the run begins to wait for that, until the handler gets another outcome. */
+  /**
+   * Limits how long the run waits for a replayed handler to reach its next record. Delivering an outcome cancels it.
+   */
   #quietTimer: Timer | undefined;
   #callsAfterEnd = 0;
   /** The time of the key space minus the monotonic time, as of the latest read. */
@@ -144,7 +147,10 @@ export class StepLog {
     return this.#head?.hasForeignRecords === true;
   }
 
-  /** If the waits that the handler listens to may have lost a race, how long ago its latest outcome was stored. */
+  /**
+   * The age of the latest outcome in milliseconds, if the handler has received an outcome since it last listened to a
+   * wait. Its open waits may then have lost a race, so it may be working instead of waiting. Otherwise `undefined`.
+   */
   get unsureForMs(): number | undefined {
     if (this.#listenedAt === this.deliveredCount) return undefined;
     return Math.max(0, Math.round(this.#now() - this.#lastEndedAt));
@@ -159,7 +165,7 @@ export class StepLog {
     return this.#end === undefined && this.#outcomes.next(this.#sequence) !== undefined;
   }
 
-  /** Whether the run gives a handler that may be busy the time to go on. */
+  /** Whether the run is holding back an outcome to let a replayed handler reach an earlier record. */
   get isWaitingForHandler(): boolean {
     return this.#quietTimer !== undefined;
   }
@@ -178,11 +184,12 @@ export class StepLog {
       // Once some steps may have been undone, the job can only go on undoing the others. A step that is in doubt has
       // to be finished for that.
       if (this.ending !== undefined) return kind === "compensation" || isInDoubt;
-      // A step must not run after its fallback.
+      // Keep a failure that the handler has caught and moved on from, or the step would run after its own fallback.
       return sequence >= first || wasThrown;
     });
     if (failures.length > 0) {
-      // A race that a failed child has won is open again. It is reset first, because only the failure leads to it.
+      // Reopen the races that a failed child has won. They are reset first, because a later run could find them only
+      // through the child's failure.
       const races = [...this.records()].filter(
         ([, race]) => race.kind === "signal" && failures.some(([, child]) => isWonBy(race, child)),
       );
@@ -298,7 +305,7 @@ export class StepLog {
   /** Like {@link stepOutcome}, for a wait that the handler listens to. */
   waitOutcome(name: Key, kind: "sleep" | "signal" | "child"): Promise<SeenRecord> {
     if (this.#end !== undefined) return this.afterEnd("wait");
-    // A suspended run could not report its failure.
+    // Resume first, because the check below may fail the job, and a suspended run cannot report that.
     const waking = this.awake()?.catch(() => {});
     if (waking !== undefined) return waking.then(() => this.waitOutcome(name, kind));
     this.#hasAwaitedEvents ||= kind !== "sleep";
@@ -347,7 +354,10 @@ export class StepLog {
     }
   }
 
-  /** Like {@link busy}, but it also holds back all outcomes, because the work may bring up an earlier one. */
+  /**
+   * Like {@link busy}, but also holds back all outcomes, because the work may produce an outcome that must be delivered
+   * first.
+   */
   holding<Value>(work: Promise<Value>): Promise<Value> {
     this.#holds++;
     return this.busy(work.finally(() => this.#holds--));
@@ -396,7 +406,10 @@ export class StepLog {
     return this.untilEnded();
   }
 
-  /** Whether the next attempt of a step is left to another run. Steps under a lock go on here, or others could get between them. */
+  /**
+   * Whether the next attempt of a step is left to another run. A run that holds a lock continues, because others could
+   * otherwise take the lock between its steps.
+   */
   get mustHandOver(): boolean {
     return this.#isAtBoundary || (this.#isLeaving && this.#init.scope.lock === undefined);
   }
@@ -414,7 +427,10 @@ export class StepLog {
     });
   }
 
-  /** What a step or a wait comes to that the handler begins after the end of its run. */
+  /**
+   * The promise for a step or a wait that the handler begins after its run has ended. It rejects, or never settles if
+   * waits are dropped.
+   */
   afterEnd(kind: "step" | "wait"): Promise<never> {
     return this.untilEnded().catch((reason) =>
       kind === "wait" && this.#end?.dropsWaits ? never() : this.rejectLater(reason),
@@ -445,7 +461,7 @@ export class StepLog {
     );
   }
 
-  /** Gives the job up at no cost, because this release cannot continue it. */
+  /** Leaves the job to another release without using up an attempt, because this release cannot continue it. */
   decline(message: string, cause?: unknown): never {
     PLANTED: if (globalThis.plantedBug === "declining-fails") this.fail(message, cause);
     const reason = new Error(message, cause === undefined ? undefined : { cause });
@@ -490,7 +506,7 @@ export class StepLog {
     );
   }
 
-  /** Hands out the earliest outcome that the handler has asked for. If there is none, it suspends the run if it can. */
+  /** Delivers the earliest outcome that the handler has asked for. If there is none, it suspends the run if it can. */
   #advance(): void {
     if (this.#end !== undefined || this.#suspension !== undefined || this.#holds > 0) return;
     this.#timer?.cancel();
@@ -516,11 +532,12 @@ export class StepLog {
   }
 
   /**
-   * Whether a replayed handler is busy on its way to a record that comes before an outcome. A sleep or a child
-   * that has lost a race would otherwise settle earlier than it did in the first run.
+   * Whether an outcome must be held back, because the replayed handler has not reached an earlier record yet. A sleep
+   * or a child that lost a race in the first run could otherwise win it in the replay.
    */
   #isCatchingUp(outcome: SeenRecord): boolean {
-    // A release may have removed the record, so a run waits in vain only once.
+    // The handler has not reached the record in time, perhaps because this release no longer has that step. Do not wait
+    // again.
     if (this.#quietAt === this.deliveredCount) this.#unreached = [];
     for (let first = this.#unreached.at(-1); first !== undefined; first = this.#unreached.at(-1)) {
       if (this.#claimed.has(first.name) || first.sequence < this.deliveredSequence)
@@ -532,7 +549,7 @@ export class StepLog {
     return false;
   }
 
-  /** Gives a handler that may be busy with its own work the time to go on. Signals that arrive do not extend it. */
+  /** Gives the handler `replayWaitMs` to reach its next record. Signals that arrive do not extend that time. */
   #awaitQuiet(): void {
     this.#quietTimer ??= this.#init.client.context.clock.after(this.#init.replayWaitMs, () => {
       this.#quietAt = this.deliveredCount;
@@ -631,7 +648,10 @@ export class StepLog {
   }
 }
 
-/** Whether a replay claims a record. None claims a dropped signal, and one that compensates claims no child. */
+/**
+ * Whether a replayed handler is expected to claim a record. Dropped signals are never claimed, and children are not
+ * claimed while compensating.
+ */
 function isClaimedByReplay({ kind, state }: SeenRecord): boolean {
   return kind === "signal" ? state !== "failed" : kind !== "child";
 }

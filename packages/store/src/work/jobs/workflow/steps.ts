@@ -71,18 +71,18 @@ export interface StepsInit {
   timedOut(step: string, returned: Promise<void>): void;
 }
 
-/** What a handler begins. */
+/** A call with which the handler begins a step, a wait or a child. */
 interface HandlerCall {
   readonly name: string;
   /** `child` starts a child, and `result` waits for it. */
   readonly kind: StepKind | "result";
   /** Is called whenever the handler listens to it. */
   readonly onListen?: () => void;
-  /** Resolves if the step around it may end without it. */
+  /** Resolves once the enclosing step no longer has to wait for this call. */
   readonly released?: Promise<void> | undefined;
 }
 
-/** What errors call the things that a handler begins. */
+/** How error messages refer to each kind of call. */
 const nouns: Record<HandlerCall["kind"], string> = {
   step: "the step",
   compensation: "the compensation",
@@ -102,9 +102,9 @@ interface OpenStep<Value = unknown> {
   readonly hasCompensation: boolean;
   /** The sequence of the latest outcome that the handler had got when it began the step. */
   readonly after: number;
-  /** The attempt whose function has begun it, unless the handler has. */
+  /** The attempt of the enclosing step, or `undefined` if the handler has begun this step directly. */
   readonly outer: StepAttempt | undefined;
-  /** Lets that attempt end without it. It is `undefined` once it has been called. */
+  /** Lets the enclosing attempt end without waiting for this step. It is `undefined` once it has been called. */
   release: (() => void) | undefined;
   isListenedTo: boolean;
   /** Whether an attempt is under way, or its outcome is being stored. */
@@ -141,7 +141,7 @@ export class Steps {
   readonly #init: StepsInit;
   readonly #stepLog: StepLog;
   readonly #results: StepValues<unknown>;
-  /** All that the handler has begun, and whose outcome it has not got. */
+  /** The handler's calls that have not settled yet. */
   readonly #openCalls = new Set<HandlerCall>();
   /** The steps whose outcomes the handler has not got. */
   readonly #open = new Set<OpenStep>();
@@ -153,7 +153,10 @@ export class Steps {
   readonly #failures = new Map<unknown, Key>();
   /** The failures that the handler has got since it last began something. */
   readonly #latestFailures: Key[] = [];
-  /** The children that the handler has started, except those whose failures it has got and gone on from. */
+  /**
+   * The children that the handler has started. A failed child is removed once the handler has seen its failure and
+   * begun something else.
+   */
   readonly #openChildren = new Set<Key>();
   /** The errors of the steps that failed before anybody listened to them. */
   readonly #unhandled = new Map<OpenStep, Error>();
@@ -163,12 +166,14 @@ export class Steps {
   readonly #refusals = new Map<Error, StepChange>();
   /** Defined while refusals are being stored. */
   #storingRefusals: Promise<unknown> | undefined;
-  /** A step has completed that began after the outcomes up to this sequence. */
+  /**
+   * The highest `after` of any completed step. Failures up to this sequence count as handled, so a retry keeps them.
+   */
   #movedOnAfter = 0;
   /** The latest wait for a signal that the handler has listened to. No other wait takes a signal. */
   #signalWait: HandlerCall | undefined;
   #handlerEnd: "returned" | "threw" | undefined;
-  /** Tells {@link finish} that a step has come further. */
+  /** Wakes {@link finish} when a step or one of its attempts ends. */
   #onProgress: (() => void) | undefined;
 
   constructor(init: StepsInit) {
@@ -281,7 +286,7 @@ export class Steps {
     stepLog.noteActivity();
     const conflict = this.#findConflict(handlerCall);
     const close = (): void => void this.#openCalls.delete(handlerCall);
-    // The function of a step begins at once, and may begin more.
+    // Register the call first, because a step's function starts synchronously and may make further calls.
     this.#openCalls.add(handlerCall);
     let outcome: Promise<Value>;
     try {
@@ -303,7 +308,10 @@ export class Steps {
     });
   }
 
-  /** A recorded step never runs again, so no later run would finish what its function has begun. */
+  /**
+   * Makes the enclosing step wait for a call inside it. A recorded step never runs again, so no later run could finish
+   * that call.
+   */
   #keepOuterStepOpen({ released }: HandlerCall, ended: Promise<void>): void {
     PLANTED: if (globalThis.plantedBug === "inner-step-outlives-outer") return;
     const outer = this.#callingAttempt;
@@ -312,7 +320,10 @@ export class Steps {
     void outer.writes.add(Promise.race([ended, released ?? ended]));
   }
 
-  /** A step treats the loser of a race as the handler does: it waits for a running attempt, but not for the next. */
+  /**
+   * Lets an enclosing step end without a failed inner step that may have lost a race. Like the handler, it waits for a
+   * running attempt, but not for retries.
+   */
   #releaseIfLeftBehind(step: OpenStep): void {
     const { outer, release, name } = step;
     if (!outer?.hasReturned || release === undefined || !mayHaveLostRace(step)) return;
@@ -325,13 +336,13 @@ export class Steps {
     release();
   }
 
-  /** False once the run gives no signal to a wait any more. What it has left open will then never end. */
+  /** Whether the run still delivers signals. Once it has stopped, its open waits never settle. */
   get #deliversSignals(): boolean {
     const { hasEnded, isAtBoundary, ending } = this.#stepLog;
     return !hasEnded && !isAtBoundary && ending === undefined && this.#handlerEnd === undefined;
   }
 
-  /** What is open beside a new wait for a signal, or the wait for a signal that is open beside anything new. */
+  /** Returns an open call that conflicts with a new call, because one of the two is a wait for a signal. */
   #findConflict({ kind }: HandlerCall): HandlerCall | undefined {
     if (!this.#deliversSignals) return undefined;
     // If a wait for a signal is open, nothing else is.
@@ -340,8 +351,8 @@ export class Steps {
   }
 
   /**
-   * Ends a run in which a wait for a signal does not stand alone. Nobody could tell whether the handler still listens to
-   * that wait, so a signal might go to a wait that has lost a race.
+   * Ends a run that waits for a signal concurrently with another call. The run cannot tell whether the handler still
+   * awaits the signal, so the signal might be consumed by a wait that has lost a race.
    */
   async #refuseConcurrentWait(later: HandlerCall, open: HandlerCall): Promise<never> {
     // A suspended run could not report its end.
@@ -356,7 +367,8 @@ export class Steps {
       `${event} while ${nouns[open.kind]} "${open.name}" was open, but a wait for a signal must stand alone; use ` +
       "run.race() to wait for the first of several signals, children and a timeout, or await one after the other, " +
       "since signals are kept until a wait takes them";
-    // A deploy may have brought this code, and must not undo what a sound release has done.
+    // If another worker has recorded steps, the mistake may be new in this release. Failing would undo those steps, so
+    // decline instead.
     return stepLog.hasForeignRecords ? stepLog.decline(message) : stepLog.fail(message);
   }
 
@@ -421,8 +433,8 @@ export class Steps {
   }
 
   /**
-   * Stores which failures have ended the job, so that a retry runs them again: those that its error leads back to, and
-   * the failed children that the handler has not moved on from, because it got to them late or never.
+   * Marks the failures that have ended the job, so that a retry runs them again. These are the failures among the
+   * causes of the thrown error, and the failed children that the handler has not dealt with.
    */
   async storeThrown(thrown: unknown): Promise<void> {
     const names = new Set([
@@ -450,8 +462,9 @@ export class Steps {
   }
 
   /**
-   * The names of the steps that the handler has returned from, and whose last attempt has failed in a certain way. They
-   * cannot fail the job, because a function that was not awaited listens to its step just as a race does to its loser.
+   * The names of the steps that were still open when the handler ended, and whose last attempt has failed as `how`
+   * says. They cannot fail the job, because a step in a function that was not awaited looks the same as the loser of a
+   * race.
    */
   leftBehind(how: "retried" | "final"): string[] {
     return this.#leftOpen.flatMap(({ name, failure }) => (failure === how ? [name] : []));
@@ -504,7 +517,8 @@ export class Steps {
   #hasStepsToWaitFor(): boolean {
     for (const step of this.#open) {
       if (step.isAttempting || this.#mustEnd(step)) return true;
-      // A function that the handler has not awaited gets its result, so that its next step is refused aloud.
+      // Deliver the result even to a function that the handler has not awaited, so that a warning is logged if it
+      // begins another step.
       if (step.hasSucceeded && this.#handlerEnd === "returned") return true;
     }
     return false;
@@ -531,7 +545,7 @@ export class Steps {
           await stepLog.untilEnded();
         if (!isNested && stepLog.mustHandOver) await stepLog.handOver();
         stepLog.forget(key);
-        // It is asked for now, so that no later outcome can be handed out before it.
+        // Ask for the outcome before the attempt starts, so that no later outcome can be delivered first.
         const outcome = stepLog.stepOutcome(key);
         outcome.catch(() => {});
         await stepLog.busy(this.#attempt(step, key, record));
@@ -568,7 +582,7 @@ export class Steps {
     );
     this.noteFailure(failure, key);
     if (!step.isListenedTo) this.#unhandled.set(step, failure);
-    // A helper function that the handler has left behind would pass it on to nobody, and crash the process.
+    // In a function that nobody awaits any more, this error would be an unhandled rejection and crash the process.
     if (this.#handlerEnd !== undefined || step.outer?.hasReturned) ignoreRejectionsWith(failure);
     throw failure;
   }
@@ -654,7 +668,7 @@ export class Steps {
     } catch (thrown) {
       this.#noteReturn(attempt);
       if (attempt.writes instanceof RunWrites) await attempt.writes.settled();
-      // The failure of this attempt stands for those inside it.
+      // This attempt fails anyway, so the failures of its inner steps need no separate report.
       for (const inner of this.#unhandled.keys())
         if (inner.outer === attempt) this.#unhandled.delete(inner);
       throw thrown;
@@ -669,7 +683,10 @@ export class Steps {
     for (const step of this.#open) this.#releaseIfLeftBehind(step);
   }
 
-  /** A function that ignores its signal goes on, but its attempt has failed. Its worker keeps the key of the job for it. */
+  /**
+   * Fails an attempt after `timeoutMs`. If its function ignores the signal and keeps running, the worker keeps holding
+   * the job's key.
+   */
   #within(timeoutMs: number, attempt: StepAttempt, run: () => unknown): Promise<unknown> {
     const { step } = attempt;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
@@ -760,7 +777,10 @@ export class Steps {
     return { ...this.#ended(attempt), state: "completed", output, after: attempt.step.after };
   }
 
-  /** Another attempt would repeat the work of the step, and then fail in the same way. So the job fails at once. */
+  /**
+   * Fails the job because a step's result cannot be stored. Another attempt would repeat the work and fail in the same
+   * way.
+   */
   async #refuseResult(attempt: StepAttempt, cause: unknown): Promise<void> {
     const message = unstorableResult(attempt.step.name);
     if (attempt.step.hasCompensation && attempt.committed === undefined) {
@@ -826,7 +846,8 @@ export class Steps {
     try {
       throwIfOver();
       const value = await runTransaction(client, callback, options, (value) => {
-        // After a timeout the fence still passes, until the data nodes have heard of the failure.
+        // Check again, because the data nodes would accept the commit of a timed-out attempt until its failure is
+        // reported.
         throwIfOver();
         this.#refuseCommitBeforeInnerSteps(attempt);
         output = this.#encodeForCommit(attempt.step, value);

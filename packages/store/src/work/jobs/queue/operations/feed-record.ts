@@ -10,7 +10,10 @@ export interface FeedRecord {
   cursor: number;
   /** The number of events that the retention has removed before the group could handle them. */
   missed: number;
-  /** What the loans and the unfinished jobs count together, apart from the saved jobs, and what those count. */
+  /**
+   * The bytes that are charged for unfinished events. Jobs with `isSaved` count as `savedBytes`. All other jobs and the
+   * in-flight events count as `heldBytes`.
+   */
   heldBytes: number;
   savedBytes: number;
   /** The number of gaps that wait for their keys. Those that begin before `closedBefore` must not be extended. */
@@ -19,9 +22,9 @@ export interface FeedRecord {
   /** In the order of their tokens. */
   inFlight: InFlightEvent[];
   readonly cursors: CursorCounts;
-  /** The place of the log among the turns of the cursors. */
+  /** The log's place in the line of cursors that are ready to dispatch. The lowest turn goes first. */
   logTurn: number;
-  /** It is set while a move is still removing jobs; see event-log/operations/group-seek.ts. */
+  /** It is set while a seek is still removing jobs; see event-log/operations/group-seek.ts. */
   seek: PendingSeek | null;
 }
 
@@ -29,13 +32,13 @@ export interface FeedRecord {
 export interface CursorCounts {
   /** The number of those events. */
   events: number;
-  /** The number of cursors, of those with a rest, and of those with a turn. */
+  /** The number of all cursors, of the cursors with an overflow range, and of the cursors that have a turn. */
   keys: number;
   overflows: number;
   turns: number;
 }
 
-/** The jobs and the waiting events that a move of a group has yet to remove. */
+/** The jobs and the waiting events that a seek of a group has yet to remove. */
 interface PendingSeek {
   /** The jobs from this offset on go, because the group will take their events from the log again. */
   readonly fromOffset: number;
@@ -54,9 +57,9 @@ export interface InFlightEvent {
   readonly worker: number;
   /** 0 if the event has no key. */
   readonly keyHash: number;
-  /** What the event counts while the group holds it. */
+  /** The bytes that are charged for the event until it is finished. */
   readonly bytes: number;
-  /** The first token of the batch in which it was lent; 0 if it was lent alone. */
+  /** The first token of the batch in which it was dispatched; 0 if it was dispatched alone. */
   readonly batch: number;
   /** Whether the cursor of its key gets a turn when it completes. */
   isAwaited: boolean;
@@ -65,7 +68,7 @@ export interface InFlightEvent {
 /** What the job of an event knows about that event, apart from its offset, which is its id. */
 export interface EventFacts {
   readonly atMs: number;
-  /** What it counts while the group holds it. */
+  /** The bytes that are charged for the event until it is finished. */
   readonly bytes: number;
   readonly id?: Key | undefined;
   readonly key?: Key | undefined;
@@ -111,7 +114,7 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
       writer.u16(inFlight.length);
       for (const { offset, token, worker, keyHash, bytes, batch, isAwaited } of inFlight) {
         writer.position(offset).position(token).position(worker).u32(keyHash).u16(bytes);
-        // Every write stores all loans, so the place in the batch and the flag share two bytes.
+        // Every write stores all in-flight events, so the place in the batch and the flag share two bytes.
         const place = batch === 0 ? 0 : token - batch + 1;
         writer.u16(2 * place + Number(isAwaited));
       }

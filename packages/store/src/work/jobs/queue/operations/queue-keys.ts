@@ -44,7 +44,7 @@
  * | `o` worker | nothing: the index of workers with a free slot |
  * | `l` lease id | the number of the worker that holds the lease |
  * | `r` time, token | nothing: a run that has started by then, while it counts against the rate limit |
- * | `B` offset | the note of an event that a move has given back to its log; see event-log/operations/group-seek.ts |
+ * | `B` offset | marks an event that a consumer group will take again after a seek; see event-log/operations/group-seek.ts |
  * | `p`, `q`, `O` or `N`, … | the events that wait for their keys; see event-log/operations/key-cursors.ts |
  * | `t` | nothing: it expires when the queue next has something to do |
  *

@@ -10,7 +10,9 @@ import { counterLayout, errorTextLayout } from "../../queue/operations/fields.ts
 import type { JobRecord } from "../../queue/operations/job-record.ts";
 import { sectionPrefix } from "./step-layout.ts";
 
-/** What the runs that compensate overwrite in the record of a job, and what it gets back at its end. */
+/**
+ * The fields of a job's record that are saved before its compensations overwrite them, and restored when the job ends.
+ */
 interface Cause extends Pick<JobRecord, "error" | "failures" | "losses"> {
   /** The sequence of the latest outcome before the job failed or was cancelled. */
   readonly sequence: number;
@@ -57,7 +59,10 @@ function readCause(table: ReadonlyTable, stepLog: number): Cause {
   return layout.decode(causeLayout, entry.value);
 }
 
-/** The record that a job really gets when it is about to enter an end state. */
+/**
+ * Adjusts the record of a job that is about to end. A job with steps to undo waits again instead, and a job that has
+ * undone them gets its original end state.
+ */
 export function applyCompensations(table: Table, job: JobRecord, now: number): JobRecord {
   const { flow, state, error, failures, losses } = job;
   if (flow === null) return job;

@@ -94,7 +94,7 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
       stepLog: flowOf(held).stepLog,
       name,
     });
-    // A parent that was replaced or restarted meets the children that it had before.
+    // A parent that was replaced or restarted may find its former children under the same ids, and may replace them.
     const isLeftOver = (link: FamilyLink): boolean => {
       if (link.parent.queue.name !== parent.queue.name || link.parent.id !== id) return false;
       const isOwn = link.stepLog === flowOf(held).stepLog;
@@ -105,7 +105,7 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
       if (earlier !== undefined && kept?.order === earlier.order) {
         if (!mustRestart(kept))
           return linkTo(earlier.id, reuseChild(children, earlier.id, job.capacity));
-        // A child whose steps were undone has nothing to go on with, so a new job takes its place.
+        // A child whose steps were undone cannot be continued, so a new job replaces it.
         return linkTo(earlier.id, add(children, { ...job, id: earlier.id }, isLeftOver));
       }
       return linkTo(job.id, add(children, job, isLeftOver));
@@ -135,7 +135,8 @@ function add(
   const link = existing && readLink(children.table, existing);
   const replace = link !== undefined && isLeftOver(link);
   if (existing !== undefined && replace) refuseIfUnfinished(existing);
-  // The step log of the parent makes a repeated start safe. A window would only keep a retry from starting the child again.
+  // The parent's step log already prevents duplicates. A duplicate window would only keep a retry from starting the
+  // child again.
   const child = { ...job, replace, unique: undefined, opensWindow: undefined };
   if (enqueue(children, child) === undefined) return children.indexedJob(job.id);
   const message =

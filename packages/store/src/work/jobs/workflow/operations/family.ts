@@ -108,7 +108,8 @@ export class Family {
 
   /** Whether an unfinished cascade is going to cancel a job, because one of its ancestors will not complete. */
   isDoomed(job: JobRecord): boolean {
-    // The cancellations that are still to be delivered in this operation may leave cascades for any child.
+    // This operation can visit no more links, so its undelivered cancellations may leave a cascade for any child.
+    // Assume that they do.
     if (this.#relay.linksLeft === 0 && this.#relay.notices.length > 0) return true;
     let table = this.#table;
     let link = readLink(table, job);
@@ -199,7 +200,7 @@ export class Family {
     this.#host.wakeBy(this.#context.now);
   }
 
-  /** Cancels a child, of whose end its parent then no longer hears. */
+  /** Cancels a child and removes its link, so that the parent is not notified when the child ends. */
   #abandon(link: FamilyLink): void {
     const { parent, child, stepLog, name } = link;
     this.#unlink(childKey(link), link);
@@ -269,7 +270,7 @@ const tooLarge: ChildEnd = {
     "bytes; let children return references in place of large results",
 };
 
-/** Whether the queue of a child is still cancelling the children of a queue that was dropped, such as this one. */
+/** Whether the parent's queue was dropped, and an unfinished cascade is still cancelling its children. */
 function isOrphanedByDrop(table: Table, { parent, child }: FamilyLink): boolean {
   return take(table, prefixRange(queueKeys.cascade), queueLimits.batchJobs).some(
     ([, { value }]) => {

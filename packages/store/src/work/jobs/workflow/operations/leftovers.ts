@@ -58,7 +58,9 @@ export function keepNextJob(queue: QueueWrite, next: NewJob): void {
   queue.table.put(sectionPrefix(inbox, "next"), layout.encode(newJobLayout, next));
 }
 
-/** The record that a job really gets when it is about to be completed. */
+/**
+ * Adjusts the record of a job that is about to complete with unreceived signals from `signalOrAdd`. See rules 2 and 3.
+ */
 export function settleOwedSignals(queue: QueueWrite, id: Key, job: JobRecord): JobRecord {
   const { table, context } = queue;
   const flow = flowOf(job);
@@ -101,7 +103,8 @@ export function warnOfSignals(
 export function leftoversOf({ table, context }: QueueWrite, id: Key, job: JobRecord): Leftovers {
   const count = flowOf(job).signals;
   const names: string[] = [];
-  // A name is stored with its value, and one write may end hundreds of jobs.
+  // Reading a signal's name also loads its value, and one write may end hundreds of jobs. So skip the names if the
+  // budget is low.
   for (const [, { signals }] of context.isBudgetLow() ? [] : readStepRecords(table, job)) {
     if (names.push(...signals) >= Math.min(count, queueLimits.namedLeftovers)) break;
   }

@@ -71,7 +71,7 @@ function restartSome(queue: QueueWrite, restart: Restart): RestartPage | null {
     return { discarded: [], next: start };
   }
   const { batch, next } = readBatch(queue, job, start);
-  // A signal that no wait has received has a number for a name, and stays.
+  // Keep the signals that no wait has received.
   const discarded = batch.filter(
     ([, { number, state, arrival }]) =>
       number >= restartFrom && (arrival === 0 || state === "completed"),

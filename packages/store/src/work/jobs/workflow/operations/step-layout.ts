@@ -71,9 +71,10 @@ export interface StepRecord {
   /** Its place in the order in which the records of its job were first stored. */
   readonly number: number;
   /**
-   * Its place in the order in which they have ended, from 1; 0 while it waits. A step also gets one when its next attempt
-   * is due. Every run sees the outcomes in this order, so a race has the same winner each time. A wait for a signal
-   * shares the place of its winner, or of the latest outcome that the handler had got by then.
+   * Its position in the order in which the job's records have ended, starting at 1; 0 while it waits. A step also gets
+   * a sequence when its next attempt is due. Every run sees the outcomes in this order, so a race always has the same
+   * winner. A wait for a signal takes the sequence of its winner or, if that is higher, of the last outcome delivered
+   * before the wait began.
    */
   readonly sequence: number;
   readonly startedAt: number;

@@ -186,7 +186,10 @@ export class StepLogs {
     return true;
   }
 
-  /** Lets a job sleep whose run has nothing to do but wait. A run that has done so may say it again in another way. */
+  /**
+   * Puts a job to sleep because its run is only waiting. A suspended run may call this again to change how the job
+   * sleeps.
+   */
   suspend(id: Key, suspension: Suspension): void {
     const { sequence, isParked, holdsLock, wakeInMs, loggedLines = 0 } = suspension;
     this.#endDue(id);
@@ -196,10 +199,11 @@ export class StepLogs {
     const [timer] = take(this.#table, prefixRange(sectionPrefix(flow.stepLog, "timer")), 1);
     const dueAt = timer === undefined ? neverMs : readCounter(timer[0], timeOffset);
     const wakeAt = wakeInMs === null ? dueAt : Math.min(dueAt, now + wakeInMs);
-    // What has happened while the report was on its way would otherwise wake nobody.
+    // The job stays awake if an outcome was stored while the report was in transit, because nothing would wake it
+    // later.
     const isAwake = job.state === "waiting" || flow.sequence > sequence || wakeInMs === 0;
     const state = isAwake ? "waiting" : "sleeping";
-    // The job keeps its worker and its token, by which the run can come back to it.
+    // The job keeps its worker and its token, so that the suspended run can resume it.
     this.#host.move(id, job, {
       ...job,
       state,
@@ -259,7 +263,7 @@ export class StepLogs {
     if (signals === 0) return this.discard(replaced);
     PLANTED: if (globalThis.plantedBug === "round-loses-signals") return this.discard(replaced);
     this.#discard(stepLog);
-    // The counters go on, so that all that happens to the new job comes after these signals.
+    // The new job continues the counters, so that its own records are ordered after the inherited signals.
     const { sequence, nextNumber } = flow;
     const signalBytes = inboxBytes;
     this.#changeFlow(id, {
@@ -273,7 +277,7 @@ export class StepLogs {
     });
   }
 
-  /** What this write has no time for is left to {@link sweep}. */
+  /** Deletes a step log. Entries beyond the limit of this write are left to {@link sweep}. */
   #discard(stepLog: number): void {
     if (!this.#deleteSome(stepLog))
       this.#table.put(queueKeys.discarded + counterKey(stepLog), noValue);
@@ -370,7 +374,8 @@ export class StepLogs {
     if (hasAttempts(kind)) this.#countAttempt(job, before, step);
     if (change.pauseMs !== undefined) this.#host.pauseUntil(now + change.pauseMs);
     const sequence = Math.max(flow.sequence, step.sequence);
-    // A job that makes progress is not what kills its workers, and over months it may lose many of them.
+    // A completed step resets the count of lost workers. The job is evidently not crashing them, and may outlive many
+    // over months.
     const losses = job.state === "running" && state === "completed" ? 0 : job.losses;
     const compensations = flow.compensations + mayNeedUndoing(step) - mayNeedUndoing(before);
     const hasUndone = flow.hasUndone || kind === "compensation";
@@ -402,7 +407,8 @@ export class StepLogs {
     const { head } = this.#host;
     const earlierAttempts = before?.attempts ?? 0;
     if (step.state === "completed") {
-      // A first attempt proves nothing: new jobs get through the steps before the one that fails.
+      // Only a successful retry shows that the queue has recovered. New jobs still complete the steps before the
+      // failing step.
       if (earlierAttempts > 0) head.failing = null;
     } else if (step.attempts > earlierAttempts) {
       head.totals.failedAttempts++;
@@ -461,7 +467,7 @@ export class StepLogs {
     this.#decide(id, name, race, win.after, { sequence, endedAt, target, signals: [] });
   }
 
-  /** Ends a wait for a signal with what its winner has brought. */
+  /** Completes a wait with the data of the signal or the child that has won it. */
   #decide(
     id: Key,
     name: Key,
@@ -498,7 +504,10 @@ export class StepLogs {
     this.#end(id, name, step, { ...due, attempts: 0, postponements: 0, wasThrown: false });
   }
 
-  /** A signal that comes back keeps its arrival, and so its place among the other signals. */
+  /**
+   * Stores a signal in the job's inbox. A signal that a restart puts back keeps its `arrival`, and so its place in the
+   * order.
+   */
   #keepSignal(
     id: Key,
     {
@@ -709,7 +718,8 @@ function indexEntry(
       : undefined;
   }
   if (sequence <= unindexedOutcomes) return undefined;
-  // A wait that has a winner has no sequence of its own, and its run knows of it anyway.
+  // A completed wait shares its sequence with another record. It needs no index entry, because the run itself chose the
+  // winner.
   if (kind === "signal" && state === "completed") return undefined;
   return [sectionPrefix(stepLog, "outcome") + counterKey(sequence), layout.encode(keyLayout, name)];
 }

@@ -49,7 +49,10 @@ export interface StepPage {
   readonly progressSequence: number;
   /** The number of restarts of the job. */
   readonly generation: number;
-  /** The job was retried after the sequence `last`, and its handler had not moved on from the failures since `first`. */
+  /**
+   * The range of sequences whose failures a retry resets. `last` is the latest outcome before the retry. The handler
+   * has dealt with the failures before `first`.
+   */
   readonly retried: { readonly first: number; readonly last: number };
   /** Whether another worker than the present one has stored a step or a wait. */
   readonly hasForeignRecords: boolean;
@@ -105,8 +108,9 @@ export const commitStep: WriteOperation<
 });
 
 /**
- * Sends a signal to a job. A duplicate has been sent, whatever has become of its job. If the job can no longer receive a
- * signal, the whole write is refused, so an outbox gets no receipt for a signal whose loss it has yet to report.
+ * Sends a signal to a job. A duplicate counts as sent, even if its job has ended since. If the job can no longer
+ * receive signals, the whole write is refused, so that an outbox cannot store a receipt before it has reported the lost
+ * signal.
  */
 export const signalJob: WriteOperation<
   { readonly id: Key } & SentSignal,
