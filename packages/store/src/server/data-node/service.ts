@@ -36,9 +36,21 @@ const optionNames: OptionNames<DataNodeOptions> = {
  *
  * @example
  * ```ts
- * import { dataNode } from "@mosaik/store";
+ * import { dataNode, defineMap, keyspaceClient } from "@mosaik/store";
+ * import { composeNode, discovery, groups, libp2pTransport } from "mosaik/advanced";
  *
- * console.log(dataNode({ founders: 3 }).dependencies); // [ 'discovery', 'groups' ]
+ * const server = await composeNode({
+ *   network: "shop",
+ *   transport: libp2pTransport(),
+ *   services: {
+ *     discovery: discovery(),
+ *     groups: groups(),
+ *     dataNode: dataNode({ founders: 1 }),
+ *     ...keyspaceClient(),
+ *   },
+ * });
+ * const stock = await server.open(defineMap("stock", { schema: z.number() }));
+ * await stock.set("nail", 100); // kept in memory, because the data node has no storage
  * ```
  */
 export function dataNode(

@@ -18,12 +18,22 @@ const modelLimits: DiskLimits = { blockBytes: 256, cacheBytes: 2_048, verifiedBy
  * @example
  * ```ts
  * import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
- * import { dataNode } from "@mosaik/store";
+ * import { dataNode, defineMap, keyspaceClient } from "@mosaik/store";
  * import { modelEngine } from "@mosaik/store/internal/memory";
+ * import { composeNode, discovery, groups, libp2pTransport } from "mosaik/advanced";
  *
- * const storage = memoryStorage({ disk: new MemoryDisk() });
- * const service = dataNode({ founders: 3, storage, engine: modelEngine });
- * console.log(service.dependencies); // [ 'discovery', 'groups' ]
+ * const server = await composeNode({
+ *   network: "shop",
+ *   transport: libp2pTransport(),
+ *   services: {
+ *     discovery: discovery(),
+ *     groups: groups(),
+ *     dataNode: dataNode({ founders: 1, storage: memoryStorage({ disk: new MemoryDisk() }), engine: modelEngine }),
+ *     ...keyspaceClient(),
+ *   },
+ * });
+ * const stock = await server.open(defineMap("stock", { schema: z.number() }));
+ * await stock.set("nail", 100); // stored on the simulated disk
  * ```
  */
 export const modelEngine: DataEngine = async (files) => {

@@ -14,12 +14,26 @@ import type { DataEngine } from "../disk-machine.ts";
  * @throws `TypeError` when the data node starts, if its storage is not `fileStorage`.
  * @example
  * ```ts
- * import { fileStorage } from "@mosaik/groups/node";
- * import { dataNode } from "@mosaik/store";
+ * import { tmpdir } from "node:os";
+ * import { join } from "node:path";
+ * import { dataNode, defineMap, keyspaceClient } from "@mosaik/store";
  * import { sqliteEngine } from "@mosaik/store/node";
+ * import { composeNode, discovery, groups, libp2pTransport, openDataFolder } from "mosaik/advanced";
  *
- * const service = dataNode({ founders: 3, storage: fileStorage("./data"), engine: sqliteEngine });
- * console.log(service.dependencies); // [ 'discovery', 'groups' ]
+ * const folder = await openDataFolder(join(tmpdir(), "shop-data"), "shop");
+ * const server = await composeNode({
+ *   network: "shop",
+ *   identity: folder,
+ *   transport: libp2pTransport(),
+ *   services: {
+ *     discovery: discovery(),
+ *     groups: groups(),
+ *     dataNode: dataNode({ founders: 1, storage: folder.groups, engine: sqliteEngine }),
+ *     ...keyspaceClient(),
+ *   },
+ * });
+ * const stock = await server.open(defineMap("stock", { schema: z.number() }));
+ * await stock.set("nail", 100); // survives a restart
  * ```
  */
 export const sqliteEngine: DataEngine = async (files) => {

@@ -293,7 +293,7 @@ export class StepLog {
   }
 
   /**
-   * The record of a step, once it has an outcome and its turn has come. Each outcome is handed out once. For a step that
+   * The record of a step, once it has an outcome and its turn has come. Each outcome is delivered once. For a step that
    * has attempts left, the outcome is that its next attempt is due.
    */
   stepOutcome(name: Key): Promise<SeenRecord> {
