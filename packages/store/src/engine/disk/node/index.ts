@@ -14,26 +14,24 @@ import type { DataEngine } from "../disk-machine.ts";
  * @throws `TypeError` when the data node starts, if its storage is not `fileStorage`.
  * @example
  * ```ts
- * import { tmpdir } from "node:os";
- * import { join } from "node:path";
- * import { dataNode, defineMap, keyspaceClient } from "@mosaik/store";
+ * import { dataNode, keyspaceClient } from "@mosaik/store";
  * import { sqliteEngine } from "@mosaik/store/node";
  * import { composeNode, discovery, groups, libp2pTransport, openDataFolder } from "mosaik/advanced";
  *
- * const folder = await openDataFolder(join(tmpdir(), "shop-data"), "shop");
- * const server = await composeNode({
- *   network: "shop",
- *   identity: folder,
- *   transport: libp2pTransport(),
- *   services: {
- *     discovery: discovery(),
- *     groups: groups(),
- *     dataNode: dataNode({ founders: 1, storage: folder.groups, engine: sqliteEngine }),
- *     ...keyspaceClient(),
- *   },
- * });
- * const stock = await server.open(defineMap("stock", { schema: z.number() }));
- * await stock.set("nail", 100); // survives a restart
+ * async function startDataNode(dir: string) {
+ *   const folder = await openDataFolder(dir, "shop");
+ *   return composeNode({
+ *     network: "shop",
+ *     identity: folder,
+ *     transport: libp2pTransport(),
+ *     services: {
+ *       discovery: discovery(),
+ *       groups: groups(),
+ *       dataNode: dataNode({ founders: 1, storage: folder.groups, engine: sqliteEngine }),
+ *       ...keyspaceClient(),
+ *     },
+ *   });
+ * }
  * ```
  */
 export const sqliteEngine: DataEngine = async (files) => {
