@@ -19,7 +19,7 @@ export interface WatchServerListener {
 }
 
 /** What a source knows about one node with a partial catalog. */
-interface CatalogWatcher {
+interface RemoteWatcher {
   readonly link: WatchLink;
   readonly selectors: Set<string>;
   /**
@@ -49,7 +49,7 @@ export class WatchServer {
   readonly #context: ServiceContext;
   readonly #store: CatalogStore;
   readonly #listener: WatchServerListener;
-  readonly #watchers = new Map<PeerId, CatalogWatcher>();
+  readonly #watchers = new Map<PeerId, RemoteWatcher>();
   readonly #changed = new Set<PeerId>();
   readonly #nextSpread: OncePerTurn;
   readonly #served: Disposable;
@@ -84,7 +84,7 @@ export class WatchServer {
   #accept(link: WatchLink): void {
     if (!this.#listener.hasJoined()) return link.close("not-joined");
     this.#watchers.get(link.peer)?.link.close("done");
-    const watcher: CatalogWatcher = {
+    const watcher: RemoteWatcher = {
       link,
       selectors: new Set(),
       told: new Set(),
@@ -108,7 +108,7 @@ export class WatchServer {
    * Tells a watcher about random other sources until it knows enough, replacing those that are
    * gone.
    */
-  #addSpares({ spares, due }: CatalogWatcher, sources: readonly PeerId[]): void {
+  #addSpares({ spares, due }: RemoteWatcher, sources: readonly PeerId[]): void {
     for (const peer of spares) if (!sources.includes(peer)) spares.delete(peer);
     const missing = watchLimits.sparesMax - spares.size;
     const others = missing > 0 ? sources.filter((peer) => !spares.has(peer)) : [];
@@ -118,7 +118,7 @@ export class WatchServer {
     }
   }
 
-  #receive(watcher: CatalogWatcher, message: WatchMessage): void {
+  #receive(watcher: RemoteWatcher, message: WatchMessage): void {
     const { link } = watcher;
     switch (message.kind) {
       case "watch":
@@ -134,7 +134,7 @@ export class WatchServer {
     }
   }
 
-  #watch(watcher: CatalogWatcher, selectors: readonly string[]): void {
+  #watch(watcher: RemoteWatcher, selectors: readonly string[]): void {
     const others = new Set<string>();
     for (const selector of selectors) {
       watcher.selectors.add(selector);
@@ -156,7 +156,7 @@ export class WatchServer {
     this.#send(watcher);
   }
 
-  #unwatch({ selectors, told }: CatalogWatcher, ended: readonly string[]): void {
+  #unwatch({ selectors, told }: RemoteWatcher, ended: readonly string[]): void {
     for (const selector of ended) selectors.delete(selector);
     for (const peer of told) {
       const entry = this.#entryOf(peer);
@@ -164,7 +164,7 @@ export class WatchServer {
     }
   }
 
-  #announced(watcher: CatalogWatcher, bytes: Uint8Array): void {
+  #announced(watcher: RemoteWatcher, bytes: Uint8Array): void {
     const { link } = watcher;
     watcher.announced = Uint8Array.from(bytes);
     for (const ingested of this.#store.ingest([bytes], link.peer)) {
@@ -192,7 +192,7 @@ export class WatchServer {
     }
   }
 
-  #send(watcher: CatalogWatcher): void {
+  #send(watcher: RemoteWatcher): void {
     const { link, due } = watcher;
     while (!link.full && !link.closed && due.size + watcher.unanswered > 0) {
       const { entries, gone } = this.#takeDue(watcher);
@@ -209,7 +209,7 @@ export class WatchServer {
    * Takes as many due peers as fit into a message. Each is sent as its entry or leave message, or
    * otherwise as its last version.
    */
-  #takeDue(watcher: CatalogWatcher): { readonly entries: Uint8Array[]; readonly gone: EntryId[] } {
+  #takeDue(watcher: RemoteWatcher): { readonly entries: Uint8Array[]; readonly gone: EntryId[] } {
     const { link, due, told, announced } = watcher;
     const entries: Uint8Array[] = [];
     const gone: EntryId[] = [];
