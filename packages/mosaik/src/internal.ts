@@ -43,8 +43,8 @@ export {
   formatDrain,
   formatHeld,
   type HeldReplica,
+  type ObservedMachine,
   type ObservedPlacement,
-  type PlacementMachine,
   placementOf,
 } from "./operations/snapshot/placement.ts";
 export {

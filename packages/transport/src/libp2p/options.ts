@@ -40,7 +40,7 @@ export interface Libp2pTransportOptions {
    * admitted to the network. `false` turns relaying off. Default: a small relay, for at most 64
    * nodes and 4 GiB an hour, which starts when a peer behind a NAT needs it.
    */
-  readonly relay?: boolean | RelayOptions;
+  readonly relay?: boolean | CircuitRelayOptions;
   /**
    * Makes this node reachable through the first two relays that it connects to. Default: `true` in
    * a browser. Elsewhere, relays are used once a peer has found that it cannot dial this node.
@@ -95,7 +95,7 @@ export interface Libp2pTuning {
 }
 
 /** The limits of a relay. The defaults suit private networks, and limit neither bytes nor time. */
-interface RelayOptions {
+interface CircuitRelayOptions {
   /**
    * How many nodes may be reachable through this relay. Further nodes are refused. Default: 1,024.
    */
@@ -172,7 +172,7 @@ const tuningNames: OptionNames<Libp2pTuning> = {
   handshakesMax: true,
   channelsMax: true,
 };
-const relayNames: OptionNames<RelayOptions> = {
+const relayNames: OptionNames<CircuitRelayOptions> = {
   reservationsMax: true,
   bytesMax: true,
   durationMaxMs: true,
@@ -227,7 +227,7 @@ export function readOptions(
   };
 }
 
-function readRelay(relay: boolean | RelayOptions): RelaySettings | undefined {
+function readRelay(relay: boolean | CircuitRelayOptions): RelaySettings | undefined {
   if (relay === false) return undefined;
   const options = relay === true ? {} : relay;
   checkOptions("relay", options, relayNames);

@@ -11,7 +11,7 @@ import {
 /** Where the spaces are, as the data nodes report it. `Peer` is the type of their ids. */
 export interface ObservedPlacement<Peer extends string = string> {
   /** The data nodes that have answered, including those that hold nothing. */
-  readonly machines: readonly PlacementMachine<Peer>[];
+  readonly machines: readonly ObservedMachine<Peer>[];
   /** The latest record of each space that any of them remembers. */
   readonly records: readonly SpaceRecord[];
   /** The data node that runs the planner, with its plan. There is none while the default space has no leader. */
@@ -19,7 +19,7 @@ export interface ObservedPlacement<Peer extends string = string> {
 }
 
 /** A data node with everything that it holds. */
-export interface PlacementMachine<Peer extends string = string> extends Omit<NodeReport, "holds"> {
+export interface ObservedMachine<Peer extends string = string> extends Omit<NodeReport, "holds"> {
   readonly peer: Peer;
   readonly holds: readonly HeldReplica[];
   /** The bytes that its replicas count against its quota. */
@@ -28,7 +28,7 @@ export interface PlacementMachine<Peer extends string = string> extends Omit<Nod
   readonly drain: Drain | undefined;
 }
 
-/** A replica on a {@link PlacementMachine}. */
+/** A replica on a {@link ObservedMachine}. */
 export interface HeldReplica extends ReplicaReport {
   /** `arriving` for a copy that has not caught up, and `leaving` for files that their space no longer uses. */
   readonly transit: "arriving" | "leaving" | undefined;
@@ -76,7 +76,7 @@ function transitOf(
 }
 
 /** Lists what a data node holds: `default (leader), events (arriving)`. */
-export function formatHeld({ holds }: Pick<PlacementMachine, "holds">): string {
+export function formatHeld({ holds }: Pick<ObservedMachine, "holds">): string {
   const names = holds.map(({ space, transit, leads }) => {
     const note = transit ?? (leads && "leader");
     return note === undefined ? space : `${space} (${note})`;

@@ -51,7 +51,7 @@ export function dataOf(space: string): FoundProblem["subject"] {
 const network = { kind: "node", id: "" } as const;
 
 /** What differs between the problems of one queue or consumer group. */
-type Details = Pick<FoundProblem, "subject" | "evidence" | "remedy" | "command"> &
+type QueueFinding = Pick<FoundProblem, "subject" | "evidence" | "remedy" | "command"> &
   Partial<Pick<FoundProblem, "severity">>;
 
 function namesOf(
@@ -208,7 +208,7 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
   for (const trouble of report?.troubledQueues ?? []) {
     const { name, deadLetters, stuck, unserved, declined, stall, group } = trouble;
     if (group !== undefined) continue;
-    const warn = (kind: string, details: Details & Pick<FoundProblem, "title">) =>
+    const warn = (kind: string, details: QueueFinding & Pick<FoundProblem, "title">) =>
       problems.push(found({ id: `${kind} ${name}`, severity: "warning", ...details }));
     if (deadLetters > 0) {
       warn("dead letters", {
@@ -258,7 +258,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
     const { name, group, isAtRisk, isOutOfRoom, stuck, unserved, declined, stall } = trouble;
     if (group === undefined) continue;
     const { log, lag, oldestMs, missed, deadLetters, workers } = group;
-    const add = (what: string, details: Details) => {
+    const add = (what: string, details: QueueFinding) => {
       const title = `The consumer group ${group.name} of ${log} ${what}`;
       problems.push(found({ id: `${what} ${name}`, severity: "warning", title, ...details }));
     };
@@ -334,7 +334,10 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
   return problems;
 }
 
-function stalled(queue: string, stall: "failing" | "idle"): Details & { readonly what: string } {
+function stalled(
+  queue: string,
+  stall: "failing" | "idle",
+): QueueFinding & { readonly what: string } {
   const subject = { kind: "queue", id: queue } as const;
   switch (stall) {
     case "failing":
@@ -357,7 +360,7 @@ function stalled(queue: string, stall: "failing" | "idle"): Details & { readonly
   }
 }
 
-function stuckHandlers(queue: string, count: number): Details {
+function stuckHandlers(queue: string, count: number): QueueFinding {
   return {
     subject: { kind: "queue", id: queue },
     evidence: `${countOf(count, "handler")} did not return after being aborted, and each still occupies a worker slot`,

@@ -59,13 +59,13 @@ function awaitsMissingSpace({ missingSpaces }: NetworkSnapshot, group: ObservedG
   return isMissing && group.best.hasLostData !== true;
 }
 
-type Groups = readonly [ObservedGroup, ...ObservedGroup[]];
+type GroupsWithSamePeers = readonly [ObservedGroup, ...ObservedGroup[]];
 
 /** Puts groups that have the same peers together. */
 function alike(
   groups: readonly ObservedGroup[],
   peersOf: (group: ObservedGroup) => readonly string[],
-): Groups[] {
+): GroupsWithSamePeers[] {
   const found = new Map<string, [ObservedGroup, ...ObservedGroup[]]>();
   for (const group of groups) {
     const key = [...peersOf(group)].sort().join();
@@ -85,7 +85,7 @@ export function isKeyspace({ name }: ObservedGroup): boolean {
   return spaceOfMachine(name) !== undefined;
 }
 
-const namesOf = (groups: Groups): string => listOf(groups.map(({ name }) => name));
+const namesOf = (groups: GroupsWithSamePeers): string => listOf(groups.map(({ name }) => name));
 
 /** Returns the fields that all group problems share. */
 function about(kind: string, { id }: ObservedGroup, severity: "error" | "warning") {
@@ -273,7 +273,7 @@ function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[]
   });
 }
 
-function notStarted(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
+function notStarted(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): FoundProblem {
   const [first] = groups;
   const { reason = "fewer nodes are present than `founders` requires", hasLostData } = first.best;
   const startOthers = groups.some(({ name }) => spaceOfMachine(name) === defaultSpace)
@@ -291,7 +291,7 @@ function notStarted(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
 }
 
 /** The problem of groups that have enough voters but have not elected a leader. */
-function withoutLeader(groups: Groups): FoundProblem {
+function withoutLeader(groups: GroupsWithSamePeers): FoundProblem {
   const [first] = groups;
   return found({
     ...about("stopped", first, "error"),
@@ -307,7 +307,7 @@ function withoutLeader(groups: Groups): FoundProblem {
  * The problem of groups that have too few voters. Some voters may have come back without their
  * data.
  */
-function withoutQuorum(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
+function withoutQuorum(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): FoundProblem {
   const [first] = groups;
   const { voters, present, mayLose, missing, reports } = first;
   const members = membersOf(first);
@@ -351,7 +351,7 @@ function changesOf(
   return { count: terms.size, since: Math.min(at, ...changes.map((event) => event.at)) };
 }
 
-function unstable(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
+function unstable(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): FoundProblem {
   const [first] = groups;
   const { count, since } = changesOf(snapshot, first);
   const isOne = groups.length === 1;

@@ -299,7 +299,7 @@ function unreachable(snapshot: NetworkSnapshot, known: Peers): FoundProblem[] {
   });
 }
 
-interface FailedDial {
+interface ReportedDial {
   readonly by: string;
   readonly tried: { readonly address: string; readonly reason: string };
 }
@@ -308,8 +308,8 @@ interface FailedDial {
 function failedDials(
   { nodes }: NetworkSnapshot,
   targets: ReadonlyMap<string, ObservedNode>,
-): Map<string, FailedDial[]> {
-  const failures = new Map<string, FailedDial[]>();
+): Map<string, ReportedDial[]> {
+  const failures = new Map<string, ReportedDial[]>();
   for (const { peer: by, dials = {}, node, connections } of nodes) {
     if (node === undefined) continue;
     for (const [peer, dialed] of Object.entries(dials)) {
