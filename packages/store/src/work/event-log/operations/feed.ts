@@ -399,7 +399,6 @@ export class GroupFeed {
   /** Returns whether a key is in use. If it is, its cursor will get a turn when the key is released. */
   #awaitKey(key: Key): boolean {
     const { keys } = this.#queue;
-    PLANTED: if (globalThis.plantedBug === "loan-holds-no-key") return keys.isInUse(key);
     const { inFlight } = this.#record;
     const keyHash = hashOf(key);
     this.#keyHashes ??= new Set(inFlight.map((run) => run.keyHash));
@@ -557,7 +556,6 @@ export class GroupFeed {
     this.#record.missed++;
     const open = this.#openGap(cursor);
     if (open !== undefined) {
-      PLANTED: if (globalThis.plantedBug === "key-gap-too-short") return;
       const [id, job, gap] = open;
       return this.#queue.change(id, {
         ...job,
@@ -625,7 +623,6 @@ export class GroupFeed {
     this.#record.missed += gapEnd - cursor;
     this.#record.cursor = gapEnd;
     this.#record.closedBefore = gapEnd;
-    PLANTED: if (globalThis.plantedBug === "silent-gap") return;
     const gap = { atMs, bytes: logLimits.overheadBytes, gapEnd };
     this.#addJob({ offset: cursor, event: { value: noValue }, facts: gap }, undefined);
   }

@@ -58,8 +58,6 @@ export function beginSeek(table: Table, context: WriteContext, start: Start): Co
       nextKey: "",
       next: "",
     };
-    PLANTED: if (globalThis.plantedBug === "rewind-drops-pending")
-      feed.seek = { ...feed.seek, skips: true };
     continueSeek(queue);
     return { from, to, discarded: Math.max(0, to - from) + (skips ? unfinished : 0) };
   });

@@ -463,7 +463,6 @@ export class StepLog {
 
   /** Leaves the job to another release without using up an attempt, because this release cannot continue it. */
   decline(message: string, cause?: unknown): never {
-    PLANTED: if (globalThis.plantedBug === "declining-fails") this.fail(message, cause);
     const reason = new Error(message, cause === undefined ? undefined : { cause });
     this.#init.decline(reason);
     throw reason;
