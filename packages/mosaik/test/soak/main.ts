@@ -58,7 +58,7 @@ if (values.planted !== undefined && planted === undefined) {
 }
 if (planted !== undefined && misfits([planted]).length > 0)
   throw new Error(
-    `the patches of "${planted.name}" no longer fit the sources: mend them in planted-bugs.ts`,
+    `the patches of "${planted.name}" no longer fit the sources: fix them in planted-bugs.ts`,
   );
 
 const folder = mkdtempSync(join(tmpdir(), "mosaik-soak-"));
