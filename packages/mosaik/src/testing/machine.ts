@@ -22,7 +22,7 @@ export interface Surroundings {
   readonly settings: ClusterSettings;
   readonly log: Logger;
   /** True until a data node is given a space other than the default. */
-  standsIn: boolean;
+  servesEverySpace: boolean;
 }
 
 /** Options of a {@link Machine}. */
@@ -38,7 +38,7 @@ export interface MachineInit {
 }
 
 /** One run of the node of a machine. */
-interface Run {
+interface NodeRun {
   readonly process: NodeProcess;
   readonly handles: Handles;
 }
@@ -57,7 +57,7 @@ export class Machine {
   readonly #random: Random;
   readonly #secretKey: Uint8Array;
   readonly #disk: MemoryDisk;
-  #run: Run | undefined;
+  #run: NodeRun | undefined;
   #testNode: TestNode | undefined;
 
   constructor(surroundings: Surroundings, init: MachineInit) {
@@ -92,7 +92,7 @@ export class Machine {
     return this.#testNode;
   }
 
-  get #current(): Run {
+  get #current(): NodeRun {
     if (this.#run === undefined) throw new Error(`${this.init.name} has not started`);
     return this.#run;
   }
@@ -144,7 +144,7 @@ export class Machine {
 
   /** Gives the services the simulated disk, and each the clock that suits it. */
   #simulated(standard: ServiceFactories, machine: Clock): ServiceFactories {
-    const { driver, settings, standsIn } = this.#surroundings;
+    const { driver, settings, servesEverySpace } = this.#surroundings;
     const { space, hasDisk } = this.init;
     const founders = settings.dataNodes === 1 ? "this-node" : settings.dataNodes;
     const services: ServiceFactories = {
@@ -159,7 +159,7 @@ export class Machine {
       ...(this.isDataNode && {
         dataNode: wiredDataNode({
           space,
-          standsIn: standsIn && space === undefined,
+          servesEverySpace: servesEverySpace && space === undefined,
           founders: this.#isFounder ? founders : 1,
           quotaBytes: settings.quotaBytes,
           timings: { bootstrapDelayMs: 500 },

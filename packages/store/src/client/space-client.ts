@@ -22,11 +22,10 @@ import {
   type Written,
 } from "../engine/requests.ts";
 import { defaultSpace, type Subject, subjectOf, unitOf } from "../engine/spaces/names.ts";
-import { findWhereabouts, movingError } from "../engine/spaces/whereabouts.ts";
+import { locateSubject, movingError } from "../engine/spaces/subject-location.ts";
 import type { DataNodeStatus, KeyspaceMessage } from "../engine/wire.ts";
 import type { SpaceClientReport } from "./client-section.ts";
 import { DataNodeConnection } from "./connection.ts";
-import { Detour, type DetourHost } from "./detour.ts";
 import { Leases } from "./leases.ts";
 import { localReaders } from "./local-readers.ts";
 import { ReadQueue } from "./read-queue.ts";
@@ -49,6 +48,7 @@ import {
   Subscriptions,
 } from "./subscriptions.ts";
 import type { Usage } from "./usage.ts";
+import { type RerouterHost, WriteRerouter } from "./write-rerouter.ts";
 import { WriteSession } from "./write-session.ts";
 import { logWarnings } from "./write-warnings.ts";
 
@@ -58,7 +58,7 @@ export interface SpaceRead<Output> extends ReadResult<Output> {
 }
 
 /** What the client of one space needs from the client of all. */
-export interface SpaceHost extends Pick<DetourHost, "claim" | "follow" | "relocate" | "submit"> {
+export interface SpaceHost extends Pick<RerouterHost, "claim" | "follow" | "relocate" | "submit"> {
   readonly usage: Usage;
   /** Sends the write that is being gathered, so that no later write overtakes it. */
   flush(): void;
@@ -67,14 +67,15 @@ export interface SpaceHost extends Pick<DetourHost, "claim" | "follow" | "reloca
 /**
  * What the client knows about the key space, from the last status of a data node that was ready.
  */
-interface Known extends Pick<DataNodeStatus, "origin" | "isDurable" | "epoch" | "now" | "wallMs"> {
+interface KnownKeyspace
+  extends Pick<DataNodeStatus, "origin" | "isDurable" | "epoch" | "now" | "wallMs"> {
   version: number;
   /** When that status arrived, on the monotonic clock. */
   readonly monotonicMs: number;
 }
 
 /** The key space that a client has lost, and the key space that it found instead. */
-interface Loss {
+interface KeyspaceLoss {
   readonly lostOrigin: string;
   foundOrigin: string;
   readonly error: MosaikError;
@@ -103,7 +104,7 @@ export class SpaceClient {
   readonly #renewals: WriteSession;
   /** All three sessions, the most urgent first. */
   readonly #sessions: readonly WriteSession[];
-  readonly #detour: Detour;
+  readonly #rerouter: WriteRerouter;
   readonly #reads: ReadQueue;
   /** Limits the reads that wait for earlier writes, which `#reads` has not counted yet. */
   readonly #heldReads = new ByteBudget();
@@ -113,7 +114,7 @@ export class SpaceClient {
   readonly #catalog: Disposable;
   readonly #reviews: Disposable;
   readonly #epoch = new WatchSource(0);
-  #known: Known | undefined;
+  #known: KnownKeyspace | undefined;
   /** The leader that was last named over the present link. */
   #leader: string | undefined;
   #firstVersion: number | undefined;
@@ -121,7 +122,7 @@ export class SpaceClient {
    * Set once a data node has reported a different key space from the key space that this client was
    * using.
    */
-  #loss: Loss | undefined;
+  #loss: KeyspaceLoss | undefined;
   /** The origin of another key space that the client is willing to switch to. */
   #nextOrigin: string | undefined;
   #stopPinging: (() => void) | undefined;
@@ -165,19 +166,19 @@ export class SpaceClient {
     let lastId = 0;
     const newSession = () =>
       new WriteSession(host, () => ++lastId, {
-        holdsUp: (write) => this.#detour.holdsUp(write),
-        add: (write, notice) => this.#detour.add(write, notice),
+        holdsUp: (write) => this.#rerouter.holdsUp(write),
+        add: (write, notice) => this.#rerouter.add(write, notice),
       });
     this.#writes = newSession();
     this.#leaseWrites = newSession();
     this.#renewals = newSession();
     this.#sessions = [this.#renewals, this.#leaseWrites, this.#writes];
-    this.#detour = new Detour({
+    this.#rerouter = new WriteRerouter({
       ...spaceHost,
       clock: context.clock,
       space,
       session: this.#writes,
-      whereabouts: (subject) => this.run(call(inventoryCollection, findWhereabouts, subject)),
+      locate: (subject) => this.run(call(inventoryCollection, locateSubject, subject)),
     });
     this.#reads = new ReadQueue(host);
     this.#subscriptions = new Subscriptions(() => this.#connection.attachedLink);
@@ -328,7 +329,7 @@ export class SpaceClient {
 
   /** Sends the calls for a subject to another space from now on, but not before the writes that were made already. */
   redirect(subject: Subject, space: string, done: () => void): void {
-    if (subject.sort === "collection") return this.#detour.redirect(subject, space, done);
+    if (subject.sort === "collection") return this.#rerouter.redirect(subject, space, done);
     this.#host.relocate(subject, space);
     done();
   }

@@ -11,8 +11,8 @@ import { blockLayout, logKeys } from "./operations/log-layout.ts";
 import { type EventPage, readEvents } from "./operations/log-operations.ts";
 
 /** What a subscription has told a reader about the head of its log. */
-interface News {
-  /** How often the head may have changed. */
+interface HeadChanges {
+  /** Counts the notifications that the head may have changed. */
   readonly changes: number;
   readonly failure?: MosaikError;
 }
@@ -21,8 +21,8 @@ interface News {
 export type FallbackListener = (offset: number, fields: readonly string[]) => void;
 
 /**
- * Reads a log a page at a time, when its loop asks for more. At the end of the log it waits until the head changes. So
- * nothing is buffered for a slow reader, and the past and the present take the same path.
+ * Reads a log one page at a time, whenever the caller's loop asks for more. At the end of the log, it waits until the
+ * head changes. Nothing is buffered for a slow reader, and old and new events are read by the same code.
  */
 export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Value>> {
   readonly #client: KeyspaceClient;
@@ -30,7 +30,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   readonly #format: EventFormat<Value>;
   readonly #onFallback: FallbackListener | undefined;
   readonly #ended = new AbortController();
-  readonly #news = new WatchSource<News>({ changes: 0 });
+  readonly #head = new WatchSource<HeadChanges>({ changes: 0 });
   readonly #events: AsyncGenerator<LoggedEvent<Value>>;
 
   constructor(
@@ -68,7 +68,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     return this.#events.next();
   }
 
-  /** A generator alone could not be ended while it waits for the next event. */
+  /** Aborts first, because a generator does not react to `return()` while it waits for the next event. */
   return(): Promise<IteratorResult<LoggedEvent<Value>>> {
     this.#ended.abort();
     return this.#events.return(undefined);
@@ -79,15 +79,15 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   }
 
   #subscribe(): Disposable {
-    const news = this.#news;
-    const changed = (): void => news.set({ changes: news.value.changes + 1 });
+    const head = this.#head;
+    const changed = (): void => head.set({ changes: head.value.changes + 1 });
     return this.#client.subscribe(
       this.#log,
       { prefix: logKeys.head },
       {
         changes: changed,
         resync: changed,
-        failed: (failure) => news.set({ ...news.value, failure }),
+        failed: (failure) => head.set({ ...head.value, failure }),
       },
     );
   }
@@ -112,7 +112,7 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     try {
       let start = await first;
       for (let end = Number.POSITIVE_INFINITY; ; ) {
-        const { changes } = this.#news.value;
+        const { changes } = this.#head.value;
         const { output: page, point } = await this.#read(start, follows);
         if (!follows) end = Math.min(end, page.next);
         let { offset } = page;
@@ -131,10 +131,10 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
         }
         if (offset >= end) return;
         start = { kind: "resume", offset, version: point.version };
-        if (offset >= page.next) await this.#untilNews(changes);
+        if (offset >= page.next) await this.#untilHeadChanges(changes);
       }
     } catch (error) {
-      // A reader that was to reach the end must not take a part of the log for all of it.
+      // With `follow: false`, an abort must throw. Otherwise the caller would believe that it has read the whole log.
       if (!follows && signal.aborted) callerSignal?.throwIfAborted();
       if (!signal.aborted && !(follows && isMosaikError(error, "CLOSED"))) throw error;
     } finally {
@@ -161,17 +161,19 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   #read(start: Start, isPatient: boolean): Promise<ReadResult<EventPage>> {
     const { signal } = this.#ended;
     const read = call(this.#log, readEvents, start);
-    // A reader that follows the log gets every event anyway, and would only lag behind the appends of its own node.
+    // A reader that follows the log gets every event eventually, so its reads need not wait for this node's pending
+    // appends.
     return isPatient
       ? readPatiently(this.#client, read, { signal, isUnordered: true })
       : this.#client.read(read, { signal });
   }
 
-  /** Waits until the head has changed more often than this. */
-  async #untilNews(changes: number): Promise<void> {
-    const hasNews = (news: News): boolean => news.changes > changes || news.failure !== undefined;
-    await condition(this.#news, hasNews, { signal: this.#ended.signal });
-    const { failure } = this.#news.value;
+  /** Waits until there have been more than `changes` notifications about the head. */
+  async #untilHeadChanges(changes: number): Promise<void> {
+    const hasChanged = (head: HeadChanges): boolean =>
+      head.changes > changes || head.failure !== undefined;
+    await condition(this.#head, hasChanged, { signal: this.#ended.signal });
+    const { failure } = this.#head.value;
     if (failure !== undefined) throw failure;
   }
 }

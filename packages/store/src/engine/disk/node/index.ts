@@ -14,12 +14,24 @@ import type { DataEngine } from "../disk-machine.ts";
  * @throws `TypeError` when the data node starts, if its storage is not `fileStorage`.
  * @example
  * ```ts
- * import { fileStorage } from "@mosaik/groups/node";
- * import { dataNode } from "@mosaik/store";
+ * import { dataNode, keyspaceClient } from "@mosaik/store";
  * import { sqliteEngine } from "@mosaik/store/node";
+ * import { composeNode, discovery, groups, libp2pTransport, openDataFolder } from "mosaik/advanced";
  *
- * const service = dataNode({ founders: 3, storage: fileStorage("./data"), engine: sqliteEngine });
- * console.log(service.dependencies); // [ 'discovery', 'groups' ]
+ * async function startDataNode(dir: string) {
+ *   const folder = await openDataFolder(dir, "shop");
+ *   return composeNode({
+ *     network: "shop",
+ *     identity: folder,
+ *     transport: libp2pTransport(),
+ *     services: {
+ *       discovery: discovery(),
+ *       groups: groups(),
+ *       dataNode: dataNode({ founders: 1, storage: folder.groups, engine: sqliteEngine }),
+ *       ...keyspaceClient(),
+ *     },
+ *   });
+ * }
  * ```
  */
 export const sqliteEngine: DataEngine = async (files) => {

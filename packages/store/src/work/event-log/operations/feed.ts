@@ -1,17 +1,21 @@
 /**
- * A consumer group is a job queue that a log feeds. So its events have the leases, attempts, keys, declines and dead
- * letters of jobs, and its members are ordinary workers.
+ * A consumer group is a job queue that takes its jobs from a log. Its events therefore have the leases, attempts, keys
+ * and dead letters of jobs, and its members are ordinary workers.
  *
- * 1. The group takes an event only when a worker has a free slot. Its backlog is a cursor, and costs nothing.
- * 2. Each event before the cursor waits in the cursor of its key, is a loan, is a job, or has been handled. A gap is a job too.
- * 3. A loan is a run that has no record yet. Most events complete in their first run, and then never need one. Before
- *    anything else happens to a loan, it is recalled: it becomes the running job that it has stood for.
- * 4. When a key is free, the first events of its cursor are lent to one worker as a batch. That worker starts each of them
- *    only if the one before it has completed. So if one of them does not complete, those behind it return to the cursor.
- * 5. The jobs of a key come before its loans, and those before the events in its cursor. So a loan is recalled together
- *    with the earlier loans of its batch. Jobs start one at a time, which is how a batch is repeated after a crash.
- * 6. A job has a copy of its event. The log still has the event of each loan and each cursor.
- * 7. The group lends an event only if there would be room to copy all that it holds. Its jobs can then always start.
+ * 1. The group takes an event from the log only when a worker has a free slot. Its backlog stays in the log, and the
+ *    group stores only its cursor, which is the offset of the next event.
+ * 2. Each event before that offset has been handled, is in flight, is a job, or waits in the cursor of its key (see
+ *    key-cursors.ts). A gap is a job too.
+ * 3. An in-flight event is in its first run, and has no job record. Most events complete in that run, and never need a
+ *    record. Before anything else happens to such an event, it is materialized: it is stored as a running job.
+ * 4. When a key is free, the first events of its cursor are dispatched to one worker as a batch. The worker starts each
+ *    event only after the previous event has completed. If an event does not complete, the later events return to the
+ *    cursor.
+ * 5. For each key, jobs run first, then in-flight events, and then the events in its cursor. An event is therefore
+ *    materialized together with the earlier events of its batch. After a crash, these jobs are repeated one at a time.
+ * 6. A job has its own copy of its event. The log must keep all events that are in flight or in the cursor of a key.
+ * 7. The group dispatches an event only if the key space has room to materialize all events that the group holds, so
+ *    that their jobs can always start.
  *
  * @module
  */
@@ -33,7 +37,7 @@ import {
 import type {
   EventFacts,
   FeedRecord,
-  Loan,
+  InFlightEvent,
   Start,
 } from "../../jobs/queue/operations/feed-record.ts";
 import { ranks } from "../../jobs/queue/operations/job-index.ts";
@@ -58,11 +62,14 @@ import { logLimits } from "./limits.ts";
 import { type FoundEvent, LogEvents } from "./log-events.ts";
 import { type LogHead, logKeys, offsetOf, readLogHead, storeLogHead } from "./log-layout.ts";
 
-/** What tells how full the key space is. */
-type Room = Pick<WriteContext, "hasRoom" | "hasGroupReserve">;
+/** The methods of a write that check whether the key space has room for more bytes. */
+type QuotaCheck = Pick<WriteContext, "hasRoom" | "hasGroupReserve">;
 
-/** The values of the notes of events that a move has given back. Only a `job` is copied whatever that costs. */
-export const givenBackNotes: Readonly<Record<"job" | "waiting", Uint8Array>> = {
+/**
+ * The values of rewind markers (see group-seek.ts), which say what an event was before the seek. An event that was a
+ * `job` is always copied before the retention removes it. A `waiting` event is copied only if there is room.
+ */
+export const rewindMarkers: Readonly<Record<"job" | "waiting", Uint8Array>> = {
   job: noValue,
   waiting: Uint8Array.of(1),
 };
@@ -72,25 +79,31 @@ export function jobIdOf(offset: number): Key {
   return encodeKey(String(offset));
 }
 
-/** Without room, a group still takes one event at a time, unless that could pile up pending events or dead letters. */
+/**
+ * Whether a group must check the quota before it takes an event. A group that holds no events and no dead letters need
+ * not, so it still handles one event at a time in a full key space.
+ */
 function needsRoom(head: QueueHead, heldBytes = head.feed?.heldBytes ?? 0): boolean {
   return heldBytes + head.counts.failed > 0;
 }
 
 /** Whether a group could copy this many bytes. All groups of a log may fail at the same events, so they share the reserve. */
-function fits(room: Room, bytes: number, { groups }: LogHead): boolean {
+function fits(room: QuotaCheck, bytes: number, { groups }: LogHead): boolean {
   return room.hasRoom(bytes) || room.hasGroupReserve(bytes * groups);
 }
 
-/** The room that a group needs to take an event from its log. New cursors must leave room for lending the events of the old. */
+/**
+ * The free bytes that a group needs to take an event from its log. Cursors count too, so that new cursors cannot use up
+ * the room that is needed to dispatch the events which already wait.
+ */
 function bytesToTake({ heldBytes, cursors }: FeedRecord): number {
   return heldBytes + cursors.keys * logLimits.overheadBytes;
 }
 
-/** Whether a queue is a consumer group that has an event to take or to lend, but no room for it. */
+/** Whether a queue is a consumer group that has an event to dispatch, but no room for it in the key space. */
 export function waitsForRoom(
   head: QueueHead,
-  room: Room,
+  room: QuotaCheck,
   context: Pick<ReadContext, "table">,
 ): boolean {
   const { feed } = head;
@@ -100,7 +113,7 @@ export function waitsForRoom(
   return feed.cursor < log.next && !fits(room, bytesToTake(feed), log);
 }
 
-/** Whether a queue is a consumer group that would take or lend another event if a worker had a slot and room. */
+/** Whether a queue is a consumer group that would dispatch another event, given a free slot and enough room. */
 export function hasEventsToTake({ feed }: QueueHead, context: Pick<ReadContext, "table">): boolean {
   if (feed === null || feed.heldBytes >= logLimits.heldBytes) return false;
   if (feed.cursors.turns > 0) return true;
@@ -118,22 +131,22 @@ export function isHeldAtLimit({ feed }: QueueHead, context: Pick<ReadContext, "t
 export function holdsUpCursor(table: ReadonlyTable, { feed }: QueueHead, id: Key): boolean {
   const key = readJobRecord(table, id)?.key ?? null;
   if (key !== null) return table.get(queueKeys.cursor + key) !== undefined;
-  return feed?.loans.some((loan) => loan.isAwaited && jobIdOf(loan.offset) === id) === true;
+  return feed?.inFlight.some((run) => run.isAwaited && jobIdOf(run.offset) === id) === true;
 }
 
-/** The range of a group's notes of the events before an offset that a move has given back to the log. */
-export function givenBackBefore(end: number): Range {
-  return { start: queueKeys.givenBack, end: queueKeys.givenBack + counterKey(end) };
+/** The key range of a group's rewind markers for the offsets below `end`. */
+export function rewindMarkersBefore(end: number): Range {
+  return { start: queueKeys.rewindMarker, end: queueKeys.rewindMarker + counterKey(end) };
 }
 
-/** Changes a group without dealing out events. */
-export function amendGroup(
+/** Changes a group without dispatching events to its workers. */
+export function updateGroup(
   group: Table,
   context: WriteContext,
-  amend: (queue: QueueWrite) => void,
+  update: (queue: QueueWrite) => void,
 ): void {
   const queue = new QueueWrite(group, context, { notices: [], linksLeft: 0 });
-  amend(queue);
+  update(queue);
   queue.store();
 }
 
@@ -167,15 +180,15 @@ export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, s
     savedBytes: 0,
     waitingGaps: 0,
     closedBefore: 0,
-    loans: [],
-    cursors: { events: 0, keys: 0, rests: 0, turns: 0 },
+    inFlight: [],
+    cursors: { events: 0, keys: 0, overflows: 0, turns: 0 },
     logTurn: 0,
-    sweep: null,
+    seek: null,
   };
   queue.head.rules = defaultQueueRules;
 }
 
-/** The changes of one write to the cursors and the loans of a consumer group. */
+/** The changes of one write to the cursors and the in-flight events of a consumer group. */
 export class GroupFeed {
   readonly cursors: KeyCursors;
   readonly #queue: QueueWrite;
@@ -183,10 +196,10 @@ export class GroupFeed {
   readonly #log: ReadonlyTable;
   readonly #events: LogEvents;
   #logHead: LogHead | undefined;
-  /** The hashes of the keys that are lent. It may also have some that no longer are. */
+  /** The key hashes of the in-flight events. Hashes are never removed, so a match has to be confirmed. */
   #keyHashes: Set<number> | undefined;
-  /** Whether the group has notes of events that a move has given back. A write looks only once. */
-  #hasNotes: boolean | undefined;
+  /** Whether the group has rewind markers. It is looked up once for each write. */
+  #hasRewindMarkers: boolean | undefined;
 
   constructor(queue: QueueWrite, record: FeedRecord) {
     this.#queue = queue;
@@ -212,7 +225,7 @@ export class GroupFeed {
     return cursor < this.#head.next && !this.isOvertaken && !isAtCursorLimit(cursors);
   }
 
-  /** Whether the group has room to take another event from its log, which a worker is to pay for. */
+  /** Whether the group has room for another event from its log, which would count against this worker's quota. */
   admitsMore(worker: number): boolean {
     return this.#admits(worker, this.#record.heldBytes, bytesToTake(this.#record));
   }
@@ -233,18 +246,18 @@ export class GroupFeed {
   }
 
   /**
-   * Copies the events before an offset that the group has lent, has passed or has given back, because the retention is
-   * about to remove them and to free `freedBytes`. Returns false if this write could not finish that.
+   * Copies the events below the offset `end` that are in flight, wait for their keys or have a rewind marker. The
+   * retention is about to remove them, which will free `freedBytes`. Returns false if a later write has to continue.
    */
   copyBefore(end: number, freedBytes: number): boolean {
-    this.recall(({ offset }) => offset < end);
-    return this.#saveWaiting(end, freedBytes) && this.#takeBack(end, freedBytes);
+    this.materializeJobs(({ offset }) => offset < end);
+    return this.#saveWaiting(end, freedBytes) && this.#copyRewound(end, freedBytes);
   }
 
   /** Gives the next event to a worker. If its key is taken, it waits in a cursor instead, and the result is `undefined`. */
   takeNext(worker: number): JobAssignment | undefined {
     const offset = this.#record.cursor++;
-    this.#dropPassedNotes();
+    this.#dropPassedMarkers();
     const found = this.#events.at(offset);
     const { key } = found.event;
     if (key !== undefined) {
@@ -252,14 +265,15 @@ export class GroupFeed {
       if ((cursor !== undefined && sizeOf(cursor) > 0) || this.#awaitKey(key))
         return void this.cursors.push(key, offset);
     }
-    const assignment = this.#lend(found, worker, 0);
-    this.#limitLoans(found.event.value.length);
+    const assignment = this.#dispatch(found, worker, 0);
+    this.#limitInFlight(found.event.value.length);
     return assignment;
   }
 
   /**
-   * Uses the turn of a cursor to lend a batch of its events to a worker. The batch is empty if the key is taken, or if the
-   * scan has found nothing yet. The result is `undefined`, and the cursor keeps its turn, if the group has no room.
+   * Dispatches a batch of a cursor's events to a worker, and ends the cursor's turn. The batch is empty if the key is
+   * in use, or if the scan has found no event yet. If the group has no room, the result is `undefined` and the cursor
+   * keeps its turn.
    */
   takeBatch(cursor: KeyCursor, worker: number): JobAssignment[] | undefined {
     const { heldBytes } = this.#record;
@@ -268,76 +282,83 @@ export class GroupFeed {
     if (this.#awaitKey(cursor.key)) return [];
     cursor.gap = null;
     const events = this.#shiftBatch(cursor, worker);
-    // The tokens of a batch are consecutive, so nothing else may draw one until it is complete.
+    // The tokens of a batch must be consecutive, so nothing else may call `nextToken()` until all events are
+    // dispatched.
     const batch = events.length > 1 ? this.#queue.context.nextToken() + 1 : 0;
-    const assignments = events.map((found) => this.#lend(found, worker, batch));
-    this.#limitLoans(Math.max(0, ...events.map(({ event }) => event.value.length)));
+    const assignments = events.map((found) => this.#dispatch(found, worker, batch));
+    this.#limitInFlight(Math.max(0, ...events.map(({ event }) => event.value.length)));
     if (sizeOf(cursor) > 0 && !this.#awaitKey(cursor.key)) this.cursors.giveTurn(cursor.key);
     return assignments;
   }
 
-  /** Ends the loan of a run that has completed, and returns false if that run has no loan. */
+  /** Completes the in-flight event of a run. Returns false if the run has no such event. */
   complete(worker: number, token: number): boolean {
-    const { loans } = this.#record;
-    const at = loans.findIndex((loan) => loan.token === token && loan.worker === worker);
+    const { inFlight } = this.#record;
+    const at = inFlight.findIndex((run) => run.token === token && run.worker === worker);
     if (at < 0) return false;
-    for (const loan of loans.splice(at, 1)) {
-      this.#count(loan, -1);
-      if (loan.isAwaited) this.cursors.giveTurn(this.#keyOf(loan));
+    for (const run of inFlight.splice(at, 1)) {
+      this.#count(run, -1);
+      if (run.isAwaited) this.cursors.giveTurn(this.#keyOf(run));
     }
     this.#queue.head.totals.completed++;
     this.#queue.head.failing = null;
     return true;
   }
 
-  /** Recalls the loan of a run that has not completed, if it has one. The later events of its batch wait again. */
+  /**
+   * Materializes the in-flight event of a run that has not completed. The later events of its batch return to their
+   * cursor.
+   */
   interrupt(worker: number, token: number): void {
-    const { loans } = this.#record;
-    const ended = loans.find((loan) => loan.token === token && loan.worker === worker);
+    const { inFlight } = this.#record;
+    const ended = inFlight.find((run) => run.token === token && run.worker === worker);
     if (ended === undefined) return;
-    const later = this.#endLoans(
-      (loan) => ended.batch !== 0 && loan.batch === ended.batch && loan.token > token,
+    const later = this.#removeInFlight(
+      (run) => ended.batch !== 0 && run.batch === ended.batch && run.token > token,
     );
     // They keep their slots until the worker has given them back, because they may still be on their way to it.
-    for (const loan of later) postNotice(this.#queue.table, loan, "revoked");
+    for (const run of later) postNotice(this.#queue.table, run, "revoked");
     if (later.length > 0)
       this.cursors.unshift(
         this.#keyOf(ended),
         later.map(({ offset }) => offset),
       );
-    this.recall((loan) => loan === ended);
+    this.materializeJobs((run) => run === ended);
   }
 
-  /** Turns the loans that pass a test into running jobs, together with the earlier loans of their batches. */
-  recall(isRecalled: (loan: Loan) => boolean): void {
-    const chosen = new Set(this.#record.loans.filter(isRecalled));
+  /** Stores the selected in-flight events as running jobs, together with the earlier events of their batches. */
+  materializeJobs(isSelected: (run: InFlightEvent) => boolean): void {
+    const chosen = new Set(this.#record.inFlight.filter(isSelected));
     if (chosen.size === 0) return;
     const lastTokens = new Map([...chosen].map(({ batch, token }) => [batch, token]));
-    const recalled = this.#endLoans((loan) =>
-      loan.batch === 0 ? chosen.has(loan) : loan.token <= (lastTokens.get(loan.batch) ?? 0),
+    const removed = this.#removeInFlight((run) =>
+      run.batch === 0 ? chosen.has(run) : run.token <= (lastTokens.get(run.batch) ?? 0),
     );
     // In this order, each block is read once.
-    for (const loan of recalled.sort((a, b) => a.offset - b.offset))
-      this.#addJob(inBatch(this.#events.at(loan.offset), loan.batch), loan);
+    for (const run of removed.sort((a, b) => a.offset - b.offset))
+      this.#addJob(inBatch(this.#events.at(run.offset), run.batch), run);
   }
 
-  /** Recalls the loans that stand for the jobs with these ids. */
-  recallJobs(ids: readonly Key[]): void {
+  /** Materializes the in-flight events that have these job ids. */
+  materializeByIds(ids: readonly Key[]): void {
     const wanted = new Set(ids);
-    this.recall(({ offset }) => wanted.has(jobIdOf(offset)));
+    this.materializeJobs(({ offset }) => wanted.has(jobIdOf(offset)));
   }
 
-  /** Lets the queue see that a loan holds a key. If another key has the same hash, its loans are recalled needlessly. */
-  recallKey(key: Key): void {
+  /**
+   * Materializes the in-flight events of a key, so that the queue sees that the key is in use. A hash collision also
+   * materializes the events of another key, which is harmless.
+   */
+  materializeByKey(key: Key): void {
     const keyHash = hashOf(key);
-    this.recall((loan) => loan.keyHash === keyHash);
+    this.materializeJobs((run) => run.keyHash === keyHash);
   }
 
   /**
    * Takes the events with these ids out of their cursors, and gives them jobs without their values. The caller has to end
    * those jobs at once, or they would overtake the earlier events of their keys.
    */
-  giveUpWaiting(ids: readonly Key[]): void {
+  discardWaiting(ids: readonly Key[]): void {
     if (this.#record.cursors.events === 0) return;
     const first = Math.max(this.#head.first, readFirstWaiting(this.#queue.table));
     for (const id of ids) {
@@ -350,14 +371,20 @@ export class GroupFeed {
     }
   }
 
-  /** Stores the cursors. The empty ones go only now, which may let the group take events from its log again. */
+  /**
+   * Stores the cursors and deletes the empty ones. If that brings the group below its limit of cursors, the timer
+   * resumes dispatching.
+   */
   store(): void {
     const wasAtLimit = isAtCursorLimit(this.#record.cursors);
     this.cursors.store();
     if (wasAtLimit && this.hasNext) this.#queue.wakeBy(this.#queue.context.now);
   }
 
-  /** Whether the group may hold more, if all that it has to find room for counts `bytes`. If only room is lacking, the timer is set. */
+  /**
+   * Whether a group that holds `heldBytes` may take another event, for which the key space must have `bytes` free. If a
+   * quota prevents that, the timer is set to try again.
+   */
   #admits(worker: number, heldBytes: number, bytes: number): boolean {
     const { context, head, workers } = this.#queue;
     if (heldBytes >= logLimits.heldBytes) return false;
@@ -369,22 +396,22 @@ export class GroupFeed {
     return false;
   }
 
-  /** Returns whether a key is taken. If so, its cursor is sure to get a turn when that may have changed. */
+  /** Returns whether a key is in use. If it is, its cursor will get a turn when the key is released. */
   #awaitKey(key: Key): boolean {
     const { keys } = this.#queue;
-    const { loans } = this.#record;
+    const { inFlight } = this.#record;
     const keyHash = hashOf(key);
-    this.#keyHashes ??= new Set(loans.map((loan) => loan.keyHash));
+    this.#keyHashes ??= new Set(inFlight.map((run) => run.keyHash));
     const last = this.#keyHashes.has(keyHash)
-      ? loans.findLast((loan) => loan.keyHash === keyHash)
+      ? inFlight.findLast((run) => run.keyHash === keyHash)
       : undefined;
     if (last === undefined) return keys.isInUse(key);
     if (this.#keyOf(last) === key) {
       last.isAwaited = true;
       return true;
     }
-    // Another key has the same hash. Jobs tell keys apart.
-    this.recallKey(key);
+    // The hash belongs to another key. Job records have the full key, so materialize the events and ask the queue.
+    this.materializeByKey(key);
     return keys.isInUse(key);
   }
 
@@ -412,17 +439,18 @@ export class GroupFeed {
     return events;
   }
 
-  /** Adds a loan. {@link #limitLoans} has to follow. */
-  #lend(found: FoundEvent, worker: number, batch: number): JobAssignment {
+  /** Assigns an event to a worker as an in-flight event. The caller must call {@link #limitInFlight} afterwards. */
+  #dispatch(found: FoundEvent, worker: number, batch: number): JobAssignment {
     const queue = this.#queue;
     const { offset, event, facts } = inBatch(found, batch);
     const token = queue.context.nextToken();
     const keyHash = event.key === undefined ? 0 : hashOf(event.key);
-    const loan = { offset, token, worker, keyHash, bytes: facts.bytes, batch, isAwaited: false };
-    this.#record.loans.push(loan);
+    const run = { offset, token, worker, keyHash, bytes: facts.bytes, batch, isAwaited: false };
+    this.#record.inFlight.push(run);
     this.#keyHashes?.add(keyHash);
-    this.#count(loan, 1);
-    // Such a large event becomes a job in this write, from which the worker reads it.
+    this.#count(run, 1);
+    // An event that is too large for the mailbox is materialized in this write, and the worker reads the value from its
+    // job.
     const isMailed = event.value.length <= queueLimits.mailedValueBytes;
     const assignment: JobAssignment = {
       id: jobIdOf(offset),
@@ -446,34 +474,39 @@ export class GroupFeed {
     return assignment;
   }
 
-  /** One write may have to recall all loans, so they must be few and small. `newBytes` is the largest new value. */
-  #limitLoans(newBytes: number): void {
-    if (newBytes > logLimits.loanBytes)
-      this.recall(({ bytes }) => bytes > logLimits.loanBytes + logLimits.overheadBytes);
-    const { loans } = this.#record;
-    if (loans.length <= logLimits.loans) return;
-    const oldest = new Set(loans.slice(0, -logLimits.loans));
-    this.recall((loan) => oldest.has(loan));
+  /**
+   * Materializes the in-flight events that are too large or too many, because a single write must be able to
+   * materialize all that remain. `newBytes` is the size of the largest value that was just dispatched.
+   */
+  #limitInFlight(newBytes: number): void {
+    if (newBytes > logLimits.inFlightValueBytes)
+      this.materializeJobs(
+        ({ bytes }) => bytes > logLimits.inFlightValueBytes + logLimits.overheadBytes,
+      );
+    const { inFlight } = this.#record;
+    if (inFlight.length <= logLimits.inFlight) return;
+    const oldest = new Set(inFlight.slice(0, -logLimits.inFlight));
+    this.materializeJobs((run) => oldest.has(run));
   }
 
-  /** Removes the loans that pass a test, and returns them. */
-  #endLoans(isEnded: (loan: Loan) => boolean): Loan[] {
-    const ended = this.#record.loans.filter(isEnded);
-    this.#record.loans = this.#record.loans.filter((loan) => !isEnded(loan));
-    for (const loan of ended) this.#count(loan, -1);
+  /** Removes the matching in-flight events, and returns them. */
+  #removeInFlight(isEnded: (run: InFlightEvent) => boolean): InFlightEvent[] {
+    const ended = this.#record.inFlight.filter(isEnded);
+    this.#record.inFlight = this.#record.inFlight.filter((run) => !isEnded(run));
+    for (const run of ended) this.#count(run, -1);
     return ended;
   }
 
-  #keyOf({ offset }: Loan): Key {
+  #keyOf({ offset }: InFlightEvent): Key {
     const { key } = this.#events.at(offset).event;
-    invariant(key !== undefined, "a loan that is awaited or in a batch has a key");
+    invariant(key !== undefined, "an in-flight event that is awaited or in a batch has a key");
     return key;
   }
 
   /** Turns the events before an offset that wait in cursors into jobs or gaps. Returns false if this write could not finish that. */
   #saveWaiting(end: number, freedBytes: number): boolean {
     const keys = this.cursors.listBefore(end, queueLimits.batchJobs);
-    // The jobs may be able to start, and the cursors may have been at their limit.
+    // Dispatch again soon: the new jobs may be able to start, and the group may fall below its limit of cursors.
     if (keys.length > 0) this.#queue.wakeBy(this.#queue.context.now);
     let copiesLeft: number = queueLimits.batchJobs;
     for (const key of keys) {
@@ -484,8 +517,9 @@ export class GroupFeed {
         if (offset === undefined || copiesLeft === 0 || !this.cursors.mayStep()) return false;
         this.cursors.shift(cursor);
         const found = this.#events.at(offset);
-        // Copies run one at a time. If each that ends made room for another, a busy key would never get back to batches.
-        const isCatchingUp = cursor.gap?.isApproached && this.#openGap(cursor) !== undefined;
+        // A key that is working through its copied events gets no further copies. Copies run one at a time, so a busy
+        // key would never return to batches if each finished copy were replaced by another.
+        const isCatchingUp = cursor.gap?.isCatchingUp && this.#openGap(cursor) !== undefined;
         if (!isCatchingUp && this.#maySave(found, freedBytes)) {
           this.#addJob(saved(found), undefined);
           cursor.gap = null;
@@ -499,11 +533,15 @@ export class GroupFeed {
   #maySave({ event }: FoundEvent, freedBytes: number): boolean {
     const { savedBytes } = this.#record;
     if (savedBytes >= logLimits.savedBytes) return false;
-    // The copies leave as much room as they take, or one failing key could fill the key space and stop every writer.
+    // Leave at least as much room free as the copies use. Otherwise one failing key could fill the key space and stop
+    // every writer.
     return this.#queue.context.hasRoom(savedBytes + event.value.length - freedBytes);
   }
 
-  /** The job of the gap that ends just before the events of a cursor, unless a worker may have heard of it. */
+  /**
+   * Returns the job of the gap just before a cursor's events, if the gap can still be extended because no worker has
+   * seen it.
+   */
   #openGap({ gap }: KeyCursor): readonly [id: Key, job: JobRecord, facts: EventFacts] | undefined {
     if (gap === null || gap.from < this.#record.closedBefore) return undefined;
     const id = jobIdOf(gap.from);
@@ -525,20 +563,22 @@ export class GroupFeed {
       });
     }
     const { key } = cursor;
-    cursor.gap = { from: offset, isApproached: false };
+    cursor.gap = { from: offset, isCatchingUp: false };
     const gap = { atMs: facts.atMs, bytes: logLimits.overheadBytes, key, gapEnd: offset + 1 };
     this.#addJob(saved({ offset, event: { key, value: noValue }, facts: gap }), undefined);
   }
 
-  /** Copies the events before an offset that a move has given back. The events between them become gaps. */
-  #takeBack(end: number, freedBytes: number): boolean {
+  /**
+   * Copies the events below the offset `end` that have a rewind marker. The unmarked events between them become gaps.
+   */
+  #copyRewound(end: number, freedBytes: number): boolean {
     const { table, context } = this.#queue;
-    const notes = take(table, givenBackBefore(end), queueLimits.batchJobs);
-    for (const [at, [key, note]] of notes.entries()) {
+    const markers = take(table, rewindMarkersBefore(end), queueLimits.batchJobs);
+    for (const [at, [key, marker]] of markers.entries()) {
       if (at > 0 && context.isBudgetLow()) return false;
       if (!this.#passKeptJobs() && this.isOvertaken) return false;
-      const offset = readCounter(key, queueKeys.givenBack.length);
-      const wasJob = note.value.length === givenBackNotes.job.length;
+      const offset = readCounter(key, queueKeys.rewindMarker.length);
+      const wasJob = marker.value.length === rewindMarkers.job.length;
       table.delete(key);
       if (offset < this.#record.cursor) continue;
       const found = this.#events.at(offset);
@@ -546,12 +586,12 @@ export class GroupFeed {
       if (offset > this.#record.cursor) this.#addGap(offset, found.facts.atMs);
       this.#copyNext(wasJob ? found : saved(found));
     }
-    return notes.length < queueLimits.batchJobs;
+    return markers.length < queueLimits.batchJobs;
   }
 
   /**
-   * After a move to an offset that the log no longer has, the group may still have jobs at the cursor. It has not missed
-   * their events. Returns whether the cursor is at the start of a gap now.
+   * Advances the cursor past removed events that the group still has as jobs, and so has not missed. Such jobs exist
+   * after a seek to an offset that the log no longer has. Returns whether the cursor is now at the start of a gap.
    */
   #passKeptJobs(): boolean {
     const queue = this.#queue;
@@ -567,12 +607,15 @@ export class GroupFeed {
     return false;
   }
 
-  /** The retention may never come to these notes. Two go with each event, so that those which were skipped go too. */
-  #dropPassedNotes(): void {
+  /**
+   * Deletes rewind markers that the cursor has passed, since the retention may never reach them. Deleting two for each
+   * event also clears the markers that a seek has skipped.
+   */
+  #dropPassedMarkers(): void {
     const { table } = this.#queue;
-    this.#hasNotes ??= take(table, givenBackBefore(this.#head.next), 1).length > 0;
-    if (!this.#hasNotes) return;
-    for (const [key] of take(table, givenBackBefore(this.#record.cursor), 2)) table.delete(key);
+    this.#hasRewindMarkers ??= take(table, rewindMarkersBefore(this.#head.next), 1).length > 0;
+    if (!this.#hasRewindMarkers) return;
+    for (const [key] of take(table, rewindMarkersBefore(this.#record.cursor), 2)) table.delete(key);
   }
 
   #addGap(gapEnd: number, atMs: number): void {
@@ -584,22 +627,25 @@ export class GroupFeed {
     this.#addJob({ offset: cursor, event: { value: noValue }, facts: gap }, undefined);
   }
 
-  /** Takes the event at the cursor as a waiting job. The retention has left no loan and no waiting event before it. */
+  /**
+   * Stores the event at the cursor as a waiting job. It overtakes nothing, because no earlier event is still in flight
+   * or in a cursor.
+   */
   #copyNext(found: FoundEvent): void {
     this.#record.closedBefore = ++this.#record.cursor;
     this.#addJob(found, undefined);
   }
 
-  #count({ bytes }: Loan, sign: 1 | -1): void {
+  #count({ bytes }: InFlightEvent, sign: 1 | -1): void {
     this.#queue.head.counts.running += sign;
     this.#record.heldBytes += sign * bytes;
   }
 
-  #addJob({ offset, event, facts }: FoundEvent, run: Loan | undefined): void {
+  #addJob({ offset, event, facts }: FoundEvent, run: InFlightEvent | undefined): void {
     const queue = this.#queue;
     const { now, version } = queue.context;
     const { key, trace, value } = event;
-    // The events of a key must start in the order of their offsets, and tokens have risen with those.
+    // The events of a key must start in the order of their offsets. Their tokens were issued in that order.
     const order = run?.token ?? queue.context.nextToken();
     const waiting = newRecord(
       { key, trace, value, settings: { event: facts } },

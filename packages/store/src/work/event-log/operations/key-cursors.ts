@@ -1,17 +1,19 @@
 /**
- * The events that wait for their keys. They stay in the log, and each such key has a cursor of bounded size.
+ * The events that wait because their key is in use. They stay in the log, and each such key has a cursor of bounded
+ * size.
  *
- * 1. A cursor lists the offsets of its first events. The others are its rest: all events of its key in a range of the
- *    log, which a scan finds again. Only a few cursors may have a rest, so no event is scanned more than a few times.
- * 2. A cursor gets a turn when its key may have become free. Keys that must wait are never searched.
- * 3. The log has all events of a cursor. The retention finds the cursors that it reaches in the index of their starts.
+ * 1. A cursor lists the offsets of its first events. For further events it stores only an overflow range of the log,
+ *    which is scanned for the key later. Only a few cursors may overflow, so no event is scanned more than a few times.
+ * 2. When its key may have become free, a cursor gets a turn: a place in the line of cursors that are ready to
+ *    dispatch. Dispatching therefore never has to search through blocked keys.
+ * 3. The log has all events of a cursor. The retention finds the affected cursors in the index of their first offsets.
  *
  * | key | value |
  * |---|---|
  * | `p` key | the {@link CursorRecord} |
  * | `q` offset, key | nothing: the index of the offsets at which the cursors start |
  * | `O` turn, key | nothing: the index of the cursors that have a turn |
- * | `N` offset | nothing: an event in a rest that was discarded |
+ * | `N` offset | nothing: marks a discarded event in an overflow range |
  *
  * @module
  */
@@ -35,7 +37,7 @@ import { logLimits } from "./limits.ts";
 import type { LogEvents } from "./log-events.ts";
 
 /** The events of a key from the offset `from` up to `to`, which is excluded. `count` includes those that were discarded. */
-interface Rest {
+interface OverflowRange {
   from: number;
   to: number;
   count: number;
@@ -44,14 +46,14 @@ interface Rest {
 interface CursorRecord {
   /** In rising order. */
   offsets: readonly number[];
-  rest: Rest | null;
+  overflow: OverflowRange | null;
   /** Its place in the index of turns; 0 if it has none. */
   turn: number;
   /**
-   * The gap that ends just before its events, and that the retention may extend. It is approached once a job before it
-   * has completed.
+   * The gap that ends just before the cursor's events, and that the retention may extend. `isCatchingUp` is set once a
+   * job of the key has completed, which shows that the key is making progress towards the gap.
    */
-  gap: { readonly from: number; isApproached: boolean } | null;
+  gap: { readonly from: number; isCatchingUp: boolean } | null;
 }
 
 /** A cursor that a write has used. Only `gap` may be changed outside this file. */
@@ -64,26 +66,26 @@ export interface KeyCursor extends CursorRecord {
 
 const cursorLayout: Layout<CursorRecord> = layout.struct({
   offsets: layout.list(counterLayout),
-  rest: layout.nullable(
+  overflow: layout.nullable(
     layout.struct({ from: counterLayout, to: counterLayout, count: counterLayout }),
   ),
   turn: counterLayout,
-  gap: layout.nullable(layout.struct({ from: counterLayout, isApproached: layout.flag })),
+  gap: layout.nullable(layout.struct({ from: counterLayout, isCatchingUp: layout.flag })),
 });
 
 /** No event of a cursor lies before this offset. It is `Infinity` if the cursor is empty. */
-export function startOf({ offsets, rest }: CursorRecord): number {
-  return offsets[0] ?? rest?.from ?? Number.POSITIVE_INFINITY;
+export function startOf({ offsets, overflow }: CursorRecord): number {
+  return offsets[0] ?? overflow?.from ?? Number.POSITIVE_INFINITY;
 }
 
 /** No event of a cursor lies at or after this offset. It is 0 if the cursor is empty. */
-export function endOf({ offsets, rest }: CursorRecord): number {
-  return rest?.to ?? (offsets.at(-1) ?? -1) + 1;
+export function endOf({ offsets, overflow }: CursorRecord): number {
+  return overflow?.to ?? (offsets.at(-1) ?? -1) + 1;
 }
 
 /** The number of events in a cursor. */
-export function sizeOf({ offsets, rest }: CursorRecord): number {
-  return offsets.length + (rest?.count ?? 0);
+export function sizeOf({ offsets, overflow }: CursorRecord): number {
+  return offsets.length + (overflow?.count ?? 0);
 }
 
 /** No event that waits for its key lies before this offset. It is `Infinity` if there is none. */
@@ -93,8 +95,8 @@ export function readFirstWaiting(group: ReadonlyTable): number {
 }
 
 /** Whether a group has as many cursors as it may, so that it takes no further event from its log. */
-export function isAtCursorLimit({ keys, rests }: CursorCounts): boolean {
-  return keys >= logLimits.cursors || rests >= logLimits.cursorRests;
+export function isAtCursorLimit({ keys, overflows }: CursorCounts): boolean {
+  return keys >= logLimits.cursors || overflows >= logLimits.cursorOverflows;
 }
 
 /** The changes of one write to the cursors of a group. Each record is changed in place, and stored once. */
@@ -155,17 +157,17 @@ export class KeyCursors {
   push(key: Key, offset: number): void {
     const cursor = this.#open(key);
     this.#counts.events++;
-    if (cursor.rest !== null) {
-      cursor.rest.to = offset + 1;
-      cursor.rest.count++;
+    if (cursor.overflow !== null) {
+      cursor.overflow.to = offset + 1;
+      cursor.overflow.count++;
     } else if (cursor.offsets.length < logLimits.cursorOffsets) cursor.offsets.push(offset);
     else {
-      cursor.rest = { from: offset, to: offset + 1, count: 1 };
-      this.#counts.rests++;
+      cursor.overflow = { from: offset, to: offset + 1, count: 1 };
+      this.#counts.overflows++;
     }
   }
 
-  /** Lets events that were lent wait again, before all others of their key. */
+  /** Puts dispatched events back at the front of their key's cursor. */
   unshift(key: Key, offsets: readonly number[]): void {
     this.#open(key).offsets.unshift(...offsets);
     this.#counts.events += offsets.length;
@@ -173,9 +175,9 @@ export class KeyCursors {
 
   /** The offset of the first event of a cursor, or `undefined` if there is none, or this write cannot scan far enough. */
   peek(cursor: KeyCursor): number | undefined {
-    while (cursor.offsets.length === 0 && cursor.rest !== null && this.mayStep()) {
-      const offset = cursor.rest.from++;
-      if (this.#leaveRest(cursor, cursor.rest, offset)) cursor.offsets.push(offset);
+    while (cursor.offsets.length === 0 && cursor.overflow !== null && this.mayStep()) {
+      const offset = cursor.overflow.from++;
+      if (this.#leaveOverflow(cursor, cursor.overflow, offset)) cursor.offsets.push(offset);
     }
     return cursor.offsets[0];
   }
@@ -188,10 +190,10 @@ export class KeyCursors {
 
   /** Moves the end of a cursor back by one step, and returns the offset of the event that this has removed, if any. */
   stepBack(cursor: KeyCursor): number | undefined {
-    const { rest } = cursor;
-    const offset = rest === null ? cursor.offsets.pop() : --rest.to;
+    const { overflow } = cursor;
+    const offset = overflow === null ? cursor.offsets.pop() : --overflow.to;
     invariant(offset !== undefined, "an empty cursor has no end to move");
-    if (rest !== null && !this.#leaveRest(cursor, rest, offset)) return undefined;
+    if (overflow !== null && !this.#leaveOverflow(cursor, overflow, offset)) return undefined;
     this.#counts.events--;
     return offset;
   }
@@ -200,10 +202,10 @@ export class KeyCursors {
   remove(key: Key, offset: number): boolean {
     const cursor = this.find(key);
     if (cursor === undefined) return false;
-    const { offsets, rest } = cursor;
-    const isInRest = rest !== null && rest.from <= offset && offset < rest.to;
+    const { offsets, overflow } = cursor;
+    const isInOverflow = overflow !== null && overflow.from <= offset && offset < overflow.to;
     if (offsets.includes(offset)) offsets.splice(offsets.indexOf(offset), 1);
-    else if (isInRest && this.#table.get(discardedKey(offset)) === undefined)
+    else if (isInOverflow && this.#table.get(discardedKey(offset)) === undefined)
       this.#table.put(discardedKey(offset), noValue);
     else return false;
     this.#counts.events--;
@@ -240,7 +242,8 @@ export class KeyCursors {
       const start = startKey(key, cursor);
       if (storedStart !== undefined && storedStart !== start) table.delete(storedStart);
       if (start !== undefined && start !== storedStart) table.put(start, noValue);
-      // An empty cursor stays with its gap, or a key that fails for long would get a gap for each event.
+      // Keep an empty cursor that has a gap. Otherwise a key that fails for a long time would get a separate gap for
+      // each event.
       if (start !== undefined || cursor.gap !== null) {
         table.put(queueKeys.cursor + key, layout.encode(cursorLayout, cursor));
         continue;
@@ -254,18 +257,21 @@ export class KeyCursors {
   #open(key: Key): KeyCursor {
     const found = this.find(key);
     if (found !== undefined) return found;
-    const cursor = { key, offsets: [], rest: null, turn: 0, gap: null, storedStart: undefined };
+    const cursor = { key, offsets: [], overflow: null, turn: 0, gap: null, storedStart: undefined };
     this.#used.set(key, cursor);
     this.#counts.keys++;
     return cursor;
   }
 
-  /** Notes that an offset is no longer in the range of a rest, and returns whether its event is waiting for that key. */
-  #leaveRest(cursor: KeyCursor, rest: Rest, offset: number): boolean {
+  /**
+   * Updates the counts after an offset has left an overflow range. Returns true if its event has the cursor's key and
+   * was not discarded.
+   */
+  #leaveOverflow(cursor: KeyCursor, overflow: OverflowRange, offset: number): boolean {
     if (this.#events.at(offset).event.key !== cursor.key) return false;
-    if (--rest.count === 0) {
-      cursor.rest = null;
-      this.#counts.rests--;
+    if (--overflow.count === 0) {
+      cursor.overflow = null;
+      this.#counts.overflows--;
     }
     return !this.#table.delete(discardedKey(offset));
   }

@@ -29,7 +29,7 @@ import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
-import { amendGroup } from "./feed.ts";
+import { updateGroup } from "./feed.ts";
 import { logLimits } from "./limits.ts";
 import {
   blockLayout,
@@ -180,14 +180,15 @@ function offerToGroups(
   log: CollectionRef,
   bytes: number,
 ): void {
-  // Dealing copies the events for each group. If a quota could refuse the append for that, it is left to their timers.
+  // Dispatching copies the events for each group. If the copies could make the append exceed a quota, the groups'
+  // timers dispatch instead.
   const names = readGroupNames(table);
-  const dealsNow = context.payer === undefined && context.hasRoom(3 * bytes * names.length);
+  const dispatchesNow = context.payer === undefined && context.hasRoom(3 * bytes * names.length);
   for (const name of names) {
     const group = context.table(groupRef(log, name));
     if (take(group, prefixRange(queueKeys.freeWorker), 1).length === 0) continue;
-    if (dealsNow) change(group, context, () => {});
-    else amendGroup(group, context, (queue) => queue.wakeBy(context.now));
+    if (dispatchesNow) change(group, context, () => {});
+    else updateGroup(group, context, (queue) => queue.wakeBy(context.now));
   }
 }
 
@@ -215,8 +216,8 @@ const markLayout = layout.struct({
 });
 
 /**
- * Appends those items that come after all recorded items of their run. Unlike ids, one mark for each run also keeps the
- * order, and does not end with the duplicate window.
+ * Appends the items of a producer's run that are not recorded yet. Duplicates are found with a high-water mark for each
+ * run. Unlike event ids, the mark also preserves the order, and outlasts the duplicate window.
  */
 export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite({
   name: "log.record",

@@ -4,7 +4,7 @@ import { type Entry, type Key, type Table, take, valueLength } from "../../../en
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { noValue } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
-import { amendGroup, givenBackBefore } from "./feed.ts";
+import { rewindMarkersBefore, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
 import { readFirstWaiting } from "./key-cursors.ts";
 import { logLimits } from "./limits.ts";
@@ -66,7 +66,10 @@ function findDueBlocks(
   return { due, nextAt: undefined };
 }
 
-/** Lets all groups copy the events in some blocks that they have lent, passed or given back. Returns false if this write could not finish that. */
+/**
+ * Lets every group copy the events that it still needs from blocks that are about to be removed. Returns false if a
+ * later write has to continue.
+ */
 function letGroupsCopy(
   table: Table,
   context: WriteContext,
@@ -77,26 +80,28 @@ function letGroupsCopy(
   if (last === undefined) return true;
   const end = endOfBlock(last[0]);
   const freedBytes = blocks.reduce((sum, [, block]) => sum + valueLength(block), 0);
-  let hasRecalled = false;
+  let hasCopied = false;
   for (const name of readGroupNames(table)) {
     const group = context.table(groupRef(log, name));
     const { feed } = readQueueHead(group);
-    // A move that is under way still gives events back.
-    if (feed?.sweep) return false;
-    const hasLent = feed?.loans.some(({ offset }) => offset < end) === true;
+    // An unfinished seek may still add rewind markers for these blocks.
+    if (feed?.seek) return false;
+    const hasInFlight = feed?.inFlight.some(({ offset }) => offset < end) === true;
     // A cursor still has to scan its range of the log if all of its events were discarded.
     const hasWaiting = Boolean(feed?.cursors.keys) && readFirstWaiting(group) < end;
-    // The waiting events may be many, so the timer copies them. A quota could refuse an append for that.
+    // Leave the waiting events to the timer. They may be so many that copying them would make a client's append exceed
+    // its quota.
     if (hasWaiting && context.peer !== "") return false;
-    if (!hasLent && !hasWaiting && take(group, givenBackBefore(end), 1).length === 0) continue;
-    if (hasRecalled && context.isBudgetLow()) return false;
-    // Dealing would lend more of the events that are about to go.
+    if (!hasInFlight && !hasWaiting && take(group, rewindMarkersBefore(end), 1).length === 0)
+      continue;
+    if (hasCopied && context.isBudgetLow()) return false;
+    // Do not dispatch here, because that would put more events of these blocks in flight.
     let isDone = true;
-    amendGroup(group, context, (queue) => {
+    updateGroup(group, context, (queue) => {
       isDone = feedOf(queue)?.copyBefore(end, freedBytes) ?? true;
     });
     if (!isDone) return false;
-    hasRecalled = true;
+    hasCopied = true;
   }
   return true;
 }

@@ -6,18 +6,21 @@ import type { StepRecord } from "./operations/step-layout.ts";
 /** What a run needs to know of a record. */
 export type SeenRecord = Omit<StepRecord, "number" | "startedAt">;
 
-/** Whether a record is that of a race which a child has won. Such a record names the child, as the child's own does. */
+/** Whether a child has won a race. The records of the race and of the child then have the same `target`. */
 export function isWonBy(race: SeenRecord, child: SeenRecord | undefined): boolean {
   if (race.kind !== "signal" || race.target === null || child?.target == null) return false;
   return equalBytes(race.target, child.target);
 }
 
-type Asker = "step" | "wait";
+type OutcomeSource = "step" | "wait";
 
-/** The records that a run knows, and the outcomes that its handler has asked for. No call looks at all of them. */
+/**
+ * The records that a run knows, and the outcomes that its handler has asked for. No method scans all records, since a
+ * job may have thousands.
+ */
 export class Outcomes {
   readonly records: Map<Key, SeenRecord> = new Map();
-  readonly #asked: Record<Asker, Map<Key, PromiseWithResolvers<SeenRecord>>> = {
+  readonly #asked: Record<OutcomeSource, Map<Key, PromiseWithResolvers<SeenRecord>>> = {
     step: new Map(),
     wait: new Map(),
   };
@@ -27,12 +30,13 @@ export class Outcomes {
 
   learn(name: Key, record: SeenRecord): void {
     this.records.set(name, record);
-    if (this.#askerOf(name) !== undefined) this.#noteIfEnded(name);
+    if (this.#requestsWith(name) !== undefined) this.#noteIfEnded(name);
   }
 
-  /** Returns a promise of a record, which {@link handOutNext} resolves. */
-  ask(name: Key, asker: Asker): Promise<SeenRecord> {
-    // An earlier attempt of the step around it has begun this step too. That call would otherwise never settle.
+  /** Returns a promise of a record, which {@link deliverNext} resolves. */
+  ask(name: Key, source: OutcomeSource): Promise<SeenRecord> {
+    // An earlier attempt of the enclosing step has also begun this step. Reject that call, which would otherwise never
+    // settle.
     const earlier = this.#asked.step.get(name);
     if (earlier !== undefined) {
       const message = "a later attempt of the step around it has taken this step over";
@@ -41,13 +45,13 @@ export class Outcomes {
       earlier.reject(reason);
     }
     const outcome = Promise.withResolvers<SeenRecord>();
-    this.#asked[asker].set(name, outcome);
+    this.#asked[source].set(name, outcome);
     this.#noteIfEnded(name);
     return outcome.promise;
   }
 
-  isAsked(asker: Asker): boolean {
-    return this.#asked[asker].size > 0;
+  isAsked(source: OutcomeSource): boolean {
+    return this.#asked[source].size > 0;
   }
 
   /** The earliest outcome that was asked for, unless its sequence is above a limit. */
@@ -56,7 +60,7 @@ export class Outcomes {
     this.#isSorted = true;
     for (let last = this.#ready.at(-1); last !== undefined; last = this.#ready.at(-1)) {
       const { name, record } = last;
-      if (this.records.get(name) === record && this.#askerOf(name) !== undefined)
+      if (this.records.get(name) === record && this.#requestsWith(name) !== undefined)
         return record.sequence <= sequenceMax ? record : undefined;
       this.#ready.pop();
     }
@@ -64,22 +68,22 @@ export class Outcomes {
   }
 
   /** Resolves the promise of the outcome that {@link next} has just returned. */
-  handOutNext(): void {
+  deliverNext(): void {
     const next = this.#ready.pop();
-    const asked = next && this.#askerOf(next.name);
+    const asked = next && this.#requestsWith(next.name);
     invariant(next !== undefined && asked !== undefined, "the next outcome was asked for");
     asked.get(next.name)?.resolve(next.record);
     asked.delete(next.name);
   }
 
   /** Forgets what was asked for, and returns the functions that reject those promises. */
-  drop(asker: Asker): ((reason: unknown) => void)[] {
-    const rejections = [...this.#asked[asker].values()].map(({ reject }) => reject);
-    this.#asked[asker].clear();
+  drop(source: OutcomeSource): ((reason: unknown) => void)[] {
+    const rejections = [...this.#asked[source].values()].map(({ reject }) => reject);
+    this.#asked[source].clear();
     return rejections;
   }
 
-  #askerOf(name: Key) {
+  #requestsWith(name: Key) {
     const { step, wait } = this.#asked;
     if (step.has(name)) return step;
     return wait.has(name) ? wait : undefined;

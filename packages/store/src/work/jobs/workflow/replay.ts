@@ -63,7 +63,10 @@ export class Replay {
   #skipped: string | undefined;
   #blocked: string | undefined;
   #thrown: string | undefined;
-  /** How many outcomes the handler had got when a call of it last got none; `undefined` once a step has been skipped. */
+  /**
+   * The step log's `deliveredCount` when an outcome was last withheld from the handler. It is reset once all unfinished
+   * steps are skipped.
+   */
   #withheldAt: number | undefined;
   /** Whether the handler has ended, and if so whether another run would end in the same way. */
   #end: "final" | "transient" | undefined;
@@ -79,7 +82,7 @@ export class Replay {
     run: JobRun,
   ): Promise<ReadonlyMap<string, FoundStep>> {
     if (this.#init.wanted.size === 0) return this.#found;
-    // A copy would keep its token when the run continues after a pause.
+    // Change `run` in place. A copy would keep the old token when the run resumes after a pause.
     const replayed = Object.assign(run, this.#forHandler({ ...run }));
     // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
     new Promise((resolve) => resolve(handle(replayed))).then(
@@ -111,7 +114,7 @@ export class Replay {
   get wasHeldUp(): boolean {
     if (this.#found.size === this.#init.wanted.size) return false;
     if (this.#end !== undefined) return this.#end === "transient";
-    return this.#withheldAt !== this.#init.stepLog.handedOut;
+    return this.#withheldAt !== this.#init.stepLog.deliveredCount;
   }
 
   /** Says why a wanted step was not found, as far as that is known. */
@@ -199,7 +202,10 @@ export class Replay {
     return state !== "waiting" && sequence <= this.#init.sequence;
   }
 
-  /** A compensation that waited forever would keep its job from ending. */
+  /**
+   * Withholds the outcome of a call by the handler. Inside a compensation it throws instead, because the job could
+   * otherwise never end.
+   */
   #refuse(kind: StepKind | "wait"): Promise<never> {
     if (this.#init.steps.callingStep === undefined) return this.#withhold(kind);
     throw new TypeError("a compensation cannot begin steps, waits or children of its own");
@@ -207,7 +213,7 @@ export class Replay {
 
   /** What the handler gets for a call that has no outcome. */
   #withhold(kind: StepKind | "wait"): Promise<never> {
-    if (!this.#isOver) this.#withheldAt = this.#init.stepLog.handedOut;
+    if (!this.#isOver) this.#withheldAt = this.#init.stepLog.deliveredCount;
     if (kind !== "step" && kind !== "child") return never();
     const withheld = this.#over.promise.then(() => this.#init.stepLog.rejectLater(replayEnded));
     withheld.catch(() => {});
@@ -219,8 +225,9 @@ export class Replay {
     this.#timer?.cancel();
     if (this.#isOver) return;
     const { stepLog, clock } = this.#init;
-    if (stepLog.isHandingOut) {
-      if (stepLog.isPatient) this.#timer = clock.after(pollMs, () => this.#turn.schedule());
+    if (stepLog.isDelivering) {
+      if (stepLog.isWaitingForHandler)
+        this.#timer = clock.after(pollMs, () => this.#turn.schedule());
       else this.#turn.schedule();
       return;
     }

@@ -71,19 +71,19 @@ export interface StepsInit {
   timedOut(step: string, returned: Promise<void>): void;
 }
 
-/** What a handler begins. */
-interface Beginning {
+/** A call with which the handler begins a step, a wait or a child. */
+interface HandlerCall {
   readonly name: string;
   /** `child` starts a child, and `result` waits for it. */
   readonly kind: StepKind | "result";
   /** Is called whenever the handler listens to it. */
   readonly onListen?: () => void;
-  /** Resolves if the step around it may end without it. */
+  /** Resolves once the enclosing step no longer has to wait for this call. */
   readonly released?: Promise<void> | undefined;
 }
 
-/** What errors call the things that a handler begins. */
-const nouns: Record<Beginning["kind"], string> = {
+/** How error messages refer to each kind of call. */
+const nouns: Record<HandlerCall["kind"], string> = {
   step: "the step",
   compensation: "the compensation",
   sleep: "the sleep",
@@ -102,9 +102,9 @@ interface OpenStep<Value = unknown> {
   readonly hasCompensation: boolean;
   /** The sequence of the latest outcome that the handler had got when it began the step. */
   readonly after: number;
-  /** The attempt whose function has begun it, unless the handler has. */
-  readonly outer: Attempt | undefined;
-  /** Lets that attempt end without it. It is `undefined` once it has been called. */
+  /** The attempt of the enclosing step, or `undefined` if the handler has begun this step directly. */
+  readonly outer: StepAttempt | undefined;
+  /** Lets the enclosing attempt end without waiting for this step. It is `undefined` once it has been called. */
   release: (() => void) | undefined;
   isListenedTo: boolean;
   /** Whether an attempt is under way, or its outcome is being stored. */
@@ -118,7 +118,7 @@ interface OpenStep<Value = unknown> {
 }
 
 /** An attempt of a step that is under way. */
-interface Attempt {
+interface StepAttempt {
   readonly step: OpenStep;
   readonly key: Key;
   readonly before: SeenRecord | undefined;
@@ -141,34 +141,39 @@ export class Steps {
   readonly #init: StepsInit;
   readonly #stepLog: StepLog;
   readonly #results: StepValues<unknown>;
-  /** All that the handler has begun, and whose outcome it has not got. */
-  readonly #begun = new Set<Beginning>();
+  /** The handler's calls that have not settled yet. */
+  readonly #openCalls = new Set<HandlerCall>();
   /** The steps whose outcomes the handler has not got. */
   readonly #open = new Set<OpenStep>();
   /** The steps that were open when the handler ended. */
   #leftOpen: readonly OpenStep[] = [];
   /** The attempts whose functions have neither returned nor timed out. */
-  readonly #running = new Set<Attempt>();
+  readonly #running = new Set<StepAttempt>();
   /** The errors that this run has made for its failed steps and children, with their names. */
   readonly #failures = new Map<unknown, Key>();
   /** The failures that the handler has got since it last began something. */
   readonly #latestFailures: Key[] = [];
-  /** The children that the handler has started, except those whose failures it has got and gone on from. */
+  /**
+   * The children that the handler has started. A failed child is removed once the handler has seen its failure and
+   * begun something else.
+   */
   readonly #openChildren = new Set<Key>();
   /** The errors of the steps that failed before anybody listened to them. */
-  readonly #unheard = new Map<OpenStep, Error>();
+  readonly #unhandled = new Map<OpenStep, Error>();
   /** The names that the running attempts have used for steps inside them, by the names of their steps. */
   readonly #nested = new Map<string, Key[]>();
   /** The refused children that the handler has been told of since it last began a step or a wait. */
   readonly #refusals = new Map<Error, StepChange>();
   /** Defined while refusals are being stored. */
   #storingRefusals: Promise<unknown> | undefined;
-  /** A step has completed that began after the outcomes up to this sequence. */
+  /**
+   * The highest `after` of any completed step. Failures up to this sequence count as handled, so a retry keeps them.
+   */
   #movedOnAfter = 0;
   /** The latest wait for a signal that the handler has listened to. No other wait takes a signal. */
-  #signalWait: Beginning | undefined;
+  #signalWait: HandlerCall | undefined;
   #handlerEnd: "returned" | "threw" | undefined;
-  /** Tells {@link finish} that a step has come further. */
+  /** Wakes {@link finish} when a step or one of its attempts ends. */
   #onProgress: (() => void) | undefined;
 
   constructor(init: StepsInit) {
@@ -197,7 +202,7 @@ export class Steps {
     return caller?.scope === this.#init.scope && this.isInStep ? caller.step : undefined;
   }
 
-  get #callingAttempt(): Attempt | undefined {
+  get #callingAttempt(): StepAttempt | undefined {
     const name = this.callingStep;
     if (name === undefined) return undefined;
     return [...this.#running].find(({ step }) => step.name === name);
@@ -231,7 +236,7 @@ export class Steps {
       settings: mergeSettings(this.#init.settings, own ?? null),
       timeoutMs: own?.timeoutMs,
       hasCompensation,
-      after: this.#stepLog.handedSequence,
+      after: this.#stepLog.deliveredSequence,
       outer,
       release: released?.resolve,
       isListenedTo: false,
@@ -242,7 +247,7 @@ export class Steps {
     };
     const onListen = (): void => {
       step.isListenedTo = true;
-      this.#unheard.delete(step);
+      this.#unhandled.delete(step);
     };
     return this.begin({ name, kind, onListen, released: released?.promise }, (key) =>
       this.#runStep(step, key),
@@ -261,55 +266,63 @@ export class Steps {
 
   /** Claims a name, and does the work for it. `listening` resolves when the handler first listens to the result. */
   begin<Value>(
-    beginning: Beginning & { readonly kind: StepKind },
+    handlerCall: HandlerCall & { readonly kind: StepKind },
     work: (key: Key, listening: Promise<void>) => Promise<Value>,
   ): Promise<Value> {
-    return this.follow(beginning, (listening) => {
-      const start = () => this.#start(beginning, (key) => work(key, listening));
+    return this.follow(handlerCall, (listening) => {
+      const start = () => this.#start(handlerCall, (key) => work(key, listening));
       return this.#stepLog.awake()?.then(start) ?? start();
     });
   }
 
   /** Gives the handler a promise of some work, and notes whenever the handler listens to it. */
   follow<Value>(
-    beginning: Beginning,
+    handlerCall: HandlerCall,
     work: (listening: Promise<void>) => Promise<Value>,
   ): Promise<Value> {
     const stepLog = this.#stepLog;
-    const { kind, onListen } = beginning;
+    const { kind, onListen } = handlerCall;
     const listening = Promise.withResolvers<void>();
-    stepLog.wentOn();
-    const rival = this.#rivalOf(beginning);
-    const close = (): void => void this.#begun.delete(beginning);
-    // The function of a step begins at once, and may begin more.
-    this.#begun.add(beginning);
+    stepLog.noteActivity();
+    const conflict = this.#findConflict(handlerCall);
+    const close = (): void => void this.#openCalls.delete(handlerCall);
+    // Register the call first, because a step's function starts synchronously and may make further calls.
+    this.#openCalls.add(handlerCall);
     let outcome: Promise<Value>;
     try {
-      outcome = rival ? this.#refuseBeside(beginning, rival) : work(listening.promise);
+      outcome = conflict
+        ? this.#refuseConcurrentWait(handlerCall, conflict)
+        : work(listening.promise);
     } catch (error) {
       close();
       throw error;
     }
-    this.#keepOuterStepOpen(beginning, outcome.then(close, close));
+    this.#keepOuterStepOpen(handlerCall, outcome.then(close, close));
     return StepPromise.of(outcome, () => {
-      stepLog.wentOn();
+      stepLog.noteActivity();
       listening.resolve();
       onListen?.();
-      if (!isWait(kind) || !this.#begun.has(beginning)) return;
-      if (kind === "signal") this.#signalWait = beginning;
+      if (!isWait(kind) || !this.#openCalls.has(handlerCall)) return;
+      if (kind === "signal") this.#signalWait = handlerCall;
       stepLog.listened();
     });
   }
 
-  /** A recorded step never runs again, so no later run would finish what its function has begun. */
-  #keepOuterStepOpen({ released }: Beginning, ended: Promise<void>): void {
+  /**
+   * Makes the enclosing step wait for a call inside it. A recorded step never runs again, so no later run could finish
+   * that call.
+   */
+  #keepOuterStepOpen({ released }: HandlerCall, ended: Promise<void>): void {
     const outer = this.#callingAttempt;
     if (outer === undefined || outer.writes === "ended") return;
     outer.writes ??= new RunWrites(this.#init.client.context.clock);
     void outer.writes.add(Promise.race([ended, released ?? ended]));
   }
 
-  /** A step treats the loser of a race as the handler does: it waits for a running attempt, but not for the next. */
+  /**
+   * Lets an enclosing step end without a failed inner step that may have lost a race. Like the handler, it waits for a
+   * running attempt, but not for retries.
+   */
   #releaseIfLeftBehind(step: OpenStep): void {
     const { outer, release, name } = step;
     if (!outer?.hasReturned || release === undefined || !mayHaveLostRace(step)) return;
@@ -322,38 +335,39 @@ export class Steps {
     release();
   }
 
-  /** False once the run gives no signal to a wait any more. What it has left open will then never end. */
-  get #givesSignals(): boolean {
+  /** Whether the run still delivers signals. Once it has stopped, its open waits never settle. */
+  get #deliversSignals(): boolean {
     const { hasEnded, isAtBoundary, ending } = this.#stepLog;
     return !hasEnded && !isAtBoundary && ending === undefined && this.#handlerEnd === undefined;
   }
 
-  /** What is open beside a new wait for a signal, or the wait for a signal that is open beside anything new. */
-  #rivalOf({ kind }: Beginning): Beginning | undefined {
-    if (!this.#givesSignals) return undefined;
+  /** Returns an open call that conflicts with a new call, because one of the two is a wait for a signal. */
+  #findConflict({ kind }: HandlerCall): HandlerCall | undefined {
+    if (!this.#deliversSignals) return undefined;
     // If a wait for a signal is open, nothing else is.
-    const [open] = this.#begun;
+    const [open] = this.#openCalls;
     return kind === "signal" || open?.kind === "signal" ? open : undefined;
   }
 
   /**
-   * Ends a run in which a wait for a signal does not stand alone. Nobody could tell whether the handler still listens to
-   * that wait, so a signal might go to a wait that has lost a race.
+   * Ends a run that waits for a signal concurrently with another call. The run cannot tell whether the handler still
+   * awaits the signal, so the signal might be consumed by a wait that has lost a race.
    */
-  async #refuseBeside(later: Beginning, open: Beginning): Promise<never> {
+  async #refuseConcurrentWait(later: HandlerCall, open: HandlerCall): Promise<never> {
     // A suspended run could not report its end.
     const waking = this.#stepLog.awake();
     if (waking !== undefined) await waking;
     return this.#refuseWhileOpen(`${nouns[later.kind]} "${later.name}" has begun`, open);
   }
 
-  #refuseWhileOpen(event: string, open: Beginning): never {
+  #refuseWhileOpen(event: string, open: HandlerCall): never {
     const stepLog = this.#stepLog;
     const message =
       `${event} while ${nouns[open.kind]} "${open.name}" was open, but a wait for a signal must stand alone; use ` +
       "run.race() to wait for the first of several signals, children and a timeout, or await one after the other, " +
       "since signals are kept until a wait takes them";
-    // A deploy may have brought this code, and must not undo what a sound release has done.
+    // If another worker has recorded steps, the mistake may be new in this release. Failing would undo those steps, so
+    // decline instead.
     return stepLog.hasForeignRecords ? stepLog.decline(message) : stepLog.fail(message);
   }
 
@@ -367,7 +381,7 @@ export class Steps {
     const stepLog = this.#stepLog;
     // Such a wait has lost a race against a timer or a request, and may be taking a signal at this very moment.
     const wait = this.#signalWait;
-    const isLeftOpen = wait !== undefined && this.#begun.has(wait) && this.#givesSignals;
+    const isLeftOpen = wait !== undefined && this.#openCalls.has(wait) && this.#deliversSignals;
     // The steps that the handler has begun while the run was suspended start first.
     const waking = stepLog.awake()?.catch(() => {});
     if (waking !== undefined) await waking;
@@ -383,8 +397,8 @@ export class Steps {
         this.#onProgress = resolve;
       });
     }
-    const [unheard] = this.#unheard.values();
-    if (unheard !== undefined && handlerEnd === "returned") throw unheard;
+    const [unhandled] = this.#unhandled.values();
+    if (unhandled !== undefined && handlerEnd === "returned") throw unhandled;
   }
 
   /** Tells the functions of the steps that the run has ended. */
@@ -418,8 +432,8 @@ export class Steps {
   }
 
   /**
-   * Stores which failures have ended the job, so that a retry runs them again: those that its error leads back to, and
-   * the failed children that the handler has not moved on from, because it got to them late or never.
+   * Marks the failures that have ended the job, so that a retry runs them again. These are the failures among the
+   * causes of the thrown error, and the failed children that the handler has not dealt with.
    */
   async storeThrown(thrown: unknown): Promise<void> {
     const names = new Set([
@@ -447,15 +461,16 @@ export class Steps {
   }
 
   /**
-   * The names of the steps that the handler has returned from, and whose last attempt has failed in a certain way. They
-   * cannot fail the job, because a function that was not awaited listens to its step just as a race does to its loser.
+   * The names of the steps that were still open when the handler ended, and whose last attempt has failed as `how`
+   * says. They cannot fail the job, because a step in a function that was not awaited looks the same as the loser of a
+   * race.
    */
   leftBehind(how: "retried" | "final"): string[] {
     return this.#leftOpen.flatMap(({ name, failure }) => (failure === how ? [name] : []));
   }
 
   #start<Value>(
-    { name, kind }: Beginning & { readonly kind: StepKind },
+    { name, kind }: HandlerCall & { readonly kind: StepKind },
     work: (key: Key) => Promise<Value>,
   ): Promise<Value> {
     const stepLog = this.#stepLog;
@@ -501,7 +516,8 @@ export class Steps {
   #hasStepsToWaitFor(): boolean {
     for (const step of this.#open) {
       if (step.isAttempting || this.#mustEnd(step)) return true;
-      // A function that the handler has not awaited gets its result, so that its next step is refused aloud.
+      // Deliver the result even to a function that the handler has not awaited, so that a warning is logged if it
+      // begins another step.
       if (step.hasSucceeded && this.#handlerEnd === "returned") return true;
     }
     return false;
@@ -528,7 +544,7 @@ export class Steps {
           await stepLog.untilEnded();
         if (!isNested && stepLog.mustHandOver) await stepLog.handOver();
         stepLog.forget(key);
-        // It is asked for now, so that no later outcome can be handed out before it.
+        // Ask for the outcome before the attempt starts, so that no later outcome can be delivered first.
         const outcome = stepLog.stepOutcome(key);
         outcome.catch(() => {});
         await stepLog.busy(this.#attempt(step, key, record));
@@ -564,8 +580,8 @@ export class Steps {
       },
     );
     this.noteFailure(failure, key);
-    if (!step.isListenedTo) this.#unheard.set(step, failure);
-    // A helper function that the handler has left behind would pass it on to nobody, and crash the process.
+    if (!step.isListenedTo) this.#unhandled.set(step, failure);
+    // In a function that nobody awaits any more, this error would be an unhandled rejection and crash the process.
     if (this.#handlerEnd !== undefined || step.outer?.hasReturned) ignoreRejectionsWith(failure);
     throw failure;
   }
@@ -587,7 +603,7 @@ export class Steps {
         } as const;
         await this.#stepLog.store({ ...begun, attempts, postponements, error });
       }
-      const attempt: Attempt = {
+      const attempt: StepAttempt = {
         step,
         key,
         before,
@@ -621,7 +637,7 @@ export class Steps {
     this.#nested.delete(name);
   }
 
-  async #call(attempt: Attempt): Promise<unknown> {
+  async #call(attempt: StepAttempt): Promise<unknown> {
     const { client, queue, id, scope } = this.#init;
     const { step, number } = attempt;
     const { tracer } = client.context;
@@ -641,33 +657,36 @@ export class Steps {
   }
 
   /** Calls the function of a step, and waits for the transactions and inner steps that it has not awaited. */
-  async #runFunction(attempt: Attempt): Promise<unknown> {
+  async #runFunction(attempt: StepAttempt): Promise<unknown> {
     try {
       const result = await attempt.step.run(this.#forFunction(attempt));
       this.#noteReturn(attempt);
       if (attempt.writes instanceof RunWrites) await attempt.writes.finish();
-      for (const [inner, failure] of this.#unheard) if (inner.outer === attempt) throw failure;
+      for (const [inner, failure] of this.#unhandled) if (inner.outer === attempt) throw failure;
       return result;
     } catch (thrown) {
       this.#noteReturn(attempt);
       if (attempt.writes instanceof RunWrites) await attempt.writes.settled();
-      // The failure of this attempt stands for those inside it.
-      for (const inner of this.#unheard.keys())
-        if (inner.outer === attempt) this.#unheard.delete(inner);
+      // This attempt fails anyway, so the failures of its inner steps need no separate report.
+      for (const inner of this.#unhandled.keys())
+        if (inner.outer === attempt) this.#unhandled.delete(inner);
       throw thrown;
     } finally {
       attempt.writes = "ended";
     }
   }
 
-  #noteReturn(attempt: Attempt): void {
+  #noteReturn(attempt: StepAttempt): void {
     attempt.hasReturned = true;
     if (attempt.writes === undefined) return; // it has begun no step
     for (const step of this.#open) this.#releaseIfLeftBehind(step);
   }
 
-  /** A function that ignores its signal goes on, but its attempt has failed. Its worker keeps the key of the job for it. */
-  #within(timeoutMs: number, attempt: Attempt, run: () => unknown): Promise<unknown> {
+  /**
+   * Fails an attempt after `timeoutMs`. If its function ignores the signal and keeps running, the worker keeps holding
+   * the job's key.
+   */
+  #within(timeoutMs: number, attempt: StepAttempt, run: () => unknown): Promise<unknown> {
     const { step } = attempt;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const timer = this.#init.client.context.clock.after(timeoutMs, () => {
@@ -682,7 +701,7 @@ export class Steps {
     return promise.finally(() => timer.cancel());
   }
 
-  async #storeResult(attempt: Attempt, result: unknown): Promise<void> {
+  async #storeResult(attempt: StepAttempt, result: unknown): Promise<void> {
     let output: Uint8Array;
     try {
       output = this.#results.encode(result, this.#init.id);
@@ -700,7 +719,7 @@ export class Steps {
     return this.#stepLog.refresh();
   }
 
-  async #storeFailure(attempt: Attempt, thrown: unknown): Promise<void> {
+  async #storeFailure(attempt: StepAttempt, thrown: unknown): Promise<void> {
     const { client, queue, id } = this.#init;
     const { log, meter, random } = client.context;
     const { step, number, before } = attempt;
@@ -742,7 +761,7 @@ export class Steps {
     });
   }
 
-  #ended({ step, key, before, number, startedMs }: Attempt) {
+  #ended({ step, key, before, number, startedMs }: StepAttempt) {
     return {
       name: key,
       kind: step.kind,
@@ -753,12 +772,15 @@ export class Steps {
     };
   }
 
-  #completion(attempt: Attempt, output: Uint8Array): StepChange {
+  #completion(attempt: StepAttempt, output: Uint8Array): StepChange {
     return { ...this.#ended(attempt), state: "completed", output, after: attempt.step.after };
   }
 
-  /** Another attempt would repeat the work of the step, and then fail in the same way. So the job fails at once. */
-  async #refuseResult(attempt: Attempt, cause: unknown): Promise<void> {
+  /**
+   * Fails the job because a step's result cannot be stored. Another attempt would repeat the work and fail in the same
+   * way.
+   */
+  async #refuseResult(attempt: StepAttempt, cause: unknown): Promise<void> {
     const message = unstorableResult(attempt.step.name);
     if (attempt.step.hasCompensation && attempt.committed === undefined) {
       // The step has had its effect. Without this record it would count as interrupted, and run again.
@@ -775,8 +797,8 @@ export class Steps {
     this.#stepLog.fail(message, cause);
   }
 
-  #refuseCommitBeforeInnerSteps(attempt: Attempt): void {
-    const inner = [...this.#open, ...this.#unheard.keys()].find(
+  #refuseCommitBeforeInnerSteps(attempt: StepAttempt): void {
+    const inner = [...this.#open, ...this.#unhandled.keys()].find(
       (step) => step.outer === attempt && !mayHaveLostRace(step),
     );
     if (inner === undefined) return;
@@ -796,7 +818,7 @@ export class Steps {
     }
   }
 
-  #forFunction(attempt: Attempt): Step {
+  #forFunction(attempt: StepAttempt): Step {
     const { queue, id, stepLogNumber } = this.#init;
     const generation = attempt.before?.generation ?? this.#stepLog.generation;
     const identity = [queue.name, id, stepLogNumber, generation, attempt.step.name];
@@ -809,7 +831,7 @@ export class Steps {
   }
 
   async #transact<Value>(
-    attempt: Attempt,
+    attempt: StepAttempt,
     callback: (tx: Transaction) => Value | PromiseLike<Value>,
     options: TransactionOptions | undefined,
   ): Promise<Value> {
@@ -822,7 +844,8 @@ export class Steps {
     try {
       throwIfOver();
       const value = await runTransaction(client, callback, options, (value) => {
-        // After a timeout the fence still passes, until the data nodes have heard of the failure.
+        // Check again, because the data nodes would accept the commit of a timed-out attempt until its failure is
+        // reported.
         throwIfOver();
         this.#refuseCommitBeforeInnerSteps(attempt);
         output = this.#encodeForCommit(attempt.step, value);
@@ -864,10 +887,14 @@ class StepContext implements Step {
   declare readonly signal: AbortSignal;
   readonly attempt: number;
   readonly transaction: Step["transaction"];
-  readonly #attempt: Attempt;
+  readonly #attempt: StepAttempt;
   readonly #identity: readonly unknown[];
 
-  constructor(attempt: Attempt, identity: readonly unknown[], transaction: Step["transaction"]) {
+  constructor(
+    attempt: StepAttempt,
+    identity: readonly unknown[],
+    transaction: Step["transaction"],
+  ) {
     this.attempt = attempt.number;
     this.transaction = transaction;
     this.#attempt = attempt;
@@ -876,7 +903,7 @@ class StepContext implements Step {
   }
 }
 
-function isWait(kind: Beginning["kind"]): boolean {
+function isWait(kind: HandlerCall["kind"]): boolean {
   return kind === "sleep" || kind === "signal" || kind === "result";
 }
 
@@ -885,7 +912,7 @@ function mayHaveLostRace({ isListenedTo, isInDoubt, failure }: OpenStep): boolea
   return isListenedTo && !isInDoubt && failure !== undefined;
 }
 
-function controllerOf(attempt: Attempt): AbortController {
+function controllerOf(attempt: StepAttempt): AbortController {
   attempt.controller ??= new AbortController();
   return attempt.controller;
 }

@@ -10,33 +10,36 @@ export interface FeedRecord {
   cursor: number;
   /** The number of events that the retention has removed before the group could handle them. */
   missed: number;
-  /** What the loans and the unfinished jobs count together, apart from the saved jobs, and what those count. */
+  /**
+   * The bytes that are charged for unfinished events. Jobs with `isSaved` count as `savedBytes`. All other jobs and the
+   * in-flight events count as `heldBytes`.
+   */
   heldBytes: number;
   savedBytes: number;
   /** The number of gaps that wait for their keys. Those that begin before `closedBefore` must not be extended. */
   waitingGaps: number;
   closedBefore: number;
   /** In the order of their tokens. */
-  loans: Loan[];
+  inFlight: InFlightEvent[];
   readonly cursors: CursorCounts;
-  /** The place of the log among the turns of the cursors. */
+  /** The log's place in the line of cursors that are ready to dispatch. The lowest turn goes first. */
   logTurn: number;
-  /** It is set while a move is still removing jobs; see event-log/operations/group-move.ts. */
-  sweep: MoveSweep | null;
+  /** It is set while a seek is still removing jobs; see event-log/operations/group-seek.ts. */
+  seek: PendingSeek | null;
 }
 
 /** What a group knows about the events that wait for their keys; see event-log/operations/key-cursors.ts. */
 export interface CursorCounts {
   /** The number of those events. */
   events: number;
-  /** The number of cursors, of those with a rest, and of those with a turn. */
+  /** The number of all cursors, of the cursors with an overflow range, and of the cursors that have a turn. */
   keys: number;
-  rests: number;
+  overflows: number;
   turns: number;
 }
 
-/** The jobs and the waiting events that a move of a group has yet to remove. */
-interface MoveSweep {
+/** The jobs and the waiting events that a seek of a group has yet to remove. */
+interface PendingSeek {
   /** The jobs from this offset on go, because the group will take their events from the log again. */
   readonly fromOffset: number;
   /** Whether all other unfinished jobs go too, because the group has skipped forward. */
@@ -48,15 +51,15 @@ interface MoveSweep {
 }
 
 /** The first run of an event, for which no job is stored; see event-log/operations/feed.ts. */
-export interface Loan {
+export interface InFlightEvent {
   readonly offset: number;
   readonly token: number;
   readonly worker: number;
   /** 0 if the event has no key. */
   readonly keyHash: number;
-  /** What the event counts while the group holds it. */
+  /** The bytes that are charged for the event until it is finished. */
   readonly bytes: number;
-  /** The first token of the batch in which it was lent; 0 if it was lent alone. */
+  /** The first token of the batch in which it was dispatched; 0 if it was dispatched alone. */
   readonly batch: number;
   /** Whether the cursor of its key gets a turn when it completes. */
   isAwaited: boolean;
@@ -65,7 +68,7 @@ export interface Loan {
 /** What the job of an event knows about that event, apart from its offset, which is its id. */
 export interface EventFacts {
   readonly atMs: number;
-  /** What it counts while the group holds it. */
+  /** The bytes that are charged for the event until it is finished. */
   readonly bytes: number;
   readonly id?: Key | undefined;
   readonly key?: Key | undefined;
@@ -94,11 +97,11 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
   cursors: layout.struct({
     events: counterLayout,
     keys: counterLayout,
-    rests: counterLayout,
+    overflows: counterLayout,
     turns: counterLayout,
   }),
   logTurn: counterLayout,
-  sweep: layout.nullable(
+  seek: layout.nullable(
     layout.struct({
       fromOffset: counterLayout,
       skips: layout.flag,
@@ -106,12 +109,12 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
       next: keyLayout,
     }),
   ),
-  loans: {
-    write(writer, loans: Loan[]) {
-      writer.u16(loans.length);
-      for (const { offset, token, worker, keyHash, bytes, batch, isAwaited } of loans) {
+  inFlight: {
+    write(writer, inFlight: InFlightEvent[]) {
+      writer.u16(inFlight.length);
+      for (const { offset, token, worker, keyHash, bytes, batch, isAwaited } of inFlight) {
         writer.position(offset).position(token).position(worker).u32(keyHash).u16(bytes);
-        // Every write stores all loans, so the place in the batch and the flag share two bytes.
+        // Every write stores all in-flight events, so the place in the batch and the flag share two bytes.
         const place = batch === 0 ? 0 : token - batch + 1;
         writer.u16(2 * place + Number(isAwaited));
       }

@@ -108,14 +108,15 @@ export class Family {
 
   /** Whether an unfinished cascade is going to cancel a job, because one of its ancestors will not complete. */
   isDoomed(job: JobRecord): boolean {
-    // The cancellations that are still to be delivered in this operation may leave cascades for any child.
+    // This operation can visit no more links, so its undelivered cancellations may leave a cascade for any child.
+    // Assume that they do.
     if (this.#relay.linksLeft === 0 && this.#relay.notices.length > 0) return true;
     let table = this.#table;
     let link = readLink(table, job);
     for (let left = queueLimits.checkedAncestors; link !== undefined && left > 0; left--) {
       const { parent, stepLog } = link;
       const above = this.#context.has(parent.queue) ? this.#context.table(parent.queue) : undefined;
-      if (above?.get(childKey(link)) === undefined) return isBeingCut(table, link);
+      if (above?.get(childKey(link)) === undefined) return isOrphanedByDrop(table, link);
       if (above.get(cascadeKey(stepLog)) !== undefined) return true;
       const ancestor = readJobRecord(above, parent.id);
       if (ancestor?.order !== parent.order || hasEnded(ancestor.state)) return false;
@@ -182,7 +183,7 @@ export class Family {
     for (const [, { value }] of entries) {
       const link = layout.decode(familyLinkLayout, value);
       if (cascade.kind === "cancel") this.#abandon(link);
-      else if (link.child.order < cascade.before) this.#cut(link, cascade);
+      else if (link.child.order < cascade.before) this.#endDroppedLink(link, cascade);
     }
     if (entries.length < limit) {
       this.#table.delete(key);
@@ -199,7 +200,7 @@ export class Family {
     this.#host.wakeBy(this.#context.now);
   }
 
-  /** Cancels a child, of whose end its parent then no longer hears. */
+  /** Cancels a child and removes its link, so that the parent is not notified when the child ends. */
   #abandon(link: FamilyLink): void {
     const { parent, child, stepLog, name } = link;
     this.#unlink(childKey(link), link);
@@ -212,14 +213,17 @@ export class Family {
   }
 
   /** Ends a link if its other end was in a queue that has been dropped. */
-  #cut(
+  #endDroppedLink(
     link: FamilyLink,
     { queue, prefix }: { readonly queue: string; readonly prefix: Key },
   ): void {
     if (prefix === queueKeys.parent) {
       if (link.parent.queue.name === queue) this.#cancel(link.child);
     } else if (link.child.queue.name === queue) {
-      this.#hear(link, { failure: "removed", error: "the queue of the child was dropped" });
+      this.#recordChildEnd(link, {
+        failure: "removed",
+        error: "the queue of the child was dropped",
+      });
     }
   }
 
@@ -229,11 +233,14 @@ export class Family {
 
   #tellParent(link: FamilyLink, end: ChildEnd): void {
     const { queue } = link.parent;
-    this.#relay.notices.push({ queue, deliver: (other) => this.#familyOf(other).#hear(link, end) });
+    this.#relay.notices.push({
+      queue,
+      deliver: (other) => this.#familyOf(other).#recordChildEnd(link, end),
+    });
   }
 
   /** Stores the end of a child in the step log of its parent, where the child's retention cannot reach it. */
-  #hear(link: FamilyLink, reported: ChildEnd): void {
+  #recordChildEnd(link: FamilyLink, reported: ChildEnd): void {
     if (!this.#unlink(childKey(link), link)) return;
     const { parent, child, stepLog, name } = link;
     const job = this.#host.job(parent.id);
@@ -263,8 +270,8 @@ const tooLarge: ChildEnd = {
     "bytes; let children return references in place of large results",
 };
 
-/** Whether the queue of a child is still cancelling the children of a queue that was dropped, such as this one. */
-function isBeingCut(table: Table, { parent, child }: FamilyLink): boolean {
+/** Whether the parent's queue was dropped, and an unfinished cascade is still cancelling its children. */
+function isOrphanedByDrop(table: Table, { parent, child }: FamilyLink): boolean {
   return take(table, prefixRange(queueKeys.cascade), queueLimits.batchJobs).some(
     ([, { value }]) => {
       const cascade = layout.decode(cascadeLayout, value);
