@@ -16,7 +16,7 @@ import type {
   ReasonTable,
   ServiceContext,
 } from "@mosaik/transport";
-import { PeerNames } from "@mosaik/transport/internal";
+import { PeerNames, ProblemRegistry } from "@mosaik/transport/internal";
 import {
   connectionDefaults,
   simultaneousDialMs,
@@ -152,7 +152,7 @@ export class Host {
       diagnostics: {
         addSection: () => nothing,
         addAction: () => nothing,
-        addProblem: () => nothing,
+        problems: () => new ProblemRegistry(clock).createReporter(silentLogger),
         emit: () => {},
       },
       seeds: this.#seeds,

@@ -8,9 +8,10 @@ import {
   WatchSource,
 } from "@mosaik/primitives";
 import { backoffMs, Deadline, sample } from "@mosaik/primitives/internal";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { failedDials, formatAddress } from "@mosaik/transport/internal";
 import { bootstrapLimits } from "./config.ts";
+import { SeedRefused, SeedUnreachable } from "./problems.ts";
 
 /**
  * Where a contact comes from. A `seed` was given to the node. A `name` is a DNS name among the
@@ -50,9 +51,7 @@ interface Contact {
 interface SeedFailures {
   /** The time of the first failure, in monotonic milliseconds. */
   readonly sinceMs: number;
-  /** The error detail or code that the node's status currently shows. */
-  kind: string | undefined;
-  problem: Disposable | undefined;
+  readonly problems: ProblemReporter;
   /** The error of the last dial. */
   error?: unknown;
   /** The same error, if the seed has answered and refused this node. */
@@ -367,7 +366,10 @@ export class Bootstrap {
     const [name = ""] = contact.addresses;
     contact.isDialling = true;
     contact.attempts += 1;
-    contact.failures ??= { sinceMs: clock.monotonic(), kind: undefined, problem: undefined };
+    contact.failures ??= {
+      sinceMs: clock.monotonic(),
+      problems: this.#context.diagnostics.problems(),
+    };
     const found = await this.#context.resolve(name).catch((error: unknown) => {
       if (!this.#closed) this.#failed(contact, name, error);
       return [];
@@ -432,7 +434,10 @@ export class Bootstrap {
   /** The peer that answers at one of a contact's addresses. */
   async #connect(contact: Contact): Promise<PeerId | undefined> {
     const { clock, log } = this.#context;
-    contact.failures ??= { sinceMs: clock.monotonic(), kind: undefined, problem: undefined };
+    contact.failures ??= {
+      sinceMs: clock.monotonic(),
+      problems: this.#context.diagnostics.problems(),
+    };
     using deadline = new Deadline(clock, bootstrapLimits.dialTimeoutMs);
     const ticketChanges = this.#ticketChanges;
     for (const address of contact.addresses) {
@@ -458,27 +463,26 @@ export class Bootstrap {
    */
   #failed(contact: Contact, address: string, error: unknown): void {
     const { failures } = contact;
-    const { clock, connections, diagnostics, log } = this.#context;
+    const { clock, connections } = this.#context;
     if (failures === undefined) return;
     failures.error = error;
     failures.refusal = isRefusal(error) ? error : undefined;
     const { code = "", detail } = isMosaikError(error) ? error : {};
-    const kind = detail ?? code;
+    const { problems } = failures;
     const remedy = detail && refusals[detail];
     const isAlone = connections.value.size === 0;
-    if (remedy === undefined && !isAlone) failures.problem?.[Symbol.dispose]();
+    if (remedy === undefined && !isAlone) problems[Symbol.dispose]();
     const isLong = clock.monotonic() - failures.sinceMs >= bootstrapLimits.reportAfterMs;
-    if (failures.kind === kind || (remedy === undefined && !(isAlone && isLong))) return;
-    failures.problem?.[Symbol.dispose]();
-    const name = remedy === undefined ? "seed.unreachable" : "seed.refused";
+    if (remedy === undefined && !(isAlone && isLong)) return;
+    const problem = remedy === undefined ? SeedUnreachable : SeedRefused;
     const advice =
       remedy ??
       (detail && hindrances[detail]) ??
       `${reasonOf(error)}; check its address and that a node runs there, still trying`;
     const message = `cannot join through the seed ${labelOf(contact)}: ${advice}`;
-    log.warn(message, { error });
-    failures.kind = kind;
-    failures.problem = diagnostics.addProblem(name, message, { address, code, detail, error });
+    // A seed with several addresses is one problem, whichever of them was dialled last.
+    const facts = { address: contact.addresses[0] ?? address, code, detail: detail ?? "" };
+    problems.replace(() => problems.set(problem, facts, message, { error }));
   }
 }
 
@@ -531,6 +535,6 @@ const hindrances: Readonly<Partial<Record<ErrorDetail, string>>> = {
 
 /** Resets the failures of a contact, and withdraws the problem that was reported for it. */
 function answered(contact: Contact): void {
-  contact.failures?.problem?.[Symbol.dispose]();
+  contact.failures?.problems[Symbol.dispose]();
   contact.failures = undefined;
 }

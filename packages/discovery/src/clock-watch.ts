@@ -1,9 +1,10 @@
 import type { PeerId } from "@mosaik/primitives";
 import { ClockSteps } from "@mosaik/primitives/internal";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { clockChecks } from "./config.ts";
 import { discoveryMetrics } from "./diagnostics.ts";
 import type { ClockStatus } from "./discovery.ts";
+import { ClockDiffers } from "./problems.ts";
 
 /**
  * Watches the node's wall clock. It notices when the clock is set, and compares it with the clocks
@@ -18,12 +19,13 @@ export class ClockWatch {
    * counts the checks in which most clocks differed.
    */
   readonly #checks = new Map<PeerId, number>();
-  readonly #problems = new Map<PeerId, Disposable>();
+  readonly #problems: ProblemReporter;
   /** True if the clock differed too much from the clocks of most peers at the last check. */
   isWrong = false;
 
   constructor(context: ServiceContext, { driftMs }: { readonly driftMs: number }) {
     this.#context = context;
+    this.#problems = context.diagnostics.problems();
     this.#driftMs = driftMs;
     this.#steps = new ClockSteps(context.clock);
   }
@@ -66,15 +68,14 @@ export class ClockWatch {
    * whose clock differs.
    */
   warn(): void {
-    const { log, peer: own } = this.#context;
+    const { peer: own } = this.#context;
     const { aheadMs = 0, compared, differing } = this.status;
     const isOwn = compared > 1 && differing.size * 2 > compared;
     const wrong = isOwn ? new Map([[own, -aheadMs]]) : differing;
     for (const peer of this.#checks.keys()) {
       if (wrong.has(peer)) continue;
       this.#checks.delete(peer);
-      this.#problems.get(peer)?.[Symbol.dispose]();
-      this.#problems.delete(peer);
+      this.#problems.clear(ClockDiffers, { peer });
     }
     for (const [peer, ms] of wrong) {
       // A tool reports its wrong clock to its own user.
@@ -87,9 +88,7 @@ export class ClockWatch {
       const text = isOwn
         ? `the clock of this machine is ${differenceOf(-ms)} those of its peers, which refuse this node: set it, for example with NTP`
         : `the clock of the peer ${this.#context.names.of(peer)} is ${differenceOf(ms)} that of this machine, so one refuses the other: set the wrong clock, for example with NTP`;
-      const facts = { here, there, ...(isOwn ? {} : { peer }) };
-      log.warn(text, facts);
-      this.#problems.set(peer, this.#context.diagnostics.addProblem("clock.differs", text, facts));
+      this.#problems.set(ClockDiffers, { peer }, text, { here, there });
       this.#context.diagnostics.emit("clock.differs", { peer, aheadMs: Math.round(ms) });
     }
   }

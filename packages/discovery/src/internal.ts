@@ -17,4 +17,5 @@ export type { EntryVersion, MoreOffers } from "./discovery.ts";
 export { LinkSupervisor, type LinkSupervisorInit } from "./link-supervisor.ts";
 export { allRules, checkPolicy, checkRule, safePredicate } from "./peer-decisions.ts";
 export { PreferredPeers } from "./preferred-peers.ts";
+export { ClockDiffers, NodeDuplicated } from "./problems.ts";
 export { isLabel } from "./wire.ts";

@@ -23,7 +23,7 @@ import {
   readTuning,
   waitOptions,
 } from "@mosaik/primitives/internal";
-import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { fromBase64Url } from "@mosaik/transport/internal";
 import { type AddressBook, PeerMemory } from "./address-book.ts";
 import { Bootstrap } from "./bootstrap.ts";
@@ -61,6 +61,7 @@ import { CatalogWatcher, fullSeedsRemedy } from "./partial/catalog-watcher.ts";
 import { selectors } from "./partial/selectors.ts";
 import { WatchServer } from "./partial/watch-server.ts";
 import { checkRule } from "./peer-decisions.ts";
+import { CatalogUnavailable } from "./problems.ts";
 import { Replication } from "./replication.ts";
 import { version } from "./version.ts";
 
@@ -148,7 +149,7 @@ class RunningDiscovery implements Discovery {
   readonly #joined = new WatchSource(false);
   readonly #disappeared = new DisappearedPeers();
   readonly #startedAtMs: number;
-  #seedsProblem: Disposable | undefined;
+  readonly #problems: ProblemReporter;
 
   constructor(
     context: ServiceContext,
@@ -156,6 +157,7 @@ class RunningDiscovery implements Discovery {
     addressBook: AddressBook | undefined,
   ) {
     this.#context = context;
+    this.#problems = context.diagnostics.problems();
     this.#options = options;
     this.#startedAtMs = context.clock.monotonic();
     this.when = { discovered: (wanted) => this.#whenDiscovered(wanted) };
@@ -413,14 +415,13 @@ class RunningDiscovery implements Discovery {
    * partial catalogs.
    */
   #reportPartialSeeds(): void {
-    const { clock, diagnostics, log } = this.#context;
-    if (this.#joined.value) return this.#seedsProblem?.[Symbol.dispose]();
+    const { clock } = this.#context;
+    if (this.#joined.value) return this.#problems.clear(CatalogUnavailable);
     const isLong = clock.monotonic() - this.#startedAtMs >= watchLimits.reportAfterMs;
-    if (!isLong || this.#seedsProblem !== undefined || this.#watcher !== undefined) return;
+    if (!isLong || this.#watcher !== undefined) return;
     if (this.#store.catalog.peers.size === 0 || this.#store.sources().length > 0) return;
     const message = `this node cannot join, as it only reaches nodes with partial catalogs: ${fullSeedsRemedy}`;
-    log.warn(message);
-    this.#seedsProblem = diagnostics.addProblem("catalog.unavailable", message, {});
+    this.#problems.set(CatalogUnavailable, {}, message);
   }
 
   #sweepDisappeared(): void {

@@ -11,6 +11,7 @@ export { type ClientFlow, type ClientReport, ClientSection } from "./client/clie
 export type { TransactionExecutor } from "./client/definition.ts";
 export { inventoryPages } from "./client/keyspace.ts";
 export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./client/offers.ts";
+export { DataLost } from "./client/problems.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
 export { defineAttachedMap } from "./collections/map/map.ts";
 export { deleteEntries, getTtl, incrementEntry, setEntries } from "./collections/map/operations.ts";
@@ -73,6 +74,7 @@ export {
   RetireAction,
 } from "./server/placement/sections.ts";
 export { placementOffer } from "./server/placement/wire.ts";
+export { PlacementBlocked, SpaceFull, SpaceNearlyFull, SpaceSplit } from "./server/problems.ts";
 export {
   describeCollection,
   describeListed,
@@ -127,3 +129,4 @@ export {
 export { originOf } from "./work/outbox/origin.ts";
 export { receiptsName, storeReceipt } from "./work/outbox/receipt-operations.ts";
 export { type ReportedView, ViewsSection } from "./work/view/diagnostics.ts";
+export { defineProblem, type ProblemReporter } from "@mosaik/transport";

@@ -15,6 +15,7 @@ export {
   StreamsSection,
   streamsMetrics,
 } from "./diagnostics.ts";
+export { StreamIncompatible } from "./problems.ts";
 export type { Recording, RecordingLog } from "./record.ts";
 export {
   type PublishedTopic,

@@ -221,8 +221,10 @@ export const diagnosticsLimits = {
   eventsMax: 4_096,
   /** The maximum length of a text among the facts of an event, in characters. Longer texts are cut. */
   factLengthMax: 512,
-  /** The maximum number of problems in a node's status. The oldest problems are dropped. */
-  problemsMax: 64,
+  /** The maximum number of problems that are sent to a reader. The less severe rest is only counted. */
+  problemsSentMax: 64,
+  /** The shortest time between two log lines about one problem, in milliseconds. Its message may change with every retry. */
+  problemLogMs: 60_000,
   /** Events in one message. */
   eventsAtOnce: 256,
   /**

@@ -1,19 +1,19 @@
 import type { LogFacts, Logger } from "@mosaik/primitives";
 import type { ServiceContext } from "./service.ts";
 
-/** Returns a context that adds `always` to the facts of every log line and problem, for one of several parts that are alike. */
+/** Returns a context that adds `always` to the facts of every log line, for one of several parts that are alike. */
 export function withFacts(context: ServiceContext, always: LogFacts | undefined): ServiceContext {
   if (always === undefined) return context;
   const { diagnostics } = context;
+  const log = logWithFacts(context.log, always);
   return {
     ...context,
-    log: logWithFacts(context.log, always),
+    log,
     diagnostics: {
       addSection: (...given) => diagnostics.addSection(...given),
       addAction: (...given) => diagnostics.addAction(...given),
       emit: (...given) => diagnostics.emit(...given),
-      addProblem: (name, message, facts) =>
-        diagnostics.addProblem(name, message, { ...always, ...facts }),
+      problems: (own = log) => diagnostics.problems(own),
     },
   };
 }

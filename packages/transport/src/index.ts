@@ -25,6 +25,12 @@ export {
   type NodeStatus,
   type Section,
 } from "./diagnostics/diagnostics.ts";
+export {
+  defineProblem,
+  type ProblemDefinition,
+  type ProblemFacts,
+  type ProblemReporter,
+} from "./diagnostics/problem.ts";
 export { ConnectionsSection, NodeSection } from "./diagnostics/sections.ts";
 export {
   type DiagnosticsOptions,

@@ -23,6 +23,8 @@ export { withFacts } from "./context-facts.ts";
 export { framesCost, itemCost, payloadBytes, ReceiveCredit, SendCredit } from "./credit.ts";
 export { applyDelta, type Delta, difference, type Plain } from "./diagnostics/delta.ts";
 export type { EventFact } from "./diagnostics/diagnostics.ts";
+export { hasFacts, severities } from "./diagnostics/problem.ts";
+export { ProblemRegistry } from "./diagnostics/problem-registry.ts";
 export {
   type DialAttempt,
   DialsSection,
@@ -48,6 +50,7 @@ export { closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 export { transportMetrics } from "./metrics.ts";
 export { checkNetworkName, composeWiredNode } from "./node.ts";
 export { PeerNames } from "./peer-names.ts";
+export { FilesRemoved, PeerUnreachable } from "./problems.ts";
 export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
 export { checkSecrets, looksLikeSecret } from "./secrets.ts";
 export type { Coordinates } from "./service.ts";

@@ -57,6 +57,7 @@ import { formatInvite, resolveSeeds } from "./invite.ts";
 import { type CloseHook, type CloseOptions, closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 import { transportMetrics } from "./metrics.ts";
 import { PeerNames } from "./peer-names.ts";
+import { FilesRemoved } from "./problems.ts";
 import { checkGenerated, networkKeys } from "./secrets.ts";
 import type {
   CheckedServices,
@@ -522,7 +523,7 @@ async function startNode<const M extends ServiceFactories>(
   const telemetry = givenTelemetry && guardedTelemetry(givenTelemetry, log.child("telemetry"));
   cleanup.add(() => telemetry?.close?.());
   const meter = createNodeMeter(diagnostics, telemetry?.meter);
-  publishProblems(diagnostics, meter);
+  publishProblems(diagnostics, meter, identity.peer);
   const transport = await init.transport({
     ...context,
     isProtected: secrets.length > 0 || init.admit !== undefined,
@@ -662,7 +663,7 @@ async function startNode<const M extends ServiceFactories>(
       return transport.addresses.value;
     },
     connections: connections.context.connections,
-    status: diagnostics.status,
+    status: diagnostics.problemRegistry.status,
     revocations: connections.context.revocations,
     revoke: (revocation) => connections.revoke(revocation),
     invite: (options = {}) => {
@@ -721,8 +722,7 @@ function watchIdentity(
   log: Logger,
 ): void {
   void identity.removed.then(({ message, code }) => {
-    log.error(message, { code });
-    diagnostics.addProblem("data.removed", message, { code });
+    diagnostics.problems(log).set(FilesRemoved, { code }, message);
   });
   revocations.subscribe((texts) => {
     const message =

@@ -163,7 +163,7 @@ function sentence(text: string): string {
 /** Buttons that declare the nodes of a problem gone for good, for operators. */
 function Dismissals({ of }: { readonly of: Problem }) {
   const { missing, snapshot } = view.value;
-  const gone = missing.filter(({ id }) => of.causedBy.includes(id) && of.id.startsWith("node "));
+  const gone = missing.filter(({ id }) => of.causedBy.includes(id) && of.subject.kind === "node");
   return (
     <>
       {gone.map(({ id }) => {

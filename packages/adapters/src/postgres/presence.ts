@@ -1,7 +1,8 @@
 import type { Discovery } from "@mosaik/discovery";
 import { type Digest, digest, type Timer } from "@mosaik/primitives";
-import type { KeyspaceClient } from "@mosaik/store/internal";
+import type { KeyspaceClient, ProblemReporter } from "@mosaik/store/internal";
 import { relayCheckMs } from "./config.ts";
+import { OutboxUnattended } from "./problems.ts";
 
 type Context = KeyspaceClient["context"];
 
@@ -28,11 +29,12 @@ export class RelayPresence {
   readonly #table: string;
   readonly #id: Digest;
   #timer: Timer | undefined;
-  #problem: Disposable | undefined;
+  readonly #problems: ProblemReporter;
 
   constructor(discovery: Discovery, context: Context, table: string) {
     this.#discovery = discovery;
     this.#context = context;
+    this.#problems = context.diagnostics.problems();
     this.#table = table;
     this.#id = digest("mosaik/adapters/outbox/relay", table);
   }
@@ -54,18 +56,15 @@ export class RelayPresence {
     const catalog = this.#discovery.catalog.value;
     const isHere = catalog.me.offers.get(offerKind)?.has(this.#id);
     if (isHere || catalog.offering(offerKind, this.#id).length > 0) {
-      this.#problem?.[Symbol.dispose]();
-      this.#problem = undefined;
+      this.#problems.clear(OutboxUnattended);
       return;
     }
     this.expect();
-    if (this.#problem !== undefined || this.#discovery.isAsking(offerKind, this.#id)) return;
-    const { log, diagnostics } = this.#context;
+    if (this.#discovery.isAsking(offerKind, this.#id)) return;
     const table = this.#table;
     const message =
       `this node adds rows to ${table}, but knows of no relay for that table, so the rows may stay there; ` +
       "call outbox.relay(pool) in at least one process of this network";
-    log.warn(message, { table });
-    this.#problem = diagnostics.addProblem("outbox.unattended", message, { table });
+    this.#problems.set(OutboxUnattended, { table }, message);
   }
 }

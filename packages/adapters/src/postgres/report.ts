@@ -1,6 +1,7 @@
 import { defineMetric, type LogFacts } from "@mosaik/primitives";
 import { inspectable } from "@mosaik/primitives/internal";
-import type { KeyspaceClient } from "@mosaik/store/internal";
+import type { KeyspaceClient, ProblemReporter } from "@mosaik/store/internal";
+import { OutboxHeld, OutboxRefused, OutboxStalled } from "./problems.ts";
 
 const metrics = {
   delivered: defineMetric("mosaik_outbox_delivered_total", {
@@ -33,12 +34,13 @@ const metrics = {
 export class RelayReport implements Disposable {
   readonly #context: KeyspaceClient["context"];
   readonly #table: string;
-  readonly #problems = new Map<string, { readonly message: string; readonly shown: Disposable }>();
+  readonly #problems: ProblemReporter;
   #hasWarnedOfMemory = false;
   #hasNotedPolling = false;
 
   constructor(context: KeyspaceClient["context"], table: string) {
     this.#context = context;
+    this.#problems = context.diagnostics.problems();
     this.#table = table;
   }
 
@@ -56,12 +58,12 @@ export class RelayReport implements Disposable {
   /** @param error - the error of one of the rows. */
   held(rows: number, error: string | null = null): void {
     this.#context.meter.gauge(metrics.held, this.#table).set(rows);
-    if (rows === 0) this.#end("outbox.held");
+    if (rows === 0) this.#problems.clear(OutboxHeld);
     else {
       const message =
         `${this.#table} has rows that cannot be delivered, and they will be tried again. ` +
         `See why with: SELECT target, key, error FROM ${this.#table} WHERE error IS NOT NULL`;
-      this.#show("outbox.held", message, { error });
+      this.#problems.set(OutboxHeld, { table: this.#table }, message, { error });
     }
   }
 
@@ -71,18 +73,19 @@ export class RelayReport implements Disposable {
     const cause = error instanceof AggregateError ? error.errors[0] : error;
     const reason = cause instanceof Error ? cause.message : String(cause);
     const message = `the relay of ${this.#table} has failed and keeps trying, and the rows stay in the table: ${reason}`;
-    this.#show("outbox.stalled", message, { error: inspectable(error) });
+    this.#problems.set(OutboxStalled, { table: this.#table }, message, {
+      error: inspectable(error),
+    });
   }
 
   /** @param reason - why the table does not belong to the data of a space, or `undefined` if that is over. */
   refused(space: string, reason: string | undefined): void {
-    const key = `outbox.refused ${space}`;
-    if (reason === undefined) return void this.#end(key);
+    if (reason === undefined) return this.#problems.clear(OutboxRefused, { space });
     const message =
       `the relay leaves the rows of ${this.#table} in the table, because ${reason}. Give each application its own table, ` +
       "or restore the table's data. To give the table and its rows to this network, run `mosaik outbox bind`, " +
       "or in development pass { takeOver: true } to relay()";
-    this.#show("outbox.refused", message, { space }, key);
+    this.#problems.set(OutboxRefused, { table: this.#table, space }, message);
   }
 
   tookOver(reason: string): void {
@@ -101,8 +104,7 @@ export class RelayReport implements Disposable {
   }
 
   recovered(): void {
-    if (this.#end("outbox.stalled"))
-      this.#context.log.info("the relay of the outbox has recovered", { table: this.#table });
+    this.#problems.clear(OutboxStalled);
   }
 
   inMemory(): void {
@@ -116,20 +118,6 @@ export class RelayReport implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const name of [...this.#problems.keys()]) this.#end(name);
-  }
-
-  #show(name: string, message: string, facts: LogFacts, key: string = name): void {
-    if (this.#problems.get(key)?.message === message) return;
-    this.#end(key);
-    const { log, diagnostics } = this.#context;
-    const table = this.#table;
-    log.warn(message, { table, ...facts });
-    this.#problems.set(key, { message, shown: diagnostics.addProblem(name, message, { table }) });
-  }
-
-  #end(name: string): boolean {
-    this.#problems.get(name)?.shown[Symbol.dispose]();
-    return this.#problems.delete(name);
+    this.#problems[Symbol.dispose]();
   }
 }

@@ -1,6 +1,6 @@
 import { fail, ok, type PeerId, type Result, type Watch, WatchSource } from "@mosaik/primitives";
 import { backoffMs, equalBytes } from "@mosaik/primitives/internal";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { estimateRoundTripMs } from "@mosaik/transport/internal";
 import {
   coordinateWaits,
@@ -17,6 +17,7 @@ import type {
   PeerEntry,
 } from "../discovery.ts";
 import type { OfferAnswer } from "../offer-queries.ts";
+import { NodeDuplicated } from "../problems.ts";
 import { CatalogState, type MergeOutcome, type Moment } from "./catalog.ts";
 import { DuplicateOffers } from "./duplicate-offers.ts";
 import {
@@ -130,7 +131,7 @@ export class CatalogStore implements ReplicatedCatalog {
    * the network.
    */
   sourceRepeatMs = 0;
-  #duplicateProblem: Disposable | undefined;
+  readonly #problems: ProblemReporter;
   #duplicateAtMs = 0;
   readonly #duplicateOffers = new DuplicateOffers();
   #clockSetAtMs = Number.NEGATIVE_INFINITY;
@@ -151,6 +152,7 @@ export class CatalogStore implements ReplicatedCatalog {
     listener: CatalogListener,
   ) {
     this.#context = context;
+    this.#problems = context.diagnostics.problems();
     this.#coordinateDueMs = context.clock.monotonic() + coordinateWaits.firstMs;
     this.#listener = listener;
     this.#options = options;
@@ -476,13 +478,12 @@ export class CatalogStore implements ReplicatedCatalog {
   }
 
   #forgetDuplicate(): void {
-    this.#duplicateProblem?.[Symbol.dispose]();
-    this.#duplicateProblem = undefined;
+    this.#problems.clear(NodeDuplicated);
     this.duplicate.set(undefined);
   }
 
   #setDuplicate(otherAddresses: readonly string[]): void {
-    const { clock, log } = this.#context;
+    const { clock } = this.#context;
     const known = this.duplicate.value;
     this.#duplicateAtMs = clock.monotonic();
     const otherOffers = this.#duplicateOffers.all;
@@ -490,16 +491,12 @@ export class CatalogStore implements ReplicatedCatalog {
       if (known.otherOffers !== otherOffers) this.duplicate.set({ ...known, otherOffers });
       return;
     }
-    this.#duplicateProblem?.[Symbol.dispose]();
     const { addresses } = this.#own.entry;
     this.duplicate.set({ addresses, otherAddresses, otherOffers });
     const message =
       "another node runs with the secret key of this one, and groups can lose data: stop the copy, and " +
       "start it with an empty folder and a new key";
-    log.error(message, { addresses, otherAddresses });
-    this.#duplicateProblem = this.#context.diagnostics.addProblem("node.duplicate", message, {
-      otherAddresses,
-    });
+    this.#problems.set(NodeDuplicated, {}, message, { addresses, otherAddresses });
   }
 
   #refusedBy(merged: Extract<MergeOutcome, { kind: "refused" }>, entry: PeerEntry): Ingested {

@@ -1,11 +1,12 @@
 import type { Digest, PeerId } from "@mosaik/primitives";
 import { every, inBatches, OncePerTurn } from "@mosaik/primitives/internal";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
 import type { CatalogStore } from "../catalog/store.ts";
 import { sweepIntervalMs, watchLimits } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";
 import { Announcer, type Dissemination } from "../gossip/gossip.ts";
+import { CatalogUnavailable } from "../problems.ts";
 import type { WatchMessage } from "../wire.ts";
 import { matchesSelectors, selectors } from "./selectors.ts";
 import { SourceLink } from "./source-link.ts";
@@ -68,7 +69,7 @@ export class CatalogWatcher implements Dissemination {
    */
   #doubtsUntilMs: number | undefined;
   #withoutSourceSinceMs: number;
-  #problem: Disposable | undefined;
+  readonly #problems: ProblemReporter;
   readonly #following: Disposable;
   readonly #stopSweeping: () => void;
 
@@ -76,6 +77,7 @@ export class CatalogWatcher implements Dissemination {
     this.#nextQuestion = new OncePerTurn(context.clock, () => this.#ask());
     const { clock, random } = context;
     this.#context = context;
+    this.#problems = context.diagnostics.problems();
     this.#store = store;
     this.#listener = listener;
     this.#withoutSourceSinceMs = clock.monotonic();
@@ -152,7 +154,7 @@ export class CatalogWatcher implements Dissemination {
   close(): void {
     this.#stopSweeping();
     this.#following[Symbol.dispose]();
-    this.#problem?.[Symbol.dispose]();
+    this.#problems[Symbol.dispose]();
     this.announcer.close();
     this.neighbours.close();
   }
@@ -208,8 +210,7 @@ export class CatalogWatcher implements Dissemination {
     for (const selector of answered)
       if (this.#wanted.has(selector)) this.#wanted.set(selector, true);
     this.#hasSource = true;
-    this.#problem?.[Symbol.dispose]();
-    this.#problem = undefined;
+    this.#problems.clear(CatalogUnavailable);
     this.#store.touch();
     if (this.#asked.length > 0) return;
     const { peers } = this.#store.catalog;
@@ -259,12 +260,11 @@ export class CatalogWatcher implements Dissemination {
   }
 
   #reportMissingSource(): void {
-    const { clock, connections, diagnostics, log, seeds } = this.#context;
+    const { clock, connections, seeds } = this.#context;
     const isLong = clock.monotonic() - this.#withoutSourceSinceMs >= watchLimits.reportAfterMs;
     const isSaidOfSeeds = seeds.length > 0 && connections.value.size === 0;
-    if (this.#hasSource || !isLong || isSaidOfSeeds || this.#problem !== undefined) return;
+    if (this.#hasSource || !isLong || isSaidOfSeeds) return;
     const message = `this node has a partial catalog, and no node with the full one answers, so it finds no new peers: ${fullSeedsRemedy}`;
-    log.warn(message);
-    this.#problem = diagnostics.addProblem("catalog.unavailable", message, {});
+    this.#problems.set(CatalogUnavailable, {}, message);
   }
 }

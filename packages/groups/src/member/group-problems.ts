@@ -1,49 +1,50 @@
 import type { GroupId, Timer, Watch } from "@mosaik/primitives";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { notBegunReportMs, offlineReportMs } from "../config.ts";
 import type { GroupMember, GroupStatus } from "../groups.ts";
+import { GroupAlarmRaised, GroupHalted, GroupOffline, GroupSplit } from "../problems.ts";
 
 /** The problems of a group in the status of its node, for all members that it has here one after the other. */
 export class GroupProblems {
   readonly #context: ServiceContext;
-  readonly #group: GroupId;
-  readonly #shown = new Map<string, { readonly message: string; readonly problem: Disposable }>();
+  readonly #facts: { readonly group: string; readonly machine: string };
+  readonly #problems: ProblemReporter;
   #offline: Timer | undefined;
 
-  constructor(context: ServiceContext, group: GroupId) {
+  constructor(context: ServiceContext, group: GroupId, machine: string) {
     this.#context = context;
-    this.#group = group;
+    this.#problems = context.diagnostics.problems();
+    this.#facts = { group, machine };
   }
 
   close(): void {
     this.#offline?.cancel();
-    for (const name of [...this.#shown.keys()]) this.#show(name, undefined);
+    this.#problems[Symbol.dispose]();
   }
 
   /** Shows the problems of the present member. Called when its state, conflicts or alarms have changed. */
   update(status: Watch<GroupStatus>): void {
     const { state, reason, online, conflicts, alarms } = status.value;
     const own = alarms.findLast(({ peer }) => peer === this.#context.peer);
-    const isHalted = state === "halted";
-    this.#show(
-      "group.halted",
-      isHalted ? `the member of a group has stopped: ${reason}` : undefined,
-    );
-    this.#show(
-      "group.split",
-      conflicts.length > 0
-        ? "a group has split in two (split brain): choose the part to keep with `mosaik groups keep`"
-        : undefined,
-    );
-    this.#show("group.alarm", own?.reason);
+    const [problems, facts] = [this.#problems, this.#facts];
+    if (state !== "halted") problems.clear(GroupHalted);
+    else problems.set(GroupHalted, facts, `the member of a group has stopped: ${reason}`);
+    if (conflicts.length === 0) problems.clear(GroupSplit);
+    else
+      problems.set(
+        GroupSplit,
+        facts,
+        `a group has split in two (split brain): ${GroupSplit.remedy}`,
+      );
+    if (own === undefined) problems.clear(GroupAlarmRaised);
+    else problems.set(GroupAlarmRaised, facts, own.reason);
     if (online || state !== "running") {
       this.#offline?.cancel();
       this.#offline = undefined;
-      this.#show("group.offline", undefined);
+      problems.clear(GroupOffline);
     } else {
       // A member that waited for the others may have found them, and is catching up now.
-      if (this.#shown.has("group.offline"))
-        this.#show("group.offline", this.#whyOffline(status.value));
+      if (problems.has(GroupOffline)) this.#reportOffline(status.value);
       this.#offline ??= this.#context.clock.after(notBegunReportMs, () => {
         const { seeds, connections } = this.#context;
         const hasJoined = seeds.length === 0 || connections.value.size > 0; // else the seeds are reported
@@ -56,26 +57,8 @@ export class GroupProblems {
     }
   }
 
-  #whyOffline(status: GroupStatus): string {
-    return this.#context.names.inText(offlineText(status));
-  }
-
   #reportOffline(status: GroupStatus): void {
-    const message = this.#whyOffline(status);
-    this.#context.log.warn(message, { group: this.#group });
-    this.#show("group.offline", message);
-  }
-
-  /** Shows a problem under a name, in place of the one that has it; `undefined` for none. */
-  #show(name: string, message: string | undefined): void {
-    const shown = this.#shown.get(name);
-    if (shown?.message === message) return;
-    shown?.problem[Symbol.dispose]();
-    this.#shown.delete(name);
-    if (message === undefined) return;
-    const facts = { group: this.#group };
-    const problem = this.#context.diagnostics.addProblem(name, message, facts);
-    this.#shown.set(name, { message, problem });
+    this.#problems.set(GroupOffline, this.#facts, this.#context.names.inText(offlineText(status)));
   }
 }
 

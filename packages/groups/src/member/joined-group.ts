@@ -104,7 +104,7 @@ export class JoinedGroup {
     this.preference = init.preference;
     this.machineName = init.machineName;
     this.answersProbes = init.answersProbes;
-    this.#problems = new GroupProblems(init.context, init.group);
+    this.#problems = new GroupProblems(init.context, init.group, init.machineName);
     this.opened = this.#open(undefined);
     this.opened.catch(() => {}); // callers of `join` handle it
   }

@@ -10,7 +10,7 @@ import { silentMeter } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import type { VirtualClock, World } from "@mosaik/testing";
 import type { Diagnostics, Link, Protocol, ServiceContext } from "@mosaik/transport";
-import { NodeGate, NodeLifecycle, PeerNames } from "@mosaik/transport/internal";
+import { NodeGate, NodeLifecycle, PeerNames, ProblemRegistry } from "@mosaik/transport/internal";
 import type { Network } from "./network.ts";
 
 /** The simulated surroundings of a process. */
@@ -86,7 +86,7 @@ export class Process {
           return { [Symbol.dispose]: () => void this.#actions.delete(name) };
         },
         emit: () => {},
-        addProblem: () => ({ [Symbol.dispose]: () => {} }),
+        problems: () => new ProblemRegistry(this.clock).createReporter(log),
       } satisfies Diagnostics,
       signal: this.#abort.signal,
       lifecycle: new NodeLifecycle({ clock: this.clock, log }),

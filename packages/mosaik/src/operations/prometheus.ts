@@ -4,8 +4,8 @@ import { groupsMetrics } from "@mosaik/groups/internal";
 import type { Infer, Metric } from "@mosaik/primitives";
 import { keyspaceMetrics, logMetrics, queueMetrics } from "@mosaik/store/internal";
 import { streamsMetrics, topicsMetrics } from "@mosaik/streams/internal";
-import { type MetricsSection, transportMetrics } from "@mosaik/transport/internal";
-import { formatRemedy, severities } from "./health/problem.ts";
+import { type MetricsSection, severities, transportMetrics } from "@mosaik/transport/internal";
+import { formatRemedy } from "./health/problem.ts";
 import type { NetworkHealth } from "./health/verdict.ts";
 
 /** Returns the definitions of all metrics that a node can have, by area. */

@@ -1,6 +1,6 @@
 import { discovery } from "@mosaik/discovery";
 import { toolTag } from "@mosaik/primitives/internal";
-import { diagnostics, type ServiceContext } from "@mosaik/transport";
+import { defineProblem, diagnostics, type ServiceContext } from "@mosaik/transport";
 import { watchNetwork } from "mosaik/operations";
 import { expect, test } from "vitest";
 import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
@@ -34,7 +34,12 @@ test("a watch reads every node of a large network in turn, and names those for w
     expect(roles).toEqual([{ role: "sensor", now: 70, usual: 70 }]);
     expect(watch.reports.filter(({ node }) => node === undefined)).toEqual([]);
 
-    for (const context of contexts) context.diagnostics.addProblem("sensor.cold", "it is cold");
+    const Cold = defineProblem("sensor.cold", {
+      severity: "warning",
+      title: (_, node) => `${node} is cold`,
+      remedy: "heat it",
+    });
+    for (const context of contexts) context.diagnostics.problems().set(Cold, {}, "it is cold");
     await network.sleep(5_000);
     expect(watch.assess().problems).toHaveLength(70);
   });

@@ -1,7 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
 import { MosaikError, type Watch, WatchSource } from "@mosaik/primitives";
 import { abortable, every, waitAtMost } from "@mosaik/primitives/internal";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import {
   clientCloseWaitMs,
   localReadsMax,
@@ -29,6 +29,7 @@ import { DataNodeConnection } from "./connection.ts";
 import { Detour, type DetourHost } from "./detour.ts";
 import { Leases } from "./leases.ts";
 import { localReaders } from "./local-readers.ts";
+import { DataLost } from "./problems.ts";
 import { ReadQueue } from "./read-queue.ts";
 import {
   ByteBudget,
@@ -78,7 +79,6 @@ interface Loss {
   readonly lostOrigin: string;
   foundOrigin: string;
   readonly error: MosaikError;
-  readonly problem: Disposable;
 }
 
 /**
@@ -122,6 +122,7 @@ export class SpaceClient {
    * using.
    */
   #loss: Loss | undefined;
+  readonly #problems: ProblemReporter;
   /** The origin of another key space that the client is willing to switch to. */
   #nextOrigin: string | undefined;
   #stopPinging: (() => void) | undefined;
@@ -139,6 +140,7 @@ export class SpaceClient {
     this.space = space;
     this.#host = spaceHost;
     this.context = context;
+    this.#problems = context.diagnostics.problems();
     this.#discovery = discovery;
     this.#connection = new DataNodeConnection(context, discovery, space, {
       accepts: (status) => this.#accepts(status),
@@ -534,17 +536,16 @@ export class SpaceClient {
       "reach. Bring the former data nodes back, or restore a backup. To continue without that data, call " +
       "node.data.acceptDataLoss() or restart this process";
     const error = new MosaikError("DATA_LOST", message);
-    const facts = { used: this.#known.origin, found: origin };
-    this.context.log.error(message, facts);
-    const problem = this.context.diagnostics.addProblem("data.lost", message, facts);
-    this.#loss = { error, problem, lostOrigin: this.#known.origin, foundOrigin: origin };
+    const facts = { space: this.space, used: this.#known.origin, found: origin };
+    this.#problems.set(DataLost, facts, message);
+    this.#loss = { error, lostOrigin: this.#known.origin, foundOrigin: origin };
     this.#writes.failAll(error);
     this.#reads.failAll(error);
     this.#subscriptions.fail(error, isOfApplication);
   }
 
   #endLoss(): void {
-    this.#loss?.problem[Symbol.dispose]();
+    this.#problems.clear(DataLost);
     this.#loss = undefined;
   }
 

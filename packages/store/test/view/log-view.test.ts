@@ -374,6 +374,30 @@ test.for([
   }),
 );
 
+test("a stopped view stays a problem while a hundred other views stop and are closed", () =>
+  withLog({}, async (log, cluster) => {
+    const node = await viewer(cluster);
+    await append(log, [1]);
+    const reduce = (): number => {
+      throw new Error("it cannot be folded");
+    };
+    const stoppedView = async (name: string) => {
+      const view = node.views.fold(
+        defineView(name, { from: numbers({}), initial: () => 0, reduce }),
+      );
+      await expect(view.catchUp()).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+      return view;
+    };
+    await stoppedView("totals");
+    const tenants = await Promise.all(
+      Array.from({ length: 100 }, (_, n) => stoppedView(`tenant-${n}`)),
+    );
+    await Promise.all(tenants.map((view) => view.close()));
+    expect(node.status.value.problems).toMatchObject([
+      { name: "view.stopped", facts: { view: "totals" } },
+    ]);
+  }));
+
 test(
   "a large state is saved as it was at its offset, although reduce changes values in place",
   { tags: "slow" },

@@ -2,6 +2,7 @@ import type { PeerEntry, PeerInfo, PeerPreference, PeerRule } from "@mosaik/disc
 import { checkRule } from "@mosaik/discovery/internal";
 import { encodeId, type PeerId, type Timer, WatchSource } from "@mosaik/primitives";
 import { checkInteger, checkOptions, jitter, type OptionNames } from "@mosaik/primitives/internal";
+import type { ProblemReporter } from "@mosaik/transport";
 import {
   attemptsMax,
   loadIntervalMs,
@@ -24,6 +25,7 @@ import { type StreamDefinition, type StreamIdentity, versionsRead } from "../def
 import { type ConsumedStream, streamsMetrics } from "../diagnostics.ts";
 import { encodeFilter, formatFilter, type StreamFilter } from "../filter.ts";
 import { encodeLagChoice, formatLagChoice, type LagChoice } from "../lag-choice.ts";
+import { StreamIncompatible } from "../problems.ts";
 import { isRestricted, type PeerRight, StreamRights } from "../rights.ts";
 import { Sampler } from "../sampler.ts";
 import type { StreamStart } from "../start.ts";
@@ -145,10 +147,7 @@ export class RawConsumer {
   readonly #offer: Disposable;
   readonly #onClose: () => void;
   readonly #subscriptions = new Map<PeerId, Subscription>();
-  /**
-   * The problems in the node's status for producers whose definition of the stream is incompatible.
-   */
-  readonly #problems = new Map<PeerId, Disposable>();
+  readonly #problems: ProblemReporter;
   #ownEntry: PeerEntry;
   /** The number of attempts to subscribe that are in progress. */
   #attempts = 0;
@@ -243,6 +242,7 @@ export class RawConsumer {
       onSubscribed: (subscription, stream) => this.#subscribed(subscription, stream),
       onEnd: (subscription, stream) => this.#ended(subscription, stream),
     };
+    this.#problems = environment.context.diagnostics.problems(this.#consumer.log);
     environment.consumerCounts.change(definition.id, own, 1);
     this.#offer = discovery.offer("stream.consumer", definition.id);
     this.#reviews = this.#needs.length > 0 ? gate.onReview(() => this.review()) : undefined;
@@ -336,7 +336,7 @@ export class RawConsumer {
       if (subscription?.stream && !this.#consumer.matchesPeers(subscription.info))
         subscription.close();
       else subscription?.withdraw();
-      this.#clearProblem(peer);
+      this.#problems.clear(StreamIncompatible, { producer: peer });
     }
     this.#forgetOldest();
     this.#updateConnected();
@@ -354,7 +354,7 @@ export class RawConsumer {
     this.sampler.close();
     for (const subscription of this.#subscriptions.values()) subscription.close();
     this.#subscriptions.clear();
-    for (const peer of [...this.#problems.keys()]) this.#clearProblem(peer);
+    this.#problems[Symbol.dispose]();
     this.#updateConnected();
     this.#connected.close();
     this.caughtUp.close();
@@ -392,24 +392,24 @@ export class RawConsumer {
     const { listener, log } = this.#consumer;
     listener.onSubscribed?.(stream);
     log.debug("subscribed", { producer: peer });
-    this.#clearProblem(peer);
+    this.#problems.clear(StreamIncompatible, { producer: peer });
     this.#emit("stream.connected", { producer: peer });
     this.#slotFreed();
   }
 
   #ended({ info: { peer }, refusal }: Subscription, stream: IncomingStream): void {
     this.#links--;
-    const { listener, log } = this.#consumer;
+    const { listener } = this.#consumer;
     if (stream.subscribed) listener.onUnsubscribed?.(stream);
     else this.#attempts--;
     if (refusal === "incompatible" && !stream.subscribed) {
       const text =
         "a producer has another codec or version of this stream: use the same definition on both nodes";
-      log.warn(text, { producer: peer });
-      this.#clearProblem(peer);
-      const facts = { stream: this.definition.name, producer: peer };
-      const { diagnostics } = this.#consumer.environment.context;
-      this.#problems.set(peer, diagnostics.addProblem("stream.incompatible", text, facts));
+      this.#problems.set(
+        StreamIncompatible,
+        { stream: this.definition.name, producer: peer },
+        text,
+      );
     } else this.#logEnd(peer, refusal);
     const reason = refusal === undefined ? {} : { reason: refusal };
     this.#emit("stream.disconnected", { producer: peer, ...reason });
@@ -425,12 +425,6 @@ export class RawConsumer {
     }
     this.#warnedOf.add(reason);
     log.warn(warning, { producer, ...(group !== undefined && { group }) });
-  }
-
-  /** Removes a producer's problem from the node's status, if there is one. */
-  #clearProblem(peer: PeerId): void {
-    this.#problems.get(peer)?.[Symbol.dispose]();
-    this.#problems.delete(peer);
   }
 
   #emit(name: string, facts: { readonly producer: string; readonly reason?: string }): void {

@@ -1,5 +1,5 @@
 import type { Timer } from "@mosaik/primitives";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import {
   failuresBeforeProblem,
@@ -8,6 +8,7 @@ import {
   redeliveryPauseMs,
   stuckMemberMs,
 } from "../config.ts";
+import { ItemFailing, ItemsUnreadable, MemberStuck } from "../problems.ts";
 import {
   type JoiningMember,
   type MemberOwner,
@@ -62,8 +63,7 @@ export class LiveGroup implements MemberOwner {
   #holdsKeys = true;
   /** The number of lost items that have not been reported to a member. */
   #missed = 0;
-  /** The problems in the node's status: stuck members, a failing item, and unreadable items. */
-  readonly #problems = new Map<MemberStream | GroupItem | "unreadable", Disposable>();
+  readonly #problems: ProblemReporter;
   #review: Timer | undefined;
   #serves = 0;
   #isSharing = false;
@@ -72,6 +72,7 @@ export class LiveGroup implements MemberOwner {
   constructor(init: LiveGroupInit) {
     this.name = init.name;
     this.#init = init;
+    this.#problems = init.context.diagnostics.problems(init.context.log.child(init.stream));
   }
 
   /** The number of items that members hold and have not acknowledged. */
@@ -160,7 +161,7 @@ export class LiveGroup implements MemberOwner {
     this.isStopped = true;
     this.#review?.cancel();
     for (const timer of [...this.#pauses.values(), ...this.#holds.values()]) timer.cancel();
-    for (const problem of this.#problems.values()) problem[Symbol.dispose]();
+    this.#problems[Symbol.dispose]();
   }
 
   onProgress(): void {
@@ -221,48 +222,36 @@ export class LiveGroup implements MemberOwner {
     if (this.#isClosed) return;
     this.#review ??= this.#init.context.clock.after(groupReviewMs, () => {
       this.#review = undefined;
-      this.#reviewProblems();
+      this.#problems.replace(() => this.#reportProblems());
       if (this.queue.oldest !== undefined) this.#reviewLater();
     });
   }
 
-  /** Reports what holds up the group, and withdraws the reports that are no longer true. */
-  #reviewProblems(): void {
-    const over = new Set(this.#problems.keys());
+  /** Reports what holds up the group. */
+  #reportProblems(): void {
+    const facts = { stream: this.#init.stream, group: this.name };
     const stuckSinceMs = this.#init.context.clock.monotonic() - stuckMemberMs;
     for (const member of this.members) {
       const item = member.workingSince(stuckSinceMs);
-      if (item === undefined || over.delete(member)) continue;
+      if (item === undefined) continue;
       const text = `a member of a consumer group has been working on one item for ${stuckMemberMs / 1_000} seconds, and later items of the same key wait for it: give the handler a time limit, or restart the member`;
-      const facts = { member: member.info.peer, sequence: item.sequence };
-      this.#problems.set(member, this.#report("stream.member-stuck", text, facts));
+      const { sequence } = item;
+      this.#problems.set(MemberStuck, { ...facts, member: member.info.peer }, text, { sequence });
     }
     // Only the oldest item is reported, because an outage makes all of them fail.
     let failing = this.queue.oldest;
     while (failing !== undefined && failing.failures < failuresBeforeProblem)
       failing = failing.after;
-    if (failing !== undefined && !over.delete(failing)) {
+    if (failing !== undefined) {
       const text =
         "the handlers of a consumer group keep throwing on an item, and later items of the same key wait for it: read the error in the logs of the members, and fix its cause or catch it in the handler";
-      const facts = { sequence: failing.sequence };
-      this.#problems.set(failing, this.#report("stream.item-failing", text, facts));
+      this.#problems.set(ItemFailing, { ...facts, sequence: failing.sequence }, text);
     }
-    if (this.queue.unreadable > 0 && !over.delete("unreadable")) {
+    if (this.queue.unreadable > 0) {
       const text =
         "items of a consumer group wait for a member that can read them, and so do later items of their keys: start a member with the producer's definition of the stream";
-      const facts = { items: this.queue.unreadable };
-      this.#problems.set("unreadable", this.#report("stream.unreadable", text, facts));
+      this.#problems.set(ItemsUnreadable, facts, text, { items: this.queue.unreadable });
     }
-    for (const cause of over) {
-      this.#problems.get(cause)?.[Symbol.dispose]();
-      this.#problems.delete(cause);
-    }
-  }
-
-  #report(name: string, text: string, facts: Record<string, string | number>): Disposable {
-    const { context, stream } = this.#init;
-    context.log.child(stream).warn(text, { group: this.name, ...facts });
-    return context.diagnostics.addProblem(name, text, { stream, group: this.name, ...facts });
   }
 }
 

@@ -1,8 +1,10 @@
-import { defineMessage, type Infer, type PeerId } from "@mosaik/primitives";
+import { defineMessage, type Infer, type PeerId, type Timer } from "@mosaik/primitives";
 import { Deadline, every } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 import { reachabilityLimits as limits } from "../config.ts";
+import type { ProblemReporter } from "../diagnostics/problem.ts";
 import { ReachabilitySection } from "../diagnostics/sections.ts";
+import { NodeUnreachable, RelayExhausted } from "../problems.ts";
 import { defineProtocol, type Link } from "../protocol.ts";
 import type { ConnectionInfo } from "../service.ts";
 import {
@@ -80,12 +82,13 @@ export class Reachability implements ReachabilityWatch {
   readonly #dialling = new Set<PeerId>();
   readonly #holePunching: HolePunching;
   readonly #ends: Disposable[];
-  readonly #exhausted = new Map<PeerId | "self", Disposable>();
+  readonly #exhausted = new Map<PeerId | "self", Timer>();
   #own = "";
-  #problem: Disposable | undefined;
+  readonly #problems: ProblemReporter;
 
   constructor(init: ReachabilityInit) {
     this.#init = init;
+    this.#problems = init.diagnostics.problems();
     const { connections, transport, diagnostics } = init;
     diagnostics.addSection(ReachabilitySection, () => this.#describe());
     this.#holePunching = new HolePunching({
@@ -116,8 +119,8 @@ export class Reachability implements ReachabilityWatch {
   }
 
   close(): void {
-    this.#problem?.[Symbol.dispose]();
-    for (const end of this.#exhausted.values()) end[Symbol.dispose]();
+    this.#problems[Symbol.dispose]();
+    for (const timer of this.#exhausted.values()) timer.cancel();
     for (const end of this.#ends.splice(0)) end[Symbol.dispose]();
   }
 
@@ -187,19 +190,13 @@ export class Reachability implements ReachabilityWatch {
   /** Reports a node that others can reach neither directly nor through a relay. */
   #report(): void {
     const answers = [...this.#answers.values()];
-    const isStillInDoubt = this.#problem !== undefined && answers.includes("asked");
+    const isStillInDoubt = this.#problems.has(NodeUnreachable) && answers.includes("asked");
     const isLost = (answers.includes("failed") || isStillInDoubt) && !answers.includes("relays");
-    if (!isLost) {
-      this.#problem?.[Symbol.dispose]();
-      this.#problem = undefined;
-    } else if (this.#problem === undefined) {
-      const message =
-        "other nodes cannot dial this one, and none that it knows relays: open its port, set `announce` to its " +
-        "public address, or run a node with `relay: true` that all can reach";
-      const facts = { addresses: this.#own };
-      this.#init.log.warn(message, facts);
-      this.#problem = this.#init.diagnostics.addProblem("node.unreachable", message, facts);
-    }
+    if (!isLost) return this.#problems.clear(NodeUnreachable);
+    const message =
+      "other nodes cannot dial this one, and none that it knows relays: open its port, set `announce` to its " +
+      "public address, or run a node with `relay: true` that all can reach";
+    this.#problems.set(NodeUnreachable, {}, message, { addresses: this.#own });
   }
 
   #serve(link: Link<ReachMessage>): void {
@@ -247,19 +244,15 @@ export class Reachability implements ReachabilityWatch {
 
   /** Shows the limit of a relay in the status of this node, until the relay works again. */
   #reportExhausted(relay: PeerId | "self", message: string, resumesInMs: number): void {
-    const { clock, diagnostics, log } = this.#init;
-    const facts = { relay, resumesInMs: Math.round(resumesInMs) };
-    log.warn(message, facts);
-    this.#exhausted.get(relay)?.[Symbol.dispose]();
-    const problem = diagnostics.addProblem("relay.exhausted", message, facts);
-    const timer = clock.after(resumesInMs, () => this.#exhausted.get(relay)?.[Symbol.dispose]());
-    this.#exhausted.set(relay, {
-      [Symbol.dispose]: () => {
-        timer.cancel();
-        problem[Symbol.dispose]();
-        this.#exhausted.delete(relay);
-      },
+    this.#problems.set(RelayExhausted, { relay }, message, {
+      resumesInMs: Math.round(resumesInMs),
     });
+    this.#exhausted.get(relay)?.cancel();
+    const timer = this.#init.clock.after(resumesInMs, () => {
+      this.#exhausted.delete(relay);
+      this.#problems.clear(RelayExhausted, { relay });
+    });
+    this.#exhausted.set(relay, timer);
   }
 
   async #dialBack(peer: PeerId, addresses: readonly string[]) {

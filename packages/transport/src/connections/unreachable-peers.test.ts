@@ -19,7 +19,7 @@ test("a peer that does not answer for long is reported once, until it is connect
   const warn = (message: string, _: LogFacts = {}) => void lines.push(message);
   const log: Logger = { ...silentLogger, warn };
   const diagnostics = new DiagnosticsRegistry({ clock, log });
-  const peers = new UnreachablePeers({ clock, log, diagnostics, names: new PeerNames() });
+  const peers = new UnreachablePeers({ clock, diagnostics, names: new PeerNames() });
   const [one, other] = ["aa", "bb"].map((text) => text.repeat(32) as PeerId) as [PeerId, PeerId];
   const attempts = [{ address: "/ip4/10.0.0.2/tcp/4000", reason: "connection refused" }];
   const error = new MosaikError("UNAVAILABLE", "no answer", {
@@ -27,7 +27,8 @@ test("a peer that does not answer for long is reported once, until it is connect
     data: { attempts },
   });
   const fail = (peer: PeerId) => peers.failed(peer, ["/ip4/10.0.0.2/tcp/4000"], error);
-  const names = () => diagnostics.status.value.problems.map(({ facts }) => facts["peer"]);
+  const names = () =>
+    diagnostics.problemRegistry.status.value.problems.map(({ facts }) => facts["peer"]);
 
   fail(one);
   fail(other);

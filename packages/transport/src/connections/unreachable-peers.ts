@@ -1,8 +1,10 @@
-import { type Clock, isMosaikError, type Logger, type PeerId } from "@mosaik/primitives";
+import { type Clock, isMosaikError, type PeerId } from "@mosaik/primitives";
 import { unreachableReportMs } from "../config.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
+import type { ProblemReporter } from "../diagnostics/problem.ts";
 import { failedDials, formatAddress, wasRefused } from "../failed-dials.ts";
 import type { PeerNames } from "../peer-names.ts";
+import { PeerUnreachable } from "../problems.ts";
 
 /**
  * Tracks the peers in the catalog that do not answer at their addresses. It reports one peer at a
@@ -10,24 +12,20 @@ import type { PeerNames } from "../peer-names.ts";
  */
 export class UnreachablePeers {
   readonly #clock: Clock;
-  readonly #log: Logger;
-  readonly #diagnostics: Diagnostics;
+  readonly #problems: ProblemReporter;
   readonly #names: PeerNames;
   /** For each peer, the monotonic time of the first failure since it was last connected. */
   readonly #since = new Map<PeerId, number>();
   /** The peers whose last connection broke. */
   readonly #lost = new Set<PeerId>();
-  #reported: { readonly peer: PeerId; readonly problem: Disposable } | undefined;
 
   constructor(init: {
     readonly clock: Clock;
-    readonly log: Logger;
     readonly diagnostics: Diagnostics;
     readonly names: PeerNames;
   }) {
     this.#clock = init.clock;
-    this.#log = init.log;
-    this.#diagnostics = init.diagnostics;
+    this.#problems = init.diagnostics.problems();
     this.#names = init.names;
   }
 
@@ -44,24 +42,19 @@ export class UnreachablePeers {
     const nowMs = this.#clock.monotonic();
     const sinceMs = this.#since.get(peer) ?? nowMs;
     this.#since.set(peer, sinceMs);
-    if (this.#reported !== undefined || nowMs - sinceMs < unreachableReportMs) return;
+    if (this.#problems.has(PeerUnreachable) || nowMs - sinceMs < unreachableReportMs) return;
     const [{ address, reason } = { address: addresses[0] ?? "", reason: error.message }] =
       failedDials(error);
     const remedy =
       "check that it runs, let it `listen` or `announce` where others reach it, and open its port in firewalls";
     const message = `cannot connect to the peer ${this.#names.of(peer)} at ${formatAddress(address)}: ${reason}; ${remedy}`;
-    const facts = { peer, addresses, error };
-    this.#log.warn(message, { error });
-    const problem = this.#diagnostics.addProblem("peer.unreachable", message, facts);
-    this.#reported = { peer, problem };
+    this.#problems.set(PeerUnreachable, { peer }, message, { error });
   }
 
   /** A peer is connected, or has left the catalog. */
   settled(peer: PeerId): void {
     this.#since.delete(peer);
     this.#lost.delete(peer);
-    if (this.#reported?.peer !== peer) return;
-    this.#reported.problem[Symbol.dispose]();
-    this.#reported = undefined;
+    this.#problems.clear(PeerUnreachable, { peer });
   }
 }

@@ -1,6 +1,7 @@
-import type { LogFacts, Schema } from "@mosaik/primitives";
+import type { Logger, Schema } from "@mosaik/primitives";
 import { checkDefineArguments, checkInteger, type OptionNames } from "@mosaik/primitives/internal";
 import * as v from "valibot";
+import type { ProblemDefinition, ProblemFacts, ProblemReporter } from "./problem.ts";
 
 /** The value of one field of an event. */
 export type EventFact = string | number | boolean;
@@ -30,15 +31,17 @@ export interface NodeProblem {
   readonly name: string;
   /** A sentence that says what is wrong and what to do. */
   readonly message: string;
-  /** Details, such as addresses and errors. */
-  readonly facts: LogFacts;
+  /** `error` if something does not work, `warning` if it works with losses, and `notice` if it can wait. */
+  readonly severity: ProblemDefinition["severity"];
+  /** What the problem is about, such as the address of the seed. The error behind it is in the log. */
+  readonly facts: ProblemFacts;
   /** When the problem was found, in milliseconds since 1970. */
   readonly since: number;
 }
 
 /** The health of a node, as the node itself sees it. Read it from `node.status`. */
 export interface NodeStatus {
-  /** Up to 64 current problems, with the newest last. It is empty if the node is healthy. */
+  /** All current problems, with the newest last. It is empty if the node is healthy. */
   readonly problems: readonly NodeProblem[];
 }
 
@@ -78,14 +81,12 @@ export interface Diagnostics {
    */
   emit(name: string, facts?: DiagnosticEvent["facts"]): void;
   /**
-   * Shows a problem in `node.status` until you dispose of the result. Add a problem once per cause
-   * rather than once per attempt, and log it as well.
+   * Creates a reporter for the problems of one owner. They reach `node.status`, `mosaik status`, the
+   * alerts and the inspector, but fail no probe. See `defineProblem` for an example.
    *
-   * The problem also reaches `mosaik status`, the alerts and the inspector, but fails no probe. Every
-   * reader of the diagnostics sees its message and the facts that are strings, each cut to 512
-   * characters, so keep secrets and application data out of them.
+   * @param log - Where the problems are logged. Default: the log of the service.
    */
-  addProblem(name: string, message: string, facts?: LogFacts): Disposable;
+  problems(log?: Logger): ProblemReporter;
 }
 
 /** A part of a node's diagnostics that clients can read: its name, version and schema. */

@@ -2,11 +2,9 @@ import {
   type Clock,
   type Infer,
   isMosaikError,
-  type LogFacts,
   type Logger,
   type Meter,
   type SwitchableLogger,
-  WatchSource,
 } from "@mosaik/primitives";
 import {
   InMemoryMeter,
@@ -18,14 +16,9 @@ import {
 import { diagnosticsLimits } from "../config.ts";
 import { transportMetrics } from "../metrics.ts";
 import type { Plain } from "./delta.ts";
-import type {
-  Action,
-  DiagnosticEvent,
-  Diagnostics,
-  NodeProblem,
-  NodeStatus,
-  Section,
-} from "./diagnostics.ts";
+import type { Action, DiagnosticEvent, Diagnostics, Section } from "./diagnostics.ts";
+import type { ProblemReporter } from "./problem.ts";
+import { ProblemRegistry } from "./problem-registry.ts";
 import { LogNamespacesAction, LogsSection, MetricsSection, ProblemsSection } from "./sections.ts";
 import type { failures } from "./wire.ts";
 
@@ -62,8 +55,7 @@ export class DiagnosticsRegistry implements Diagnostics {
   readonly invitedKey: string | undefined;
   /** The newest events. */
   readonly events = new EventRing(diagnosticsLimits.eventsMax);
-  /** The problems that were added and not disposed of. */
-  readonly status: WatchSource<NodeStatus> = new WatchSource<NodeStatus>({ problems: [] });
+  readonly problemRegistry: ProblemRegistry;
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #sections = new Map<string, RegisteredSection>();
@@ -78,6 +70,7 @@ export class DiagnosticsRegistry implements Diagnostics {
     this.invitedKey = init.invitedKey;
     this.#clock = init.clock;
     this.#log = init.log;
+    this.problemRegistry = new ProblemRegistry(init.clock);
   }
 
   /**
@@ -120,16 +113,8 @@ export class DiagnosticsRegistry implements Diagnostics {
     for (const listener of this.#listeners) listener();
   }
 
-  addProblem(name: string, message: string, facts: LogFacts = {}): Disposable {
-    const problem: NodeProblem = { name, message, facts, since: this.#clock.now() };
-    const { problems } = this.status.value;
-    this.status.set({ problems: [...problems, problem].slice(-diagnosticsLimits.problemsMax) });
-    return {
-      [Symbol.dispose]: () => {
-        const left = this.status.value.problems.filter((other) => other !== problem);
-        if (left.length < this.status.value.problems.length) this.status.set({ problems: left });
-      },
-    };
+  problems(log: Logger = this.#log): ProblemReporter {
+    return this.problemRegistry.createReporter(log);
   }
 
   /** Names and versions of the sections. */
@@ -260,8 +245,8 @@ export class DiagnosticsScope implements Diagnostics {
     this.#log.debug(name, facts);
   }
 
-  addProblem(name: string, message: string, facts: LogFacts = {}): Disposable {
-    return this.registry.addProblem(name, message, facts);
+  problems(log: Logger = this.#log): ProblemReporter {
+    return this.registry.problems(log);
   }
 }
 
@@ -292,24 +277,14 @@ export function createNodeMeter(diagnostics: Diagnostics, other: Meter | undefin
 }
 
 /** Publishes the problems of a node's status as a section, from which the verdict takes them, and as a gauge. */
-export function publishProblems(registry: DiagnosticsRegistry, meter: Meter): void {
-  const cut = (text: string): string =>
-    text.slice(0, diagnosticsLimits.factLengthMax).toWellFormed();
-  registry.addSection(ProblemsSection, () =>
-    registry.status.value.problems.map(({ name, message, facts, since }) => {
-      const texts = Object.entries(facts).flatMap(([key, fact]) =>
-        typeof fact === "string" ? [[key, cut(fact)]] : [],
-      );
-      return { name, message: cut(message), facts: Object.fromEntries(texts), since };
-    }),
-  );
-  let before: readonly NodeProblem[] = [];
-  registry.status.subscribe(({ problems }) => {
-    for (const { name } of [...before, ...problems]) {
-      const count = problems.filter((problem) => problem.name === name).length;
-      meter.gauge(transportMetrics.problems, name).set(count);
-    }
-    before = problems;
+export function publishProblems(registry: DiagnosticsRegistry, meter: Meter, peer: string): void {
+  const { problemRegistry } = registry;
+  registry.addSection(ProblemsSection, () => problemRegistry.describe(peer));
+  const counts = new Map<string, number>();
+  problemRegistry.status.subscribe(({ problems }) => {
+    for (const name of counts.keys()) counts.set(name, 0);
+    for (const { name } of problems) counts.set(name, (counts.get(name) ?? 0) + 1);
+    for (const [name, count] of counts) meter.gauge(transportMetrics.problems, name).set(count);
   });
 }
 

@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { defineAction, defineSection } from "./diagnostics.ts";
+import { severities } from "./problem.ts";
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const text = v.pipe(v.string(), v.maxLength(512));
@@ -27,12 +28,25 @@ export const NodeSection = defineSection("node", {
   }),
 });
 
-/** The problems of `node.status`, with those of their facts that are texts. */
+/** The problems of `node.status`, the most severe first. A title names its node by the peer id. */
 export const ProblemsSection = defineSection("problems", {
   version: 1,
-  value: v.array(
-    v.object({ name: text, message: text, facts: v.record(text, text), since: v.number() }),
-  ),
+  value: v.object({
+    listed: v.array(
+      v.object({
+        name: text,
+        severity: v.picklist(severities),
+        title: text,
+        message: text,
+        remedy: text,
+        facts: v.record(text, v.union([text, v.number()])),
+        queue: v.optional(text),
+        since: v.number(),
+      }),
+    ),
+    /** How many problems did not fit into the list, and the worst severity among them. */
+    omitted: v.optional(v.object({ count, severity: v.picklist(severities) })),
+  }),
 });
 
 const traffic = {

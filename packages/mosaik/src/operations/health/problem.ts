@@ -1,3 +1,5 @@
+import type { ProblemDefinition, ProblemFacts } from "@mosaik/transport";
+
 /**
  * Something that is wrong in a network, with its evidence and remedy. The texts may contain names
  * chosen by peers, so escape them before you display them.
@@ -40,12 +42,27 @@ export interface Problem {
   readonly causedBy: readonly string[];
 }
 
-/** The severities, the worst first. */
-export const severities: readonly Problem["severity"][] = ["error", "warning", "notice"];
+/** Selects some of the problems that nodes report about themselves. */
+export interface Symptom {
+  readonly name: string;
+  readonly facts: Partial<ProblemFacts>;
+  readonly reporter: string | undefined;
+}
+
+/** Selects the problems of one kind that have these facts, on the node `reporter` or on any node. */
+export function symptom<Facts extends ProblemFacts>(
+  { name }: ProblemDefinition<Facts>,
+  facts: NoInfer<Partial<Facts>>,
+  reporter?: string,
+): Symptom {
+  return { name, facts, reporter };
+}
 
 /** A problem found by one assessment. It is reported once it has lasted for `graceMs`. */
 export interface FoundProblem extends Problem {
   readonly graceMs: number;
+  /** The reports of nodes that this problem describes better, and which are therefore not listed. */
+  readonly explains: readonly Symptom[];
 }
 
 type Required = "id" | "severity" | "title" | "evidence" | "remedy" | "subject";
@@ -57,7 +74,7 @@ type Required = "id" | "severity" | "title" | "evidence" | "remedy" | "subject";
 export function found(
   init: Pick<FoundProblem, Required> & Partial<Omit<FoundProblem, Required>>,
 ): FoundProblem {
-  return { since: undefined, endedAt: undefined, causedBy: [], graceMs: 0, ...init };
+  return { since: undefined, endedAt: undefined, causedBy: [], graceMs: 0, explains: [], ...init };
 }
 
 /** The remedy of a problem with its command, for tools that have no links. */

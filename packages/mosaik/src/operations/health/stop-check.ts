@@ -1,4 +1,5 @@
 import { spaceOfMachine } from "@mosaik/store/internal";
+import { FilesRemoved } from "@mosaik/transport/internal";
 import { hasHungDisk, type ObservedGroup, type ObservedMember } from "../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../snapshot/network-snapshot.ts";
 import { isDataNode, spacesOffered } from "../snapshot/spaces.ts";
@@ -101,8 +102,8 @@ export class StopCheck {
 
 /** Such a node goes on writing to the files that it has open, but they end with its process. */
 function hasLostFiles({ nodes }: NetworkSnapshot, { peer }: ObservedMember): boolean {
-  const { problems = [] } = nodes.find((node) => node.peer === peer) ?? {};
-  return problems.some(({ name }) => name === "data.removed");
+  const { problems } = nodes.find((node) => node.peer === peer) ?? {};
+  return problems?.listed.some(({ name }) => name === FilesRemoved.name) ?? false;
 }
 
 function whyNotReady({ own }: ObservedMember): string | undefined {

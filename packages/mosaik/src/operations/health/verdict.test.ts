@@ -1,6 +1,10 @@
-import type { GroupMembership } from "@mosaik/groups/internal";
+import { type GroupMembership, GroupOffline } from "@mosaik/groups/internal";
+import { silentLogger } from "@mosaik/primitives";
 import { toolTag } from "@mosaik/primitives/internal";
 import { keyspaceMachineName } from "@mosaik/store/internal";
+import { World } from "@mosaik/testing";
+import { defineProblem, type ProblemReporter } from "@mosaik/transport";
+import { FilesRemoved, PeerUnreachable, ProblemRegistry } from "@mosaik/transport/internal";
 import { expect, test } from "vitest";
 import { consumedStream, membership, producedStream } from "../../../test/operations/sections.ts";
 import type { ObservedEvent } from "../snapshot/network-snapshot.ts";
@@ -54,6 +58,13 @@ function members(names: readonly string[], away: readonly string[] = [], of: obj
   });
 }
 
+/** The section that a node sends after it has reported some problems. */
+function reported(peer: string, report: (problems: ProblemReporter) => void) {
+  const registry = new ProblemRegistry(new World({ seed: 1 }).clock());
+  report(registry.createReporter(silentLogger));
+  return registry.describe(peer);
+}
+
 const trio = ["aggregator-1", "aggregator-2", "aggregator-3"];
 
 const assess = (nodes: readonly ObservedNode[], events: readonly ObservedEvent[] = []) =>
@@ -96,8 +107,8 @@ test("a copy that arrives is a problem only if its space lacks a voter", () => {
     const of = { machine, members: { ...first?.groups?.["g"]?.members, "db-4#1": learner } };
     const catchUp = { phase: "download", done: 1, total: 9 };
     const groups = { g: membership("db-4", trio, { ...of, online: false, catchUp }) };
-    const offline = { name: "group.offline", message: "", since: 0, facts: { group: "g" } };
-    const receiver = node("db-4", { groups, problems: [offline] });
+    const problems = reported("db-4", (own) => own.set(GroupOffline, { group: "g", machine }, ""));
+    const receiver = node("db-4", { groups, problems });
     return titles(assess([...members(trio, away, of), receiver]));
   };
   expect(assessWith([])).toEqual([]);
@@ -538,7 +549,9 @@ test("if two of three disks hang, their data nodes can be stopped, and the third
 });
 
 test("a voter whose files were removed does not allow another to be stopped", () => {
-  const problems = [{ name: "data.removed", message: "they are gone", facts: {}, since: 0 }];
+  const problems = reported("aggregator-1", (own) =>
+    own.set(FilesRemoved, { code: "STORAGE_FAILED" }, "they are gone"),
+  );
   const nodes = members(trio, [], { ready: true, machine: "mosaik/keyspace" }).map((one, at) =>
     at === 0 ? { ...one, problems } : one,
   );
@@ -550,8 +563,35 @@ test("a voter whose files were removed does not allow another to be stopped", ()
   ]);
 });
 
-test("a client that cannot be dialled is named, and leaves the network healthy", () => {
-  const problems = [{ name: "node.unreachable", message: "no answer", facts: {}, since: 0 }];
+test("a client that cannot dial a peer is named, and leaves the network healthy", () => {
+  const problems = reported("web", (own) => own.set(PeerUnreachable, { peer: "db" }, "no answer"));
   const health = assess([node("web", { problems })]);
   expect(health).toMatchObject({ state: "healthy", problems: [{ severity: "notice" }] });
+});
+
+test("a group that has stopped explains the reports about itself, but not those about another group", () => {
+  const problems = reported("web", (own) => {
+    own.set(GroupOffline, { group: "g", machine: "ledger" }, "no leader");
+    own.set(GroupOffline, { group: "h", machine: "stock" }, "no leader");
+  });
+  const health = assess([...members(trio, trio.slice(1)), node("web", { problems })]);
+  expect(titles(health)).toEqual(["ledger cannot commit", "web is offline in stock"]);
+});
+
+test("a node sends its most severe problems, each kind in turn, and the verdict counts the rest", () => {
+  const Jammed = defineProblem<{ door: number }>("door.jammed", {
+    severity: "error",
+    title: (_, node) => `Doors of ${node} are jammed`,
+    remedy: "oil them",
+  });
+  const problems = reported("a1b2", (own) => {
+    own.set(PeerUnreachable, { peer: "db" }, "no answer");
+    for (let door = 0; door < 100; door++) own.set(Jammed, { door }, "it does not move");
+    own.set(FilesRemoved, { code: "STORAGE_FAILED" }, "they are gone");
+  });
+  expect(assess([node("web", { peer: "a1b2", problems })]).problems).toMatchObject([
+    { severity: "error", title: "Doors of web are jammed", remedy: "oil them" },
+    { severity: "error", title: "The files of web were removed" },
+    { severity: "error", evidence: "it has left out 38 problems after the 64 most severe" },
+  ]);
 });

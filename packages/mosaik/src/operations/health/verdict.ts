@@ -1,4 +1,5 @@
 import { spaceOfMachine } from "@mosaik/store/internal";
+import { severities } from "@mosaik/transport/internal";
 import type { DisappearedNode } from "../snapshot/disappeared.ts";
 import type { GroupHealth, ObservedGroup } from "../snapshot/groups.ts";
 import {
@@ -8,7 +9,7 @@ import {
 } from "../snapshot/network-snapshot.ts";
 import { roleFrom } from "../snapshot/tags.ts";
 import { countOf, formatMargin, listOf } from "./format.ts";
-import { type FoundProblem, type Problem, severities } from "./problem.ts";
+import type { FoundProblem, Problem } from "./problem.ts";
 import { isKeyspace } from "./problems/groups.ts";
 import { findProblems } from "./problems/index.ts";
 import { lostReader } from "./problems/nodes.ts";
@@ -134,7 +135,7 @@ function healthOf({ nameOf }: NetworkSnapshot, group: ObservedGroup): GroupHealt
   };
 }
 
-function problemOf({ firstAt, lastAt, graceMs, ...problem }: SeenProblem): Problem {
+function problemOf({ firstAt, lastAt, graceMs, explains, ...problem }: SeenProblem): Problem {
   return problem;
 }
 

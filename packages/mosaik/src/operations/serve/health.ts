@@ -4,6 +4,7 @@ import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import type { DataNode } from "@mosaik/store";
 import { defaultSpace } from "@mosaik/store/internal";
 import type { NodeHandle } from "@mosaik/transport";
+import { FilesRemoved } from "@mosaik/transport/internal";
 import { defaultAddresses } from "../config.ts";
 import { checkNode } from "../node.ts";
 import { type Endpoints, serveEndpoints, textResponse } from "./endpoints.ts";
@@ -90,7 +91,7 @@ function readiness({ closing, status, discovery, groups, dataNode }: ProbedNode)
   if (closing.aborted) return textResponse(503, "the node is closing");
   if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
   // It goes on writing to the files that it has open, but they end with its process.
-  if (dataNode && status.value.problems.some(({ name }) => name === "data.removed"))
+  if (dataNode && status.value.problems.some(({ name }) => name === FilesRemoved.name))
     return textResponse(503, "the files of the data node were removed");
   const space = dataNode?.unreadySpace;
   if (space !== undefined) {

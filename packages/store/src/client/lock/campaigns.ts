@@ -12,6 +12,7 @@ import type { CollectionRef } from "../../engine/operation.ts";
 import type { SpaceOptions } from "../../engine/spaces/names.ts";
 import type { KeyspaceClient } from "../client.ts";
 import type { Lease } from "../leases.ts";
+import { ElectionBlocked } from "../problems.ts";
 import { checkLeaseMs, type LockRequest, queueForLock, waitForTurn } from "./acquire.ts";
 import type { Leadership } from "./lock.ts";
 import { lockRef, nameKey } from "./names.ts";
@@ -141,35 +142,29 @@ export class Campaigns {
     request: LockRequest,
     stopped: AbortSignal,
   ): Promise<{ readonly lease: Lease; readonly token: number }> {
-    const { clock, log, random, diagnostics } = this.#client.context;
-    let problem: Disposable | undefined;
-    try {
-      for (let failures = 0; ; ) {
-        try {
-          const place = await queueForLock(this.#client, request, {
-            mayWait: true,
-            signal: stopped,
-          });
-          problem?.[Symbol.dispose]();
-          problem = undefined;
-          failures = 0;
-          const token = await waitForTurn(this.#client, place, stopped);
-          if (token !== undefined) return { lease: place.lease, token };
-        } catch (error) {
-          stopped.throwIfAborted();
-          if (!isMosaikError(error) || error.code === "CLOSED") throw error;
-          // A request fails only after ten seconds of trying, unless a restore has interrupted it.
-          const cause = error.code === "UNKNOWN_OUTCOME" ? error.cause : error;
-          if (problem === undefined && isMosaikError(cause)) {
-            const message = `this node cannot take part in the ${this.#noun} "${name}", and keeps trying: ${cause.message}`;
-            log.warn(message, { name, error: cause });
-            problem = diagnostics.addProblem("election.blocked", message, { name });
-          }
-          await sleep(clock, backoffMs(dialBackoff, ++failures, random), stopped);
+    const { clock, random, diagnostics } = this.#client.context;
+    using problems = diagnostics.problems();
+    for (let failures = 0; ; ) {
+      try {
+        const place = await queueForLock(this.#client, request, {
+          mayWait: true,
+          signal: stopped,
+        });
+        problems.clear(ElectionBlocked);
+        failures = 0;
+        const token = await waitForTurn(this.#client, place, stopped);
+        if (token !== undefined) return { lease: place.lease, token };
+      } catch (error) {
+        stopped.throwIfAborted();
+        if (!isMosaikError(error) || error.code === "CLOSED") throw error;
+        // A request fails only after ten seconds of trying, unless a restore has interrupted it.
+        const cause = error.code === "UNKNOWN_OUTCOME" ? error.cause : error;
+        if (isMosaikError(cause)) {
+          const message = `this node cannot take part in the ${this.#noun} "${name}", and keeps trying: ${cause.message}`;
+          problems.set(ElectionBlocked, { name }, message, { error: cause });
         }
+        await sleep(clock, backoffMs(dialBackoff, ++failures, random), stopped);
       }
-    } finally {
-      problem?.[Symbol.dispose]();
     }
   }
 

@@ -2,7 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import type { GroupStatus } from "@mosaik/groups";
 import { type Digest, digest, type PeerId, type Timer } from "@mosaik/primitives";
 import { abortable, Deadline, every } from "@mosaik/primitives/internal";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { dataNodeOffer, spaceOffer } from "../../client/offers.ts";
 import {
   dataNodeDialTimeoutMs,
@@ -12,6 +12,7 @@ import {
 } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { type DataNodeStatus, keyspaceProtocol } from "../../engine/wire.ts";
+import { DataNodeRefused, SpaceSplit } from "../problems.ts";
 import type { KeyspaceGroup } from "./member.ts";
 
 /** What {@link OtherKeyspaces} needs of its data node. */
@@ -80,11 +81,12 @@ export class OtherKeyspaces implements Disposable {
   /** Why this data node is refused, and the instance that it was in at that time. */
   #refusal: { readonly message: string; readonly instance: string } | undefined;
   #conflict: { readonly timer: Timer; isLasting: boolean } | undefined;
-  #shown: { readonly message: string; readonly problem: Disposable } | undefined;
+  readonly #problems: ProblemReporter;
 
   constructor(init: OtherKeyspacesInit) {
     const { context, discovery, group, isDurable } = init;
     this.#init = init;
+    this.#problems = context.diagnostics.problems();
     if (!isDurable) discovery.keepSeedsConnected();
     this.#lookingAround = context.clock.after(lookAroundMs, () => {
       this.#hasLookedAround = true;
@@ -135,7 +137,7 @@ export class OtherKeyspaces implements Disposable {
 
   [Symbol.dispose](): void {
     this.#stop();
-    this.#show(undefined);
+    this.#problems[Symbol.dispose]();
   }
 
   #stop(): void {
@@ -165,11 +167,7 @@ export class OtherKeyspaces implements Disposable {
     if (isForeign && this.#init.isDurable && isNewcomer) {
       this.#refusal = { message: messages.foreignFolder, instance: status.instance };
     }
-    if (this.#refusal !== undefined) this.#show("data.refused", this.#refusal.message);
-    else if (this.#conflict?.isLasting) this.#show("data.split", messages.twoInstances);
-    else if ([...this.#otherKind.values()].includes("started"))
-      this.#show("data.split", messages.twoKinds);
-    else this.#show(undefined);
+    this.#report();
     if (this.problem !== before) this.#init.changed();
   }
 
@@ -239,19 +237,21 @@ export class OtherKeyspaces implements Disposable {
     const message = isDurable ? messages.diskMeetsMemory : messages.memoryMeetsDisk;
     this.#refusal = { message, instance: "" };
     this.#stop();
-    this.#show("data.refused", message, { other: context.names.of(peer) });
+    this.#report({ other: context.names.of(peer) });
     // Without its member, this node can never help to start a second key space.
     await group.close();
   }
 
-  #show(name: string | undefined, message?: string, facts: { other?: string } = {}): void {
-    if (this.#shown?.message === message) return;
-    this.#shown?.problem[Symbol.dispose]();
-    this.#shown = undefined;
-    if (name === undefined || message === undefined) return;
-    const { log, diagnostics } = this.#init.context;
-    log.error(message, facts);
-    this.#shown = { message, problem: diagnostics.addProblem(name, message, facts) };
+  #report(details?: { readonly other: string }): void {
+    const problems = this.#problems;
+    const facts = { space: this.#init.space };
+    problems.replace(() => {
+      if (this.#refusal !== undefined)
+        problems.set(DataNodeRefused, facts, this.#refusal.message, details);
+      else if (this.#conflict?.isLasting) problems.set(SpaceSplit, facts, messages.twoInstances);
+      else if ([...this.#otherKind.values()].includes("started"))
+        problems.set(SpaceSplit, facts, messages.twoKinds);
+    });
   }
 }
 

@@ -1,8 +1,9 @@
 import type { Timer } from "@mosaik/primitives";
 import { backoffMs, formatBytes } from "@mosaik/primitives/internal";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { quotaCalmShare, retryBackoff } from "../../config.ts";
 import type { QuotaLevel } from "../../engine/quota.ts";
+import { SpaceFull, SpaceNearlyFull } from "../problems.ts";
 import type { KeyspaceMember } from "./member.ts";
 
 /**
@@ -17,10 +18,12 @@ export class QuotaKeeper {
   #isClosed = false;
   #failures = 0;
   #retry: Timer | undefined;
-  #warning: { readonly level: QuotaLevel; readonly problem: Disposable } | undefined;
+  #reportedLevel: QuotaLevel = "ok";
+  readonly #problems: ProblemReporter;
 
   constructor(context: ServiceContext, member: KeyspaceMember) {
     this.#context = context;
+    this.#problems = context.diagnostics.problems();
     this.#member = member;
   }
 
@@ -37,7 +40,7 @@ export class QuotaKeeper {
   close(): void {
     this.#isClosed = true;
     this.#retry?.cancel();
-    this.#warning?.problem[Symbol.dispose]();
+    this.#problems[Symbol.dispose]();
   }
 
   #declare(): void {
@@ -72,18 +75,16 @@ export class QuotaKeeper {
 
   /** Call it whenever the state or the status of the member has changed. */
   warn(): void {
-    const { log, diagnostics } = this.#context;
     const { quota, head } = this.#member.machine;
     const { level, usedBytes, limitBytes: quotaBytes } = quota;
-    const shown = this.#warning?.level ?? "ok";
+    const shown = this.#reportedLevel;
     if (level === shown || !this.#isActive) return;
     // Data that hovers around a threshold must not flood the log, so a warning ends only well below it.
     const isRising = shown === "ok" || level === "full";
     if (!isRising && usedBytes > quotaBytes * quotaCalmShare[shown]) return;
-    this.#warning?.problem[Symbol.dispose]();
-    this.#warning = undefined;
-    const facts = { usedBytes, quotaBytes, setBy: head.quota.capacities[0]?.peer };
-    if (level === "ok") return log.info("the key space has room again", facts);
+    this.#reportedLevel = level;
+    this.#problems.clear(shown === "full" ? SpaceFull : SpaceNearlyFull);
+    if (level === "ok") return;
     const state =
       level === "full"
         ? "is full, so writes that grow the data are refused"
@@ -91,8 +92,8 @@ export class QuotaKeeper {
     const message =
       `the key space ${state}: it uses ${formatBytes(usedBytes)} of its quota of ${formatBytes(quotaBytes)}. ` +
       "Delete data, or restart the data nodes with a higher quotaBytes (mosaik node --quota)";
-    if (level === "full") log.error(message, facts);
-    else log.warn(message, facts);
-    this.#warning = { level, problem: diagnostics.addProblem(`data.${level}`, message, facts) };
+    const problem = level === "full" ? SpaceFull : SpaceNearlyFull;
+    const details = { usedBytes, quotaBytes, setBy: head.quota.capacities[0]?.peer };
+    this.#problems.set(problem, { space: this.#member.space }, message, details);
   }
 }

@@ -1,6 +1,7 @@
 import { failureDomainOf } from "@mosaik/groups/internal";
 import { type Condition, condition, MosaikError, WatchSource } from "@mosaik/primitives";
 import { abortable, checkOptions, Deadline, every, waitOptions } from "@mosaik/primitives/internal";
+import type { ProblemReporter } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placement, requestTimeoutMs } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
@@ -24,6 +25,7 @@ import {
   placementOffer,
   placementProtocol,
 } from "../placement/wire.ts";
+import { PlacementBlocked } from "../problems.ts";
 import type { DataNodeInit, RunningSpace } from "./data-node.ts";
 import type { DataNode } from "./data-node-api.ts";
 import { StandIn } from "./stand-in.ts";
@@ -67,12 +69,13 @@ export class RunningDataNode implements DataNode {
   #leaving: PromiseWithResolvers<void> | undefined;
   /** When the planner was last heard, on the monotonic clock. */
   #polledAtMs: number;
-  #unplanned: Disposable | undefined;
+  readonly #problems: ProblemReporter;
   #state: "starting" | "open" | "closed" = "starting";
 
   constructor(init: DataNodeInit, spaces: readonly string[], file: NodeFile) {
     const { context, discovery, options } = init;
     this.#init = init;
+    this.#problems = context.diagnostics.problems();
     this.#listed = spaces;
     this.#polledAtMs = context.clock.monotonic();
     const changed = (): void => this.#review();
@@ -179,7 +182,7 @@ export class RunningDataNode implements DataNode {
     } finally {
       this.#isReady.close();
       this.#founded?.[Symbol.dispose]();
-      this.#unplanned?.[Symbol.dispose]();
+      this.#problems[Symbol.dispose]();
       for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
     }
   }
@@ -289,8 +292,7 @@ export class RunningDataNode implements DataNode {
   async #answer({ records, orders, settled, drain }: Poll): Promise<NodeReport> {
     this.#settled = settled;
     this.#polledAtMs = this.#init.context.clock.monotonic();
-    this.#unplanned?.[Symbol.dispose]();
-    this.#unplanned = undefined;
+    this.#problems.clear(PlacementBlocked);
     if (drain?.state === "done") this.#endLeaving();
     else if (drain !== undefined)
       this.#endLeaving(new MosaikError("REJECTED", `this data node cannot leave: ${drain.reason}`));
@@ -364,7 +366,7 @@ export class RunningDataNode implements DataNode {
 
   /** Ends `leave()`, and reports a listed space that cannot start, if no planner has been heard for a while. */
   #checkPolls(): void {
-    const { clock, log, diagnostics } = this.#init.context;
+    const { clock } = this.#init.context;
     void this.#lookForDefaultSpace();
     if (clock.monotonic() - this.#polledAtMs < requestTimeoutMs) return;
     const silence = "the default space does not answer";
@@ -377,10 +379,9 @@ export class RunningDataNode implements DataNode {
     const space = this.#listed.find(
       (one) => one !== defaultSpace && this.#replicas.stateOf(one) === undefined,
     );
-    if (space === undefined || this.#unplanned !== undefined) return;
+    if (space === undefined) return;
     const message = `the space "${space}" has not started here, because ${silence}, and its founders are recorded there: start the data nodes of the default space, or add "default" to \`space\``;
-    log.warn(message, { space });
-    this.#unplanned = diagnostics.addProblem("data.placement", message, { space });
+    this.#problems.set(PlacementBlocked, { space }, message);
   }
 
   #askToLeave(): Promise<void> {

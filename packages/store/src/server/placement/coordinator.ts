@@ -1,13 +1,14 @@
 import type { Discovery } from "@mosaik/discovery";
 import { MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { abortable, Deadline, sleep } from "@mosaik/primitives/internal";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placement } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { type RecordsChange, recordIn } from "../../engine/spaces/records.ts";
 import type { KeyspaceMember } from "../data-node/member.ts";
+import { PlacementBlocked } from "../problems.ts";
 import { type Plan, Planner, type Round } from "./planner/planner.ts";
 import type { Drain, NodeReport } from "./planner/reports.ts";
 import type { PlacementReport } from "./sections.ts";
@@ -40,11 +41,9 @@ export class Coordinator implements Disposable {
   readonly #channels = new Map<PeerId, Channel>();
   readonly #closing = new AbortController();
   readonly #catalog: Disposable;
-  /** The obstacles by space. Each becomes a problem of this node once it has lasted. */
-  readonly #obstacles = new Map<
-    string,
-    { readonly sinceMs: number; message?: string; problem?: Disposable }
-  >();
+  /** Since when each space has had an obstacle. It becomes a problem of this node once it has lasted. */
+  #obstacleSinceMs = new Map<string, number>();
+  readonly #problems: ProblemReporter;
   #last: { readonly round: Round; readonly plan: Plan } | undefined;
   /** Why the data nodes that want to leave cannot. */
   readonly #refusals = new Map<string, Drain>();
@@ -58,6 +57,7 @@ export class Coordinator implements Disposable {
 
   constructor(init: CoordinatorInit) {
     this.#init = init;
+    this.#problems = init.context.diagnostics.problems();
     this.#planner = new Planner(init.replaceAfterMs);
     let before = "";
     this.#catalog = init.discovery.catalog.subscribe(() => {
@@ -153,7 +153,7 @@ export class Coordinator implements Disposable {
     this.#timer?.cancel();
     this.#catalog[Symbol.dispose]();
     for (const { link } of this.#channels.values()) link.close();
-    for (const { problem } of this.#obstacles.values()) problem?.[Symbol.dispose]();
+    this.#problems[Symbol.dispose]();
   }
 
   #dataNodes(): PeerId[] {
@@ -304,22 +304,16 @@ export class Coordinator implements Disposable {
   }
 
   #showObstacles({ obstacles }: Plan, nowMs: number): void {
-    const { log, diagnostics } = this.#init.context;
-    for (const [space, { problem }] of this.#obstacles) {
-      if (obstacles.some((one) => one.space === space)) continue;
-      problem?.[Symbol.dispose]();
-      this.#obstacles.delete(space);
-    }
-    for (const { space, message } of obstacles) {
-      const shown = this.#obstacles.get(space) ?? { sinceMs: nowMs };
-      this.#obstacles.set(space, shown);
-      if (nowMs - shown.sinceMs < placement.obstacleReportMs) continue;
-      if (shown.problem === undefined) log.warn(this.#named(message), { space });
-      if (shown.message === message) continue;
-      shown.problem?.[Symbol.dispose]();
-      shown.message = message;
-      shown.problem = diagnostics.addProblem("data.placement", this.#named(message), { space });
-    }
+    const before = this.#obstacleSinceMs;
+    this.#obstacleSinceMs = new Map();
+    this.#problems.replace(() => {
+      for (const { space, message } of obstacles) {
+        const sinceMs = before.get(space) ?? nowMs;
+        this.#obstacleSinceMs.set(space, sinceMs);
+        if (nowMs - sinceMs >= placement.obstacleReportMs)
+          this.#problems.set(PlacementBlocked, { space }, this.#named(message));
+      }
+    });
   }
 
   #named(text: string): string {

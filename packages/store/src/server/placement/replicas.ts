@@ -1,5 +1,6 @@
 import { WatchSource } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
+import type { ProblemReporter } from "@mosaik/transport";
 import { withFacts } from "@mosaik/transport/internal";
 import { placement, quotaBytesDefault } from "../../config.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
@@ -12,6 +13,7 @@ import {
 } from "../data-node/data-node.ts";
 import type { Founding } from "../data-node/data-node-api.ts";
 import type { Reporter } from "../diagnostics/reporter.ts";
+import { PlacementBlocked, ReplicasFailing } from "../problems.ts";
 import { type NodeFile, writeNodeFile } from "./node-file.ts";
 import type { Order, ReplicaReport } from "./planner/reports.ts";
 import { type Claim, neededBytes, shareQuota } from "./planner/shares.ts";
@@ -52,9 +54,8 @@ export class Replicas {
   /** The content of the file on disk, as JSON. */
   #saved: string;
   #change: Promise<void> | undefined;
-  #failure: { readonly text: string; readonly problem: Disposable } | undefined;
+  readonly #problems: ProblemReporter;
   #failedAtMs = Number.NEGATIVE_INFINITY;
-  readonly #outgrown: Disposable[] = [];
   /** False until the replicas of the last run have started, because the file would be saved without them. */
   #isOpen = false;
 
@@ -62,6 +63,7 @@ export class Replicas {
   constructor(init: DataNodeInit, spaces: readonly string[], file: NodeFile, changed: () => void) {
     const { options, storage } = init;
     this.#init = init;
+    this.#problems = init.context.diagnostics.problems();
     this.#spaces = spaces;
     this.#changed = changed;
     this.#records = file.records;
@@ -81,7 +83,7 @@ export class Replicas {
 
   /** True if a change has failed lately, as on a full disk. */
   get hasFailed(): boolean {
-    return this.#failure !== undefined;
+    return this.#problems.has(ReplicasFailing);
   }
 
   stateOf(space: string): SpaceRecord["state"] | undefined {
@@ -173,8 +175,7 @@ export class Replicas {
     await this.#change;
     const closing = [...this.#held.values()].map(({ running }) => running.close());
     const outcomes = await Promise.allSettled(closing);
-    this.#showFailure(undefined);
-    for (const problem of this.#outgrown.splice(0)) problem[Symbol.dispose]();
+    this.#problems[Symbol.dispose]();
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
   }
 
@@ -271,10 +272,7 @@ export class Replicas {
       const votes = members.some(({ id, voting }) => voting && id === running.group.me);
       if (!online || votes || running.capacity.bytes >= Math.min(usedBytes, limitBytes)) continue;
       const message = `the space "${space}" uses ${formatBytes(usedBytes)}, and this spare has room for ${formatBytes(running.capacity.bytes)}, so it keeps no copy: restart it with a higher quotaBytes`;
-      this.#init.context.log.warn(message);
-      this.#outgrown.push(
-        this.#init.context.diagnostics.addProblem("data.placement", message, { space }),
-      );
+      this.#problems.set(PlacementBlocked, { space }, message);
       await this.#stop(space);
     }
   }
@@ -355,18 +353,14 @@ export class Replicas {
 
   #showFailure(error: unknown): void {
     const nowMs = this.#init.context.clock.monotonic();
-    if (error !== undefined) this.#failedAtMs = nowMs;
-    // The planner gives a failed data node no orders, so its next change succeeds without proving anything.
-    else if (this.#isOpen && nowMs - this.#failedAtMs < placement.failedMs) return;
-    const text = error === undefined ? undefined : String(error);
-    if (text === this.#failure?.text) return;
-    this.#failure?.problem[Symbol.dispose]();
-    this.#failure = undefined;
-    if (text === undefined || !this.#isOpen) return;
-    const { log, diagnostics } = this.#init.context;
-    const message = `this data node cannot change the spaces that it holds, and keeps trying: ${text}`;
-    log.warn(message, { error });
-    this.#failure = { text, problem: diagnostics.addProblem("data.placement", message) };
+    if (error === undefined) {
+      // The planner gives a failed data node no orders, so its next change succeeds without proving anything.
+      if (nowMs - this.#failedAtMs >= placement.failedMs) this.#problems.clear(ReplicasFailing);
+    } else if (this.#isOpen) {
+      this.#failedAtMs = nowMs;
+      const message = `this data node cannot change the spaces that it holds, and keeps trying: ${String(error)}`;
+      this.#problems.set(ReplicasFailing, {}, message, { error });
+    }
   }
 }
 

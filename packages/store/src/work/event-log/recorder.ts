@@ -9,6 +9,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { Delivery, Recorder, RecordingGap } from "@mosaik/streams";
 import type { Recording } from "@mosaik/streams/internal";
+import { defineProblem } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { encodeKey } from "../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
@@ -17,6 +18,13 @@ import { queueLimits } from "../jobs/queue/operations/limits.ts";
 import { type EventFormat, oneAppend } from "./event-format.ts";
 import { bytesOfEvent } from "./operations/log-layout.ts";
 import { type NewEvent, recordEvents } from "./operations/log-operations.ts";
+
+const RecorderStalled = defineProblem<{ stream: string; log: string }>("recorder.stalled", {
+  severity: "error",
+  title: ({ log }) => `A recorder cannot append to ${log}`,
+  remedy: "read the error in the log of the node",
+  logLevel: "warn", // The recorder keeps trying.
+});
 
 /** A recorder stops reading while this many bytes wait for the next write, which slows its producers down. */
 const waitingBytesMax = 256 * 1_024;
@@ -200,28 +208,23 @@ export class StreamRecorder<Item> implements Recorder {
 
   /** Repeats a write until it succeeds or the recorder gives up, and returns the number of items that are missing before it. */
   async #append({ source, sequence, events }: Series): Promise<number> {
-    const { clock, diagnostics, log, random } = this.#client.context;
+    const { clock, diagnostics, random } = this.#client.context;
     const { signal } = this.#givenUp;
     const request = call(this.#log, recordEvents, { source: encodeKey(source), sequence, events });
-    let problem: Disposable | undefined;
-    try {
-      for (let failures = 1; !signal.aborted; failures++) {
-        try {
-          const { missed, isNewGap } = await this.#client.run(request, { signal });
-          return isNewGap || failures > 1 ? missed : 0; // a failed attempt may have found the gap
-        } catch (error) {
-          if (problem === undefined && !signal.aborted) {
-            const message = `a recorder cannot append to "${this.#log.name}", and keeps trying`;
-            log.warn(message, { ...this.#names, error });
-            problem = diagnostics.addProblem("recorder.stalled", message, this.#names);
-          }
-          await sleep(clock, backoffMs(workerBackoff, failures, random), signal).catch(() => {});
+    using problems = diagnostics.problems();
+    for (let failures = 1; !signal.aborted; failures++) {
+      try {
+        const { missed, isNewGap } = await this.#client.run(request, { signal });
+        return isNewGap || failures > 1 ? missed : 0; // a failed attempt may have found the gap
+      } catch (error) {
+        if (!signal.aborted) {
+          const message = `a recorder cannot append to "${this.#log.name}", and keeps trying`;
+          problems.set(RecorderStalled, this.#names, message, { error });
         }
+        await sleep(clock, backoffMs(workerBackoff, failures, random), signal).catch(() => {});
       }
-      return 0;
-    } finally {
-      problem?.[Symbol.dispose]();
     }
+    return 0;
   }
 
   #reportGap(gap: RecordingGap): void {

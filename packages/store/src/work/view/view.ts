@@ -1,10 +1,16 @@
 import { type Condition, condition, MosaikError, WatchSource } from "@mosaik/primitives";
 import { checkOptions, OncePerTurn, waitOptions } from "@mosaik/primitives/internal";
 import type { KeyRange } from "@mosaik/primitives/internal/sorted-tree";
-import type { ServiceContext } from "@mosaik/transport";
+import { defineProblem, type ProblemReporter, type ServiceContext } from "@mosaik/transport";
 import type { WaitOptions } from "../../client/client.ts";
 import { watchedKeysMax } from "./config.ts";
 import { type AnyViewDefinition, Entries } from "./entries.ts";
+
+const ViewStopped = defineProblem<{ view: string }>("view.stopped", {
+  severity: "error",
+  title: ({ view }) => `The view ${view} has stopped`,
+  remedy: "fix the error in the log of the node, and restart it",
+});
 
 /** What {@link View.watch} yields: the changes since the previous iteration. */
 export interface ViewChange<Value> {
@@ -61,13 +67,13 @@ export abstract class View<Value> implements ViewEntries<Value> {
   /** Counts the changes of the entries. */
   #revision = 0;
   #isReady = false;
-  #stopped: { readonly error: MosaikError; readonly problem: Disposable } | undefined;
+  #error: MosaikError | undefined;
+  readonly #problems: ProblemReporter;
   readonly #watchers = new Set<Unseen>();
   /** Counts the turns of the event loop in which something has changed. */
   readonly #turns = new WatchSource(0);
   readonly #nextTurn: OncePerTurn;
   readonly #ended = new AbortController();
-  readonly #context: ServiceContext;
   readonly #onClose: () => void;
 
   /**
@@ -85,7 +91,7 @@ export abstract class View<Value> implements ViewEntries<Value> {
   constructor(context: ServiceContext, definition: AnyViewDefinition<Value>, onClose: () => void) {
     this.#name = definition.name;
     this.#entries = new Entries(definition);
-    this.#context = context;
+    this.#problems = context.diagnostics.problems();
     this.#onClose = onClose;
     this.#nextTurn = new OncePerTurn(context.clock, () => this.#turns.set(this.#turns.value + 1));
     const current = () => this.#entries;
@@ -110,7 +116,7 @@ export abstract class View<Value> implements ViewEntries<Value> {
    * reading it throws this error. The error is also logged, and is a problem in `node.status`.
    */
   get error(): MosaikError | undefined {
-    return this.#stopped?.error;
+    return this.#error;
   }
 
   /** The number of entries. */
@@ -225,7 +231,7 @@ export abstract class View<Value> implements ViewEntries<Value> {
   /** Stops updating the view, and ends its watchers. It is safe to call more than once. */
   async close(): Promise<void> {
     this.#ended.abort();
-    this.#stopped?.problem[Symbol.dispose]();
+    this.#problems[Symbol.dispose]();
     this.#nextTurn.flush();
     this.#turns.close();
     this.#onClose();
@@ -303,11 +309,10 @@ export abstract class View<Value> implements ViewEntries<Value> {
     const { code, detail, data, cause } = reason;
     const message = `the view "${view}" has stopped, and gives no answers: ${reason.message}`;
     const error = new MosaikError(code, message, { detail, data: { ...data, view }, cause });
-    this.#context.log.error(message, { view, error });
     // The reason may quote an event, which the readers of the diagnostics must not see.
     const shown = `the view "${view}" has stopped with ${code}, and gives no answers`;
-    const problem = this.#context.diagnostics.addProblem("view.stopped", shown, { view, error });
-    this.#stopped = { error, problem };
+    this.#error = error;
+    this.#problems.set(ViewStopped, { view }, shown, { error });
     this.#ended.abort();
     this.#changed();
   }

@@ -1,10 +1,17 @@
 import { formatBytes } from "@mosaik/primitives/internal";
-import { defaultSpace } from "@mosaik/store/internal";
+import {
+  DataLost,
+  defaultSpace,
+  PlacementBlocked,
+  SpaceFull,
+  SpaceNearlyFull,
+  SpaceSplit,
+} from "@mosaik/store/internal";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { type ObservedSpace, spacesOffered } from "../../snapshot/spaces.ts";
 import { countOf, formatSpan, listOf } from "../format.ts";
-import { type FoundProblem, found } from "../problem.ts";
+import { type FoundProblem, found, symptom } from "../problem.ts";
 
 /**
  * How long a starting or restarting data node may take to appear in the catalog, in milliseconds.
@@ -85,6 +92,7 @@ function missing(snapshot: NetworkSnapshot, space: string): FoundProblem {
       : `; if it is no longer needed: mosaik data retire ${space} --force`;
   return found({
     id: `no data node ${space}`,
+    explains: [symptom(PlacementBlocked, { space })],
     severity: "error",
     subject: dataOf(space),
     title: snapshot.namesSpaces
@@ -106,6 +114,7 @@ function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
     const others = served.length > 0 ? `; data nodes serve only ${listOf(served)}` : "";
     return found({
       id: `no data node ${space}`,
+      explains: [symptom(PlacementBlocked, { space })],
       severity: "error",
       subject: network,
       title: isNamed ? `The space ${space} has no data node` : "The network has no data node",
@@ -137,6 +146,7 @@ function mixed(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): F
   return [
     found({
       id: `mixed data nodes ${name}`,
+      explains: [symptom(SpaceSplit, { space: name })],
       severity: "error",
       subject: network,
       title: `Data nodes in memory and on disk run${inSpace(snapshot, name) || " in one network"}`,
@@ -150,6 +160,7 @@ function lost(snapshot: NetworkSnapshot): FoundProblem[] {
   return clientsIn(snapshot, "data-lost").map(([space, clients]) =>
     found({
       id: `data lost ${space}`,
+      explains: [symptom(DataLost, { space })],
       severity: "error",
       subject: network,
       title: `The data nodes have lost the shared data${inSpace(snapshot, space)}`,
@@ -169,6 +180,8 @@ function full(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): Fo
   return [
     found({
       id: `data ${level} ${name}`,
+      // A data node goes on reporting a level until the data is well below it.
+      explains: [SpaceFull, SpaceNearlyFull].map((problem) => symptom(problem, { space: name })),
       severity: isFull ? "error" : "warning",
       subject: dataOf(name),
       title: `The ${snapshot.namesSpaces ? `space ${name}` : "key space"} is ${isFull ? "full" : "nearly full"}`,

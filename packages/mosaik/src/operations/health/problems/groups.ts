@@ -1,8 +1,9 @@
-import { defaultSpace, spaceOfMachine } from "@mosaik/store/internal";
+import { GroupAlarmRaised, GroupHalted, GroupOffline, GroupSplit } from "@mosaik/groups/internal";
+import { defaultSpace, SpaceSplit, spaceOfMachine } from "@mosaik/store/internal";
 import { doesWithout, type ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
 import { countOf, formatCatchUp, formatMargin, listOf } from "../format.ts";
-import { type FoundProblem, found } from "../problem.ts";
+import { type FoundProblem, found, symptom } from "../problem.ts";
 import { spaceFlag } from "./data.ts";
 
 /**
@@ -126,10 +127,15 @@ function split(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[] 
     .map(([id, one]) => {
       return `${id} (${countOf(one.commit, "position")}, at ${listOf(one.peers)})`;
     });
+  const space = spaceOfMachine(group.name);
   const others = hidden.map((id) => `${id} (on nodes that do not allow inspection)`);
   return [
     found({
       ...about("split", group, "error"),
+      explains: [
+        symptom(GroupSplit, { group: group.id }),
+        ...(space === undefined ? [] : [symptom(SpaceSplit, { space })]),
+      ],
       title: `${group.name} has split in two (split brain)`,
       evidence:
         "its members bootstrapped it more than once, and each instance accepts writes that the " +
@@ -165,6 +171,7 @@ function halted(snapshot: NetworkSnapshot): FoundProblem[] {
       found({
         ...about("halted", first.group, "error"),
         id: `halted ${peer}`,
+        explains: [symptom(GroupHalted, {}, peer), symptom(GroupAlarmRaised, {}, peer)],
         title: `${snapshot.nameOf(peer)} halted in ${listOf(all.map(({ group }) => group.name))}`,
         evidence: [withNames(snapshot, first.reason), ...margins].join("; "),
         remedy: remedyFor(snapshot, first.haltedBy, first.group),
@@ -227,7 +234,12 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
   }
   return [...raised].map(([key, { peer, kind, reason, group }]) => {
     const name = snapshot.nameOf(peer);
-    const common = { ...about("alarm", group, "warning"), id: `alarm ${key}`, evidence: reason };
+    const common = {
+      ...about("alarm", group, "warning"),
+      id: `alarm ${key}`,
+      explains: [symptom(GroupAlarmRaised, {}, peer)],
+      evidence: reason,
+    };
     if (kind === "hung-disk") {
       return found({
         ...common,
@@ -262,6 +274,7 @@ function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[]
       found({
         ...about("lag", group, "warning"),
         id: `lag ${group.id} ${peer}`,
+        explains: [symptom(GroupOffline, { group: group.id }, peer)],
         title: `${snapshot.nameOf(peer)} is ${catchUp ? "catching up" : "behind"} in ${plainName(group)}`,
         evidence: catchUp ? formatCatchUp(catchUp) : `${lag} positions behind the leader`,
         remedy: catchUp
@@ -281,6 +294,7 @@ function notStarted(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
     : "start the others";
   return found({
     ...about("stopped", first, "error"),
+    explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
     title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} not started`,
     evidence: withNames(snapshot, reason),
     remedy: hasLostData
@@ -295,6 +309,7 @@ function withoutLeader(groups: Groups): FoundProblem {
   const [first] = groups;
   return found({
     ...about("stopped", first, "error"),
+    explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
     title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} no leader`,
     evidence: `${first.present} of ${first.voters} voters are present and have not elected one`,
     remedy: "check the connections between them",
@@ -325,6 +340,7 @@ function withoutQuorum(snapshot: NetworkSnapshot, groups: Groups): FoundProblem 
     .join(", and ");
   return found({
     ...about("stopped", first, "error"),
+    explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
     title: `${namesOf(groups)} cannot commit`,
     evidence:
       `${present} of ${voters} voters are present; missing: ${names}` +

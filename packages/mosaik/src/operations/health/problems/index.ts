@@ -1,4 +1,4 @@
-// A problem that a node can see by itself needs only `diagnostics.addProblem`, and may get a title in reported.ts.
+// A problem that a node can see by itself needs only `defineProblem`, in the package that reports it.
 // For any other problem, add a function to the file of its subject. Each title has a row in the table in
 // docs/operations/monitoring.md. `mosaik status`, `top`, `doctor`, the alerts and the inspector then show it.
 // If it needs a section that no check reads yet, add that section to ../../report.ts.

@@ -1,4 +1,7 @@
+import { ClockDiffers, NodeDuplicated } from "@mosaik/discovery/internal";
+import { GroupAlarmRaised } from "@mosaik/groups/internal";
 import { givenName } from "@mosaik/primitives/internal";
+import { PeerUnreachable } from "@mosaik/transport/internal";
 import { driftMs, noticeMs } from "../../config.ts";
 import type { DisappearedNode } from "../../snapshot/disappeared.ts";
 import { isPlaced } from "../../snapshot/groups.ts";
@@ -6,7 +9,7 @@ import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { clockAheadMs, type ObservedNode } from "../../snapshot/observed-node.ts";
 import { spacesOffered } from "../../snapshot/spaces.ts";
 import { countOf, durationOf, formatMargin, listOf } from "../format.ts";
-import { type FoundProblem, found } from "../problem.ts";
+import { type FoundProblem, found, symptom } from "../problem.ts";
 
 /** How long it may take to replace a connection, and for a node to answer, in milliseconds. */
 const reconnectMs = 1_000;
@@ -57,6 +60,7 @@ function starved(snapshot: NetworkSnapshot): FoundProblem[] {
   return snapshot.nodes.filter(isStarved).map(({ peer }) =>
     found({
       id: `starved ${peer}`,
+      explains: [symptom(GroupAlarmRaised, {}, peer)],
       severity: "warning",
       subject: { kind: "node", id: peer },
       title: `The process of ${snapshot.nameOf(peer)} is starved`,
@@ -286,6 +290,7 @@ function unreachable(snapshot: NetworkSnapshot, known: Peers): FoundProblem[] {
     return [
       found({
         id: `dials ${peer}`,
+        explains: [symptom(PeerUnreachable, { peer })],
         severity: "warning",
         subject: { kind: "node", id: peer },
         title: `${listOf(failed.map(({ by }) => snapshot.nameOf(by)))} cannot reach ${snapshot.nameOf(peer)}`,
@@ -338,6 +343,7 @@ function duplicates({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
     return [
       found({
         id: `key ${peer}`,
+        explains: [symptom(NodeDuplicated, {}, peer)],
         severity: "error",
         subject: { kind: "node", id: peer },
         title: `Two nodes run with the key of ${nameOf(peer)}`,
@@ -375,6 +381,7 @@ function clocks({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
       found({
         ...about,
         id: "clock",
+        explains: [symptom(ClockDiffers, {})],
         subject: { kind: "node", id: first[0] },
         title: "The clock of this machine is wrong",
         evidence: `${differenceOf(-first[1])} those of ${wrong.length} of ${ahead.size} nodes`,
@@ -385,6 +392,7 @@ function clocks({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
     found({
       ...about,
       id: `clock ${peer}`,
+      explains: [symptom(ClockDiffers, { peer }), symptom(ClockDiffers, {}, peer)],
       subject: { kind: "node", id: peer },
       title: `The clock of ${nameOf(peer)} is wrong`,
       evidence: `${differenceOf(aheadMs)} the others, which refuse its catalog entry`,

@@ -1,10 +1,11 @@
+import { StreamIncompatible } from "@mosaik/streams/internal";
 import { explainNoSubscription } from "../../connectivity.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { sumOf } from "../../snapshot/rates.ts";
 import type { ObservedStream, ObservedSubscription } from "../../snapshot/streams.ts";
 import { countOf, listOf } from "../format.ts";
-import { type FoundProblem, found } from "../problem.ts";
+import { type FoundProblem, found, symptom } from "../problem.ts";
 
 /** A consumer is too slow if its send queue is at least this full. */
 const fullShare = 0.8;
@@ -73,6 +74,7 @@ function incompatible(
   const [cause] = explainNoSubscription(first.consumer, first.producer, id);
   return found({
     id: `format ${id}`,
+    explains: [symptom(StreamIncompatible, { stream: name })],
     severity: "error",
     subject: { kind: "stream", id },
     title: `${receivers} cannot read ${name} from ${names(pairs.map(({ producer }) => producer))}`,

@@ -7,12 +7,14 @@ import {
   inspectable,
   sleep,
 } from "@mosaik/primitives/internal";
+import type { ProblemReporter } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { Leadership } from "../../../client/lock/lock.ts";
 import { clockRoundMs, dialBackoff, scheduleAttemptsMax } from "../../../config.ts";
 import { type Call, type CollectionRef, call } from "../../../engine/operation.ts";
 import { stallCheckMs, stallMs } from "../config.ts";
 import { idempotencyKeyOf } from "../idempotency-key.ts";
+import { ScheduleFailing, ScheduleStalled } from "../problems.ts";
 import { advanceSchedule, finishRun, type ScheduleUpdate, storeSchedule } from "./operations.ts";
 import {
   type ScheduleProgress,
@@ -50,8 +52,9 @@ export class ScheduleRunner {
   /** When this node's latest run began and ended, in agreed wall-clock time. */
   #latestRun = { fromMs: 0, untilMs: 0 };
   #running: PromiseWithResolvers<void> | undefined;
-  /** The runs that have failed in a row while this node was elected. */
-  #failures: { readonly sinceMs: number; problem?: Disposable } | undefined;
+  /** The time of the first of the runs that have failed in a row while this node was elected. */
+  #failingSinceMs: number | undefined;
+  readonly #problems: ProblemReporter;
 
   constructor(
     client: KeyspaceClient,
@@ -61,6 +64,7 @@ export class ScheduleRunner {
     interrupted: "repeat" | "skip",
   ) {
     this.#client = client;
+    this.#problems = client.context.diagnostics.problems();
     this.#records = records;
     this.#terms = terms;
     this.#run = run;
@@ -154,9 +158,13 @@ export class ScheduleRunner {
       const { name } = this.#terms;
       const message = `the run of the schedule "${name}" for ${new Date(atMs).toISOString()} failed`;
       this.#client.context.log.error(message, { name, error: inspectable(error) });
-      this.#failures ??= { sinceMs: atMs };
-      if (atMs - this.#failures.sinceMs >= stallMs)
-        this.#failures.problem ??= this.#report("schedule.failing", "keeps failing");
+      this.#failingSinceMs ??= atMs;
+      if (atMs - this.#failingSinceMs >= stallMs)
+        this.#problems.set(
+          ScheduleFailing,
+          { schedule: name },
+          `the schedule "${name}" keeps failing`,
+        );
     } finally {
       this.#running.resolve();
       this.#running = undefined;
@@ -170,17 +178,16 @@ export class ScheduleRunner {
 
   /** Reports a problem from a wall-clock time on, until the result is disposed of. */
   #reportIfOverdue(overdueMs: number, stopped: AbortSignal): Disposable {
-    let problem: Disposable | undefined;
+    const schedule = this.#terms.name;
+    const message = `the schedule "${schedule}" is overdue, because its last run has not ended`;
+    const problems = this.#client.context.diagnostics.problems();
     const stop = every(this.#client.context.clock, stallCheckMs, () => {
       if (this.#client.at(this.#records).time().wallMs >= overdueMs)
-        problem ??= this.#report(
-          "schedule.stalled",
-          "is overdue, because its last run has not ended",
-        );
+        problems.set(ScheduleStalled, { schedule }, message);
     });
     const end = (): void => {
       stop();
-      problem?.[Symbol.dispose]();
+      problems.clear(ScheduleStalled);
       stopped.removeEventListener("abort", end);
     };
     // A run that hangs may outlive its node, and the timer must not.
@@ -188,17 +195,9 @@ export class ScheduleRunner {
     return { [Symbol.dispose]: end };
   }
 
-  #report(problem: string, what: string): Disposable {
-    const { log, diagnostics } = this.#client.context;
-    const schedule = this.#terms.name;
-    const message = `the schedule "${schedule}" ${what}`;
-    log.warn(message, { schedule });
-    return diagnostics.addProblem(problem, message, { schedule });
-  }
-
   #forgetFailures(): void {
-    this.#failures?.problem?.[Symbol.dispose]();
-    this.#failures = undefined;
+    this.#problems.clear(ScheduleFailing);
+    this.#failingSinceMs = undefined;
   }
 
   /** Tries to record the end of a run until that succeeds or this node leaves the schedule. It never rejects. */

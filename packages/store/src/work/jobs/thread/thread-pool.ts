@@ -1,8 +1,9 @@
 import { MosaikError } from "@mosaik/primitives";
 import { backoffMs, inspectable, onAbort, sleep } from "@mosaik/primitives/internal";
-import type { ServiceContext } from "@mosaik/transport";
+import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { threadBackoff } from "../config.ts";
 import { PermanentError, RetryLaterError } from "../failure.ts";
+import { ThreadFailed } from "../problems.ts";
 import { restoreThrown } from "./sent-errors.ts";
 import type { ThreadRun } from "./thread-api.ts";
 import type { HandlerThread, StartThread, ThreadInit } from "./thread-port.ts";
@@ -35,10 +36,11 @@ export class ThreadPool {
   /** The threads that have not ended, including those that are still loading. */
   readonly #alive = new Set<HandlerThread>();
   #keepers: Promise<void>[] = [];
-  #problem: Disposable | undefined;
+  readonly #problems: ProblemReporter;
 
   constructor(init: ThreadPoolInit) {
     this.#init = init;
+    this.#problems = init.context.diagnostics.problems();
   }
 
   /** How many jobs can run at the same time now. */
@@ -76,7 +78,7 @@ export class ThreadPool {
   /** Terminates all threads, and resolves once they have ended. */
   async close(): Promise<void> {
     this.#closing.abort(new MosaikError("CLOSED", "the worker is closed"));
-    this.#clearProblem();
+    this.#problems.clear(ThreadFailed);
     for (const thread of this.#alive) thread.stop(this.#closing.signal.reason);
     await Promise.all(this.#keepers);
   }
@@ -104,7 +106,7 @@ export class ThreadPool {
     return new Promise((resolve, reject) => {
       const thread = startThread(this.#init, {
         loaded: () => {
-          this.#clearProblem();
+          this.#problems.clear(ThreadFailed);
           this.#loaded.add(thread);
           this.#idle.add(thread);
           changed();
@@ -121,15 +123,8 @@ export class ThreadPool {
   }
 
   #reportProblem(error: unknown): void {
-    if (this.#problem !== undefined) return;
-    const { context, queue, module } = this.#init;
+    const { queue, module } = this.#init;
     const message = `a thread for the queue "${queue}" cannot run ${module}, so it takes no jobs and keeps trying: ${error}`;
-    context.log.error(message, { queue, error: inspectable(error) });
-    this.#problem = context.diagnostics.addProblem("thread.failed", message, { queue });
-  }
-
-  #clearProblem(): void {
-    this.#problem?.[Symbol.dispose]();
-    this.#problem = undefined;
+    this.#problems.set(ThreadFailed, { queue }, message, { error: inspectable(error) });
   }
 }

@@ -1,8 +1,10 @@
 import { every } from "@mosaik/primitives/internal";
+import type { ProblemReporter } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import { idleCheckMs, stallCheckMs, stallMs } from "../config.ts";
+import { WorkerStalled } from "../problems.ts";
 import { decodeJobId } from "../queue/job-format.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { BlockingRead } from "../queue/operations/stalls.ts";
@@ -30,7 +32,7 @@ export class StallWatch {
   /** How many answers in a row have said that the queue starts nothing. */
   #idleAnswers = 0;
   #state: "waiting" | "asking" | "closed" = "waiting";
-  #problem: Disposable | undefined;
+  readonly #problems: ProblemReporter;
 
   constructor(
     client: KeyspaceClient,
@@ -39,6 +41,7 @@ export class StallWatch {
     findBlocking: BlockingRead,
   ) {
     this.#client = client;
+    this.#problems = client.context.diagnostics.problems();
     this.#queue = queue;
     this.#held = held;
     this.#findBlocking = findBlocking;
@@ -99,17 +102,11 @@ export class StallWatch {
   }
 
   #show(blocking: Key | undefined): void {
-    if (blocking === undefined) {
-      this.#problem?.[Symbol.dispose]();
-      this.#problem = undefined;
-    } else if (this.#problem === undefined) {
-      const { log, diagnostics } = this.#client.context;
-      const queue = this.#queue.name;
-      const message =
-        `a handler of "${queue}" has shown no progress for ${stallMs / 60_000} minutes, and a backlog waits for it; ` +
-        "set timeoutMs to the time that it may take";
-      log.warn(message, { queue, id: decodeJobId(blocking) });
-      this.#problem = diagnostics.addProblem("worker.stalled", message, { queue });
-    }
+    if (blocking === undefined) return this.#problems.clear(WorkerStalled);
+    const queue = this.#queue.name;
+    const message =
+      `a handler of "${queue}" has shown no progress for ${stallMs / 60_000} minutes, and a backlog waits for it; ` +
+      "set timeoutMs to the time that it may take";
+    this.#problems.set(WorkerStalled, { queue }, message, { id: decodeJobId(blocking) });
   }
 }

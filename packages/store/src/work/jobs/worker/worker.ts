@@ -12,6 +12,7 @@ import {
   waitAtMost,
   waitOptions,
 } from "@mosaik/primitives/internal";
+import type { ProblemReporter } from "@mosaik/transport";
 import type { WaitOptions } from "../../../client/client.ts";
 import { currentCaller } from "../../../client/run-scope.ts";
 import { call } from "../../../engine/operation.ts";
@@ -31,6 +32,7 @@ import {
   workerLeaseMsMin,
 } from "../config.ts";
 import { queueMetrics } from "../metrics.ts";
+import { WorkerFull } from "../problems.ts";
 import { oneWrite } from "../queue/batches.ts";
 import type { Report } from "../queue/operations/completing.ts";
 import type { Start } from "../queue/operations/feed-record.ts";
@@ -180,8 +182,7 @@ export class Worker<Value> implements JobWorker {
   #averageRunMs = turnMs;
   /** The token of the latest assignment that has asked for a receipt. */
   #receivedToken = 0;
-  /** Defined while the worker has too many parked handlers to take new jobs. */
-  #fullProblem: Disposable | undefined;
+  readonly #problems: ProblemReporter;
   #hasJoined = false;
   /** Where its consumer group begins if that does not exist when the worker registers. */
   #groupStart: Start | undefined;
@@ -195,6 +196,7 @@ export class Worker<Value> implements JobWorker {
   constructor(init: WorkerInit<Value>) {
     const { clock, lifecycle } = init.client.context;
     this.#init = init;
+    this.#problems = init.client.context.diagnostics.problems();
     this.#groupStart = init.start;
     this.#startDeadline = new StartDeadline(clock, init.leaseMs);
     this.#prefetch =
@@ -350,25 +352,22 @@ export class Worker<Value> implements JobWorker {
   }
 
   #changed(): void {
-    if (this.#parked.size > 0 || this.#fullProblem !== undefined) this.#reportIfFull();
+    if (this.#parked.size > 0 || this.#problems.has(WorkerFull)) this.#reportIfFull();
     this.#sending.schedule();
     if (this.#state !== "working") this.#progress.set(this.#progress.value + 1);
   }
 
   /** The problem lasts until half of the handlers have gone on, so that it does not come and go with each of them. */
   #reportIfFull(): void {
-    const { client, queue } = this.#init;
+    const { queue } = this.#init;
     const { parkedHandlers } = queueLimits;
     if (this.#parked.size <= parkedHandlers / 2 || this.#state === "closed") {
-      this.#fullProblem?.[Symbol.dispose]();
-      this.#fullProblem = undefined;
-    } else if (this.#parked.size >= parkedHandlers && this.#fullProblem === undefined) {
+      this.#problems.clear(WorkerFull);
+    } else if (this.#parked.size >= parkedHandlers) {
       const message =
         `a worker of the queue "${queue.name}" takes no new jobs while ${parkedHandlers} of its handlers wait for the ` +
         "next attempt of a step; mend what those steps call, or start more workers";
-      const facts = { queue: queue.name };
-      client.context.log.warn(message, facts);
-      this.#fullProblem = client.context.diagnostics.addProblem("worker.full", message, facts);
+      this.#problems.set(WorkerFull, { queue: queue.name }, message);
     }
   }
 

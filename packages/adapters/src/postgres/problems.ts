@@ -1,0 +1,29 @@
+// The problems that the outbox reports. Each title has a row in docs/operations/monitoring.md.
+import { defineProblem } from "@mosaik/store/internal";
+
+export const OutboxStalled = defineProblem<{ table: string }>("outbox.stalled", {
+  severity: "error",
+  title: ({ table }) => `A relay of the outbox ${table} cannot deliver`,
+  remedy: "read the error in the log of the node",
+  logLevel: "warn", // The rows are safe in the table.
+});
+
+export const OutboxRefused = defineProblem<{ table: string; space: string }>("outbox.refused", {
+  severity: "error",
+  title: ({ table }) => `A relay of the outbox ${table} cannot deliver`,
+  remedy: "give each application its own table, or run `mosaik outbox bind`",
+  logLevel: "warn", // The rows are safe in the table.
+});
+
+export const OutboxUnattended = defineProblem<{ table: string }>("outbox.unattended", {
+  severity: "error",
+  title: ({ table }) => `The outbox ${table} has no relay`,
+  remedy: "call outbox.relay(pool) in at least one process",
+  logLevel: "warn", // The rows are safe in the table.
+});
+
+export const OutboxHeld = defineProblem<{ table: string }>("outbox.held", {
+  severity: "warning",
+  title: ({ table }) => `The outbox ${table} has rows that cannot be delivered`,
+  remedy: "read the column `error` of the table",
+});

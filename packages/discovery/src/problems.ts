@@ -1,0 +1,38 @@
+// The problems that discovery reports. Each title has a row in docs/operations/monitoring.md.
+import { defineProblem } from "@mosaik/transport";
+
+export const SeedUnreachable = defineProblem<{ address: string; code: string; detail: string }>(
+  "seed.unreachable",
+  {
+    severity: "warning",
+    title: (_, node) => `${node} cannot reach a seed`,
+    remedy: "check its address and that a node runs there",
+  },
+);
+
+export const SeedRefused = defineProblem<{ address: string; code: string; detail: string }>(
+  "seed.refused",
+  {
+    severity: "warning",
+    title: (_, node) => `${node} is refused by a seed`,
+    remedy: "compare the network, secret, tickets and release of both nodes",
+  },
+);
+
+export const CatalogUnavailable = defineProblem("catalog.unavailable", {
+  severity: "warning",
+  title: (_, node) => `${node} reaches no node with the full catalog`,
+  remedy: "give it a seed with the full catalog",
+});
+
+export const ClockDiffers = defineProblem<{ peer: string }>("clock.differs", {
+  severity: "warning",
+  title: (_, node) => `${node} disagrees with a peer about the time`,
+  remedy: "set the wrong clock, for example with NTP",
+});
+
+export const NodeDuplicated = defineProblem("node.duplicate", {
+  severity: "error",
+  title: (_, node) => `Two nodes run with the key of ${node}`,
+  remedy: "stop the copy, and start it with an empty folder and a new key",
+});

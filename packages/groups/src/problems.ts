@@ -1,0 +1,29 @@
+// The problems that the members of groups report. Each title has a row in docs/operations/monitoring.md.
+import { defineProblem } from "@mosaik/transport";
+
+export const GroupHalted = defineProblem<{ group: string; machine: string }>("group.halted", {
+  severity: "error",
+  title: ({ machine }, node) => `${node} halted in ${machine}`,
+  remedy: "fix the cause that its log names, and restart it",
+  logLevel: "debug", // The member logs the cause, with its stack.
+});
+
+export const GroupSplit = defineProblem<{ group: string; machine: string }>("group.split", {
+  severity: "warning",
+  title: ({ machine }, node) => `${node} has met another instance of ${machine}`,
+  remedy: "choose the part to keep with `mosaik groups keep`",
+  logLevel: "info", // After a recovery, a former member meets the new instance and follows it within seconds.
+});
+
+export const GroupAlarmRaised = defineProblem<{ group: string; machine: string }>("group.alarm", {
+  severity: "warning",
+  title: (_, node) => `${node} raises an alarm`,
+  remedy: "read its log",
+  logLevel: "debug", // The part that raises the alarm logs the cause.
+});
+
+export const GroupOffline = defineProblem<{ group: string; machine: string }>("group.offline", {
+  severity: "warning",
+  title: ({ machine }, node) => `${node} is offline in ${machine}`,
+  remedy: "start the other members, and check the connections between them",
+});

@@ -1,0 +1,14 @@
+// The problems that a client of the data nodes reports. Each title has a row in docs/operations/monitoring.md.
+import { defineProblem } from "@mosaik/transport";
+
+export const DataLost = defineProblem<{ space: string; used: string; found: string }>("data.lost", {
+  severity: "error",
+  title: (_, node) => `${node} has lost the data that it used`,
+  remedy: "bring the former data nodes back, or restore a backup",
+});
+
+export const ElectionBlocked = defineProblem<{ name: string }>("election.blocked", {
+  severity: "warning",
+  title: (_, node) => `${node} cannot take part in an election`,
+  remedy: "check the data nodes, and the grants of this node",
+});

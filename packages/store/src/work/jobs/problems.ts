@@ -1,0 +1,42 @@
+// The problems that workers and schedules report. Each title has a row in docs/operations/monitoring.md.
+import { defineProblem } from "@mosaik/transport";
+import { parseGroupName } from "../event-log/group-names.ts";
+
+function queueInTitle(queue: string): string {
+  const names = parseGroupName(queue);
+  return names ? `The consumer group ${names.group} of ${names.log}` : `The queue ${queue}`;
+}
+
+export const WorkerStalled = defineProblem<{ queue: string }>("worker.stalled", {
+  severity: "warning",
+  title: ({ queue }) => `${queueInTitle(queue)} waits for a handler that makes no progress`,
+  remedy: "find the id in the worker's log; restarting the worker runs the handler again",
+  queue: ({ queue }) => queue,
+});
+
+export const WorkerFull = defineProblem<{ queue: string }>("worker.full", {
+  severity: "warning",
+  title: ({ queue }) => `${queueInTitle(queue)} has a worker that takes no jobs`,
+  remedy: "fix what its steps call, or start more workers",
+  queue: ({ queue }) => queue,
+});
+
+export const ThreadFailed = defineProblem<{ queue: string }>("thread.failed", {
+  severity: "warning",
+  title: ({ queue }) => `${queueInTitle(queue)} has a worker that takes no jobs`,
+  remedy: "read the error in the log of the node",
+  queue: ({ queue }) => queue,
+  logLevel: "error", // Other workers may keep the queue going, but this worker's module is broken.
+});
+
+export const ScheduleFailing = defineProblem<{ schedule: string }>("schedule.failing", {
+  severity: "warning",
+  title: ({ schedule }) => `The schedule ${schedule} keeps failing`,
+  remedy: "read the error in the log of the node",
+});
+
+export const ScheduleStalled = defineProblem<{ schedule: string }>("schedule.stalled", {
+  severity: "warning",
+  title: ({ schedule }) => `The schedule ${schedule} waits for a run that does not end`,
+  remedy: "restart the node, or choose a longer interval",
+});

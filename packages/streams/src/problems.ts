@@ -1,0 +1,38 @@
+// The problems that streams report. Each title has a row in docs/operations/monitoring.md.
+import { defineProblem } from "@mosaik/transport";
+
+export const StreamIncompatible = defineProblem<{ stream: string; producer: string }>(
+  "stream.incompatible",
+  {
+    severity: "warning",
+    title: ({ stream }, node) => `${node} has another definition of ${stream} than a producer`,
+    remedy: "use the same definition on both nodes",
+  },
+);
+
+export const MemberStuck = defineProblem<{ stream: string; group: string; member: string }>(
+  "stream.member-stuck",
+  {
+    severity: "warning",
+    title: ({ stream, group }) => `The consumer group ${group} of ${stream} is held up by an item`,
+    remedy: "give the handler a time limit, or restart the member",
+  },
+);
+
+export const ItemFailing = defineProblem<{ stream: string; group: string; sequence: number }>(
+  "stream.item-failing",
+  {
+    severity: "warning",
+    title: ({ stream, group }) => `The consumer group ${group} of ${stream} is held up by an item`,
+    remedy: "read the error in the logs of the members",
+  },
+);
+
+export const ItemsUnreadable = defineProblem<{ stream: string; group: string }>(
+  "stream.unreadable",
+  {
+    severity: "warning",
+    title: ({ stream, group }) => `The consumer group ${group} of ${stream} is held up by an item`,
+    remedy: "start a member with the producer's definition of the stream",
+  },
+);

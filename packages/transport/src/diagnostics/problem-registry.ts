@@ -1,0 +1,117 @@
+import { type Clock, type Infer, type Logger, WatchSource } from "@mosaik/primitives";
+import { diagnosticsLimits } from "../config.ts";
+import type { NodeProblem, NodeStatus } from "./diagnostics.ts";
+import { hasFacts, type ProblemDefinition, type ProblemReporter, severities } from "./problem.ts";
+import type { ProblemsSection } from "./sections.ts";
+
+interface OpenProblem {
+  readonly definition: ProblemDefinition;
+  shown: NodeProblem;
+  /** The last message that was logged, and when, on the monotonic clock. */
+  logged?: { readonly message: string; readonly atMs: number };
+}
+
+/**
+ * The current problems of a node. It drops none, because each belongs to something that exists
+ * anyway, such as a view or a worker. Only what is sent to readers is limited.
+ */
+export class ProblemRegistry {
+  readonly status: WatchSource<NodeStatus> = new WatchSource<NodeStatus>({ problems: [] });
+  readonly #clock: Clock;
+  /** The oldest first. */
+  readonly #open = new Set<OpenProblem>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  createReporter(log: Logger): ProblemReporter {
+    const own = new Map<string, OpenProblem>();
+    let unconfirmed: Set<OpenProblem> | undefined;
+    const end = (isOver: (problem: OpenProblem) => boolean): void => {
+      for (const [key, problem] of own) {
+        if (!isOver(problem)) continue;
+        own.delete(key);
+        this.#open.delete(problem);
+        log.info(`the problem ${problem.shown.name} has ended`, problem.shown.facts);
+        this.#publish();
+      }
+    };
+    return {
+      set: (definition, facts, message, details) => {
+        const { name, severity, logLevel = severity === "error" ? "error" : "warn" } = definition;
+        const key = name + JSON.stringify(facts, Object.keys(facts).sort());
+        const problem: OpenProblem = own.get(key) ?? {
+          definition,
+          shown: { name, severity, message, facts: { ...facts }, since: this.#clock.now() },
+        };
+        unconfirmed?.delete(problem);
+        const { logged } = problem;
+        const atMs = this.#clock.monotonic();
+        const mayLog = logged === undefined || atMs - logged.atMs >= diagnosticsLimits.problemLogMs;
+        if (mayLog && logged?.message !== message) {
+          problem.logged = { message, atMs };
+          log[logLevel](message, { ...facts, ...details });
+        }
+        if (own.has(key) && problem.shown.message === message) return;
+        problem.shown = { ...problem.shown, message };
+        own.set(key, problem);
+        this.#open.add(problem);
+        this.#publish();
+      },
+      clear: ({ name }, facts = {}) =>
+        end(({ shown }) => shown.name === name && hasFacts(shown.facts, facts)),
+      has: ({ name }) => own.size > 0 && [...own.values()].some(({ shown }) => shown.name === name),
+      replace: (check) => {
+        const before = new Set(own.values());
+        unconfirmed = before;
+        check();
+        unconfirmed = undefined;
+        end((problem) => before.has(problem));
+      },
+      [Symbol.dispose]: () => end(() => true),
+    };
+  }
+
+  /**
+   * What readers get: the most severe problems, and the number of the rest. Within a severity the
+   * kinds take turns, so that a hundred stopped views cannot hide that the node's files were removed.
+   */
+  describe(peer: string): Infer<typeof ProblemsSection.value> {
+    const counts = new Map<string, number>();
+    const ranked = [...this.#open]
+      .map(({ definition, shown }) => {
+        const turn = counts.get(shown.name) ?? 0;
+        counts.set(shown.name, turn + 1);
+        return { definition, shown, turn, rank: severities.indexOf(shown.severity) };
+      })
+      .sort((a, b) => a.rank - b.rank || a.turn - b.turn);
+    const rest = ranked.splice(diagnosticsLimits.problemsSentMax);
+    const listed = ranked.map(({ definition, shown }) => ({
+      ...shown,
+      title: cut(definition.title(shown.facts, peer)),
+      message: cut(shown.message),
+      remedy: cut(definition.remedy),
+      facts: Object.fromEntries(
+        Object.entries(shown.facts).map(([name, fact]) => [
+          name,
+          Number.isFinite(fact) ? fact : cut(String(fact)),
+        ]),
+      ),
+      ...(definition.queue && { queue: cut(definition.queue(shown.facts)) }),
+    }));
+    const [worst] = rest;
+    return {
+      listed,
+      ...(worst && { omitted: { count: rest.length, severity: worst.shown.severity } }),
+    };
+  }
+
+  #publish(): void {
+    this.status.set({ problems: [...this.#open].map(({ shown }) => shown) });
+  }
+}
+
+function cut(text: string): string {
+  return text.slice(0, diagnosticsLimits.factLengthMax).toWellFormed();
+}

@@ -1,0 +1,28 @@
+// The problems that the transport reports. Each title has a row in docs/operations/monitoring.md.
+import { defineProblem } from "./diagnostics/problem.ts";
+
+/** This and the next are only notices, because a client behind a load balancer works without these connections. */
+export const NodeUnreachable = defineProblem("node.unreachable", {
+  severity: "notice",
+  title: (_, node) => `${node} cannot be dialled`,
+  remedy: "open its port, set `announce`, or run a relay",
+});
+
+export const PeerUnreachable = defineProblem<{ peer: string }>("peer.unreachable", {
+  severity: "notice",
+  title: (_, node) => `${node} cannot dial a peer`,
+  remedy: "check the peer's address and firewall",
+});
+
+export const RelayExhausted = defineProblem<{ relay: string }>("relay.exhausted", {
+  severity: "warning",
+  title: (_, node) => `${node} has met the limit of a relay`,
+  remedy: "raise the relay's limit, or let the nodes connect directly",
+});
+
+export const FilesRemoved = defineProblem<{ code: string }>("data.removed", {
+  severity: "error",
+  title: (_, node) => `The files of ${node} were removed`,
+  remedy:
+    "restart it, and stop no other data node until it has caught up; if no other node has its data, make a backup first",
+});
