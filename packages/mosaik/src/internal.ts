@@ -17,7 +17,7 @@ export {
 export { earliestStart, formatRemedy } from "./operations/health/problem.ts";
 export { isFallingBehind } from "./operations/health/problems/streams.ts";
 export { assessNetwork } from "./operations/health/verdict.ts";
-export type { WatchingNode } from "./operations/network-watch.ts";
+export { PeerWatcher, type WatchingNode } from "./operations/peer-watcher.ts";
 export { formatMetrics, metricsByArea, type NodeMetrics } from "./operations/prometheus.ts";
 export { type ReportField, reportSections, type SectionRequest } from "./operations/report.ts";
 export type { ProbedNode } from "./operations/serve/health.ts";

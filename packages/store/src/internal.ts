@@ -5,6 +5,7 @@
  * @module
  */
 
+export { defineProblem, type ProblemReporter } from "@mosaik/transport";
 export { followDefinitions } from "./client/bounds.ts";
 export type { Executor, KeyspaceClient } from "./client/client.ts";
 export { type ClientFlow, type ClientReport, ClientSection } from "./client/client-section.ts";
@@ -129,4 +130,3 @@ export {
 export { originOf } from "./work/outbox/origin.ts";
 export { receiptsName, storeReceipt } from "./work/outbox/receipt-operations.ts";
 export { type ReportedView, ViewsSection } from "./work/view/diagnostics.ts";
-export { defineProblem, type ProblemReporter } from "@mosaik/transport";

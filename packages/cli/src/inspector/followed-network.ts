@@ -1,11 +1,13 @@
-import type { Logger, PeerId } from "@mosaik/primitives";
-import { systemClock } from "@mosaik/primitives/system";
+import { isMosaikError, type Logger, type PeerId } from "@mosaik/primitives";
+import { backoffMs } from "@mosaik/primitives/internal";
+import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import type { Plain } from "@mosaik/transport/internal";
-import { isInspectable } from "mosaik/internal";
-import { inspectorLimits } from "./config.ts";
+import { isInspectable, PeerWatcher } from "mosaik/internal";
+import * as v from "valibot";
+import { messageOf } from "../errors.ts";
+import { followed, inspectorLimits } from "./config.ts";
 import { followCatalog } from "./follow-catalog.ts";
-import { type InspectionNews, Inspections } from "./inspections.ts";
 import type { InspectorNode } from "./procedure.ts";
 import type { Access, CatalogNews, NodeEvent, ShownEntry } from "./wire.ts";
 
@@ -29,7 +31,7 @@ export class FollowedNetwork {
   /** The number of events that have ever arrived. */
   eventCount = 0;
   readonly #node: InspectorNode;
-  readonly #inspections: Inspections;
+  readonly #watcher: PeerWatcher;
   readonly #closed = new AbortController();
   readonly #startedAt = systemClock.monotonic();
   /** `index` counts the events in the order of their arrival. */
@@ -37,10 +39,22 @@ export class FollowedNetwork {
 
   constructor(node: InspectorNode, key: string | undefined, log: Logger) {
     this.#node = node;
-    this.#inspections = new Inspections(
-      (peer, signal) => node.diagnostics.inspect(peer, { key, signal }),
-      (finding) => this.#record(finding),
-    );
+    const { openMax, openingMax, openTimeoutMs, backoff } = inspectorLimits;
+    const why = `the inspector has reached its limit of ${openMax} nodes`;
+    this.#watcher = new PeerWatcher(node, {
+      key,
+      nodesAtOnce: openMax,
+      openingMax,
+      openTimeoutMs,
+      pauseMs: (failures) => backoffMs(backoff, Math.max(1, failures), systemRandom),
+      read: (client, signal) => this.#followSections(client, signal),
+      queued: (peer) => this.#setAccess(peer, { state: "failed", code: "INTERNAL", why }),
+      failed: (peer, error) => this.#setAccess(peer, { state: "failed", ...describeError(error) }),
+      event: (peer, { kind, sequence, at: happenedAt, name, facts }) => {
+        const at = Math.min(systemClock.now(), happenedAt);
+        this.#keep({ at, kind, peer, sequence, happenedAt, name, facts });
+      },
+    });
     const { signal } = this.#closed;
     followCatalog(node, (news) => this.#hear(news), signal).catch((error: unknown) => {
       if (!signal.aborted && !node.closing.aborted) log.error("cannot follow the nodes", { error });
@@ -60,7 +74,7 @@ export class FollowedNetwork {
 
   /** The connection to the diagnostics of a peer, if it is open. */
   inspectionOf(peer: PeerId): DiagnosticsClient | undefined {
-    return this.#inspections.of(peer);
+    return this.#watcher.clientOf(peer);
   }
 
   /** The events that have arrived since `eventCount` had this value, as far as they are kept. */
@@ -71,7 +85,7 @@ export class FollowedNetwork {
 
   close(): void {
     this.#closed.abort();
-    this.#inspections.pause();
+    this.#watcher.pause();
   }
 
   #hear(news: CatalogNews): void {
@@ -96,8 +110,8 @@ export class FollowedNetwork {
       }
     }
     // Without a way to the network every inspection would fail, and that would be held against the nodes.
-    if (this.reach !== "connected") this.#inspections.pause();
-    else this.#inspections.follow(this.#inspectable().map(([peer]) => peer as PeerId)); // They come from the catalog.
+    if (this.reach !== "connected") this.#watcher.pause();
+    else this.#watcher.follow(new Set(this.#inspectable().map(([peer]) => peer as PeerId))); // They come from the catalog.
   }
 
   #inspectable(): [string, PeerState][] {
@@ -106,13 +120,29 @@ export class FollowedNetwork {
     );
   }
 
-  #record(finding: InspectionNews): void {
-    const at = systemClock.now();
-    const peer = this.peers.get(finding.peer);
-    if (finding.kind === "event") this.#keep({ ...finding, at: Math.min(at, finding.happenedAt) });
-    else if (finding.kind === "section")
-      peer?.sections.set(finding.name, { at, value: finding.value });
-    else if (peer !== undefined) peer.access = finding.access;
+  #setAccess(peer: PeerId, access: Access): void {
+    const state = this.peers.get(peer);
+    if (state !== undefined) state.access = access;
+  }
+
+  /** Follows the sections of a peer until its connection ends. */
+  async #followSections(client: DiagnosticsClient, signal: AbortSignal): Promise<void> {
+    this.#setAccess(client.peer, {
+      state: "open",
+      sections: [...client.sections.keys()],
+      ...(client.mayAct && { actions: [...client.actions.keys()] }),
+    });
+    const sections = followed.filter(({ section }) => client.sections.has(section.name));
+    const pace = Math.max(1, this.#inspectable().length / inspectorLimits.inspectionsAtFullRate);
+    await Promise.all(
+      sections.map(async ({ section, query, everyMs }) => {
+        const options = { query, signal, everyMs: Math.round(everyMs * pace) };
+        // The page validates the values. Unparsed, they share their unchanged parts, which makes comparing them cheap.
+        const unparsed = { ...section, value: v.custom<Plain>(() => true) };
+        for await (const value of client.follow(unparsed, options))
+          this.peers.get(client.peer)?.sections.set(section.name, { at: systemClock.now(), value });
+      }),
+    );
   }
 
   #keep(event: NodeEvent): void {
@@ -124,4 +154,12 @@ export class FollowedNetwork {
     // The past of a newly inspected node arrives after newer events of other nodes, so the order of arrival will not do.
     this.#events = this.#events.sort((a, b) => a.event.at - b.event.at).slice(eventsMax / 10);
   }
+}
+
+function describeError(error: unknown): { readonly code: string; readonly why: string } {
+  if (isMosaikError(error)) return { code: error.code, why: error.message };
+  if (error instanceof DOMException && error.name === "TimeoutError") {
+    return { code: "TIMEOUT", why: "the node did not answer in time" };
+  }
+  return { code: "INTERNAL", why: messageOf(error) };
 }

@@ -1,31 +1,29 @@
-import type { Discovery, PeerEntry } from "@mosaik/discovery";
-import { type Clock, isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
+import type { PeerEntry } from "@mosaik/discovery";
+import { type Clock, MosaikError, type PeerId } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
-  Deadline,
+  invariant,
   type OptionNames,
   onAbort,
   sleep,
-  waitAtMost,
 } from "@mosaik/primitives/internal";
-import type { NodeHandle } from "@mosaik/transport";
-import { type DiagnosticsClient, type DiagnosticsService, NodeSection } from "@mosaik/transport";
+import type { DiagnosticsClient } from "@mosaik/transport";
 import { networkWatchLimits } from "./config.ts";
 import { StopCheck } from "./health/stop-check.ts";
 import { assessNetwork, type NetworkHealth } from "./health/verdict.ts";
 import { checkNode } from "./node.ts";
+import {
+  accessAfterError,
+  answerDeadline,
+  PeerWatcher,
+  type WatchingNode,
+} from "./peer-watcher.ts";
 import { type NodeReport, readBriefReport } from "./report.ts";
 import { type NetworkState, type ObservedEvent, snapshotOf } from "./snapshot/network-snapshot.ts";
-import { accessAfter, type ObservedNode } from "./snapshot/observed-node.ts";
+import type { ObservedNode } from "./snapshot/observed-node.ts";
 import { withEarlier } from "./snapshot/rates.ts";
 import { isInspectable } from "./snapshot/tags.ts";
-
-/** What {@link watchNetwork} needs of a node. Every node from `createNode` has it. */
-export interface WatchingNode extends Pick<NodeHandle, "peer" | "connections" | "closing"> {
-  readonly discovery: Pick<Discovery, "catalog">;
-  readonly diagnostics: DiagnosticsService;
-}
 
 /** Options of {@link watchNetwork}. */
 export interface WatchNetworkOptions {
@@ -66,11 +64,6 @@ export function watchNetwork(node: WatchingNode, options?: WatchNetworkOptions):
 }
 
 interface WatchedNode {
-  readonly peer: PeerId;
-  /** Aborts when the node is gone or the watch ends. */
-  readonly stop: AbortController;
-  /** True while it is read through another node. This node's catalog may drop it meanwhile, as unreachable. */
-  isForwarded: boolean;
   access: ObservedNode["access"];
   failure: string | undefined;
   report: NodeReport;
@@ -78,11 +71,8 @@ interface WatchedNode {
   before: NodeReport | undefined;
   /** Its tags and offers in the catalog. */
   entry: Pick<ObservedNode, "tags" | "offers"> | undefined;
-  /** The time at which it left the catalog. */
-  goneAt: number;
-  /** The number of its last event, and the start of the process that numbered it. */
-  lastEvent: number;
-  startedAt: number;
+  /** The time at which it left the catalog, or `undefined` while it is present. */
+  goneAt: number | undefined;
 }
 
 function noteEntry(watched: WatchedNode, entry: PeerEntry | undefined): void {
@@ -94,14 +84,9 @@ function noteEntry(watched: WatchedNode, entry: PeerEntry | undefined): void {
 /** The running watch of a network, from {@link watchNetwork}. */
 export class NetworkWatch implements Disposable {
   readonly #node: WatchingNode;
-  readonly #key: string | undefined;
-  readonly #everyMs: number;
   readonly #clock: Clock;
   readonly #watched = new Map<PeerId, WatchedNode>();
-  /** The nodes that wait for their turn to be read, the next one first. */
-  readonly #waiting = new Set<WatchedNode>();
-  /** The number of nodes whose turn it is. */
-  #turns = 0;
+  readonly #watcher: PeerWatcher;
   readonly #following: Disposable[] = [];
   readonly #closed = new AbortController();
   #events: ObservedEvent[] = [];
@@ -111,9 +96,22 @@ export class NetworkWatch implements Disposable {
   constructor(node: WatchingNode, options: WatchNetworkOptions) {
     node.closing.throwIfAborted();
     this.#node = node;
-    this.#key = options.key;
-    this.#everyMs = options.everyMs ?? networkWatchLimits.everyMs;
     this.#clock = node.diagnostics.clock;
+    const { nodesAtOnce, answerMs } = networkWatchLimits;
+    const { key, everyMs = networkWatchLimits.everyMs } = options;
+    this.#watcher = new PeerWatcher(node, {
+      key,
+      nodesAtOnce,
+      openingMax: nodesAtOnce,
+      openTimeoutMs: answerMs,
+      pauseMs: () => everyMs,
+      read: (client, signal) => this.#read(client, signal),
+      // Such a node must not count as silent if time runs out.
+      queued: (peer) => this.#update(peer, { access: "queued" }),
+      failed: (peer, error) => this.#failed(peer, error),
+      event: (peer, { at, name, facts }) =>
+        this.#events.push({ at: Math.min(at, this.#clock.now()), peer, name, facts }),
+    });
     this.#following.push(
       node.discovery.catalog.subscribe(() => this.#follow()),
       node.connections.subscribe(() => this.#follow()),
@@ -178,13 +176,13 @@ export class NetworkWatch implements Disposable {
     const signal = options?.signal ? AbortSignal.any([options.signal, closed]) : closed;
     const isComplete = (): boolean =>
       [...this.#watched.values()].every(
-        ({ stop, access, before }) =>
-          stop.signal.aborted || access === "refused" || access === "silent" || before,
+        ({ goneAt, access, before }) =>
+          goneAt !== undefined || access === "refused" || access === "silent" || before,
       );
     while (!isComplete() && this.#clock.monotonic() < endMs)
       await sleep(this.#clock, networkWatchLimits.pollMs, signal);
     for (const watched of this.#watched.values())
-      if (!watched.stop.signal.aborted && watched.access === "opening") watched.access = "silent";
+      if (watched.goneAt === undefined && watched.access === "opening") watched.access = "silent";
     const until = Math.min(endMs, this.#clock.monotonic() + networkWatchLimits.doubtMs);
     let health = this.assess();
     while (health.inDoubt && this.#clock.monotonic() < until) {
@@ -242,9 +240,8 @@ export class NetworkWatch implements Disposable {
   close(): void {
     this.#closed.abort(new MosaikError("CLOSED", "the watch or its node was closed"));
     for (const following of this.#following) following[Symbol.dispose]();
-    for (const { stop } of this.#watched.values()) stop.abort();
     this.#watched.clear();
-    this.#waiting.clear();
+    this.#watcher.pause();
   }
 
   [Symbol.dispose](): void {
@@ -259,7 +256,8 @@ export class NetworkWatch implements Disposable {
     // dropped earlier, the network would seem smaller but healthy for a moment.
     const { readAt = 0 } = this.#watched.get(this.#node.peer)?.report ?? {};
     for (const [peer, { goneAt }] of this.#watched) {
-      if (readAt > goneAt + networkWatchLimits.sectionAgeMs) this.#watched.delete(peer);
+      if (goneAt !== undefined && readAt > goneAt + networkWatchLimits.sectionAgeMs)
+        this.#watched.delete(peer);
     }
   }
 
@@ -271,89 +269,54 @@ export class NetworkWatch implements Disposable {
     }
     for (const entry of peers.values()) if (!isInspectable(entry)) present.delete(entry.peer);
     for (const [peer, watched] of this.#watched) {
-      if (watched.isForwarded) present.add(peer);
-      if (present.has(peer) && watched.goneAt === Number.POSITIVE_INFINITY) continue;
-      if (present.has(peer))
-        this.#watched.delete(peer); // it is back
-      else if (watched.goneAt === Number.POSITIVE_INFINITY) {
-        watched.stop.abort();
-        watched.goneAt = this.#clock.now();
-        this.#waiting.delete(watched);
-      }
+      if (this.#watcher.isForwarded(peer)) present.add(peer);
+      if (!present.has(peer)) watched.goneAt ??= this.#clock.now();
+      else if (watched.goneAt !== undefined) this.#watched.delete(peer); // it is back
     }
     for (const peer of present) {
-      if (this.#watched.has(peer)) continue;
-      const watched: WatchedNode = {
-        peer,
-        stop: new AbortController(),
-        isForwarded: false,
+      const watched: WatchedNode = this.#watched.get(peer) ?? {
         access: "opening",
         failure: undefined,
         report: { peer },
         before: undefined,
-        lastEvent: 0,
-        startedAt: 0,
         entry: undefined,
-        goneAt: Number.POSITIVE_INFINITY,
+        goneAt: undefined,
       };
       this.#watched.set(peer, watched);
-      this.#waiting.add(watched);
+      // The catalog may drop a peer that is read through another node before the first assessment.
+      if (watched.entry === undefined) noteEntry(watched, peers.get(peer));
     }
-    this.#beginTurns();
-    // These must not count as silent if time runs out.
-    for (const watched of this.#waiting)
-      if (watched.access === "opening") watched.access = "queued";
+    this.#watcher.follow(present);
   }
 
-  #beginTurns(): void {
-    for (const watched of this.#waiting) {
-      if (this.#turns >= networkWatchLimits.nodesAtOnce) return;
-      this.#waiting.delete(watched);
-      this.#turns++;
-      void this.#watch(watched).then(() => {
-        this.#turns--;
-        if (!watched.stop.signal.aborted) this.#waiting.add(watched);
-        this.#beginTurns();
-      });
-    }
+  async #read(client: DiagnosticsClient, signal: AbortSignal): Promise<void> {
+    using deadline = answerDeadline(this.#clock, networkWatchLimits.answerMs, signal);
+    const report = await readBriefReport(client, deadline.signal);
+    signal.throwIfAborted();
+    const { report: last, before } = this.#watched.get(client.peer) ?? {};
+    const readAt = last?.readAt ?? 0;
+    const hasRate = before && readAt - (before.readAt ?? 0) < networkWatchLimits.rateMs;
+    this.#update(client.peer, {
+      access: "open",
+      failure: undefined,
+      report,
+      before: readAt > 0 && !hasRate ? last : before,
+    });
   }
 
-  /** Reads a node until it is gone, or its turn is over and another node waits. This node's own turn never ends. */
-  async #watch(watched: WatchedNode): Promise<void> {
-    const { peer } = watched;
-    const { signal } = watched.stop;
-    let client: DiagnosticsClient | undefined;
-    for (let reads = 1; !signal.aborted; reads++) {
-      try {
-        if (client === undefined || client.closed) {
-          client = await this.#inTime(signal, (limit) => this.#open(peer, watched, limit));
-          this.#followEvents(client, watched).catch(() => {}); // the next report fails too
-        }
-        const open = client;
-        const report = await this.#inTime(signal, (limit) => readBriefReport(open, limit));
-        const { readAt = 0 } = watched.report;
-        const hasRate =
-          watched.before && readAt - (watched.before.readAt ?? 0) < networkWatchLimits.rateMs;
-        if (readAt > 0 && !hasRate) watched.before = watched.report;
-        Object.assign(watched, { access: "open", failure: undefined, report });
-      } catch (error) {
-        client?.close();
-        client = undefined;
-        if (signal.aborted) return;
-        const failure = error instanceof Error ? error.message : String(error);
-        const access = isMosaikError(error) ? accessAfter(error.code) : "silent";
-        Object.assign(watched, { access, failure, report: { peer }, before: undefined });
-        if (watched.isForwarded && access === "silent") {
-          watched.isForwarded = false;
-          this.#follow();
-        }
-      }
-      if (signal.aborted) break;
-      if (peer === this.#node.peer) this.#keepUp();
-      else if (reads >= networkWatchLimits.readsPerTurn && this.#waiting.size > 0) break;
-      await sleep(this.#clock, this.#everyMs, signal).catch(() => {});
-    }
-    client?.close();
+  #failed(peer: PeerId, error: unknown): void {
+    const failure = error instanceof Error ? error.message : String(error);
+    const access = accessAfterError(error);
+    this.#update(peer, { access, failure, report: { peer }, before: undefined });
+    // It may have counted as present only because it answered through another node.
+    if (!this.#node.discovery.catalog.value.peers.has(peer)) this.#follow();
+  }
+
+  #update(peer: PeerId, change: Partial<WatchedNode>): void {
+    const watched = this.#watched.get(peer);
+    invariant(watched !== undefined, "the watcher reports only the peers that it follows");
+    Object.assign(watched, change);
+    if (peer === this.#node.peer) this.#keepUp();
   }
 
   /**
@@ -364,67 +327,5 @@ export class NetworkWatch implements Disposable {
   #keepUp(): void {
     if (this.#health === undefined) this.#forget();
     else this.assess();
-  }
-
-  async #open(peer: PeerId, watched: WatchedNode, signal: AbortSignal): Promise<DiagnosticsClient> {
-    const { diagnostics, connections, discovery } = this.#node;
-    const isConnected = () => peer === this.#node.peer || connections.value.has(peer);
-    const direct = diagnostics.inspect(peer, { signal, key: this.#key });
-    const via = isConnected() ? undefined : this.#forwarder();
-    watched.isForwarded = via !== undefined;
-    if (via === undefined) return direct;
-
-    noteEntry(watched, discovery.catalog.value.peers.get(peer));
-    await waitAtMost(this.#clock, networkWatchLimits.directMs, Promise.allSettled([direct]));
-    watched.isForwarded = !isConnected();
-    if (!watched.isForwarded) return direct;
-    const forwarded = diagnostics.inspect(peer, { signal, key: this.#key, via });
-    // The direct dial may only be slow, so the first client counts, and the other is closed.
-    const first = await Promise.any([direct, forwarded]).catch(() => forwarded);
-    for (const opening of [direct, forwarded])
-      opening.then(
-        (client) => client === first || client.close(),
-        () => {},
-      );
-    return first;
-  }
-
-  /** A peer that was reached at an address that it does not announce, as through a port-forward or a load balancer. */
-  #forwarder(): PeerId | undefined {
-    const bare = (address: string): string => address.replace(/\/p2p\/\w+$/, "");
-    for (const [peer, { direction, address, isResponsive }] of this.#node.connections.value) {
-      const announced = this.#node.discovery.catalog.value.peers.get(peer)?.addresses.map(bare);
-      if (direction === "outbound" && isResponsive && announced?.includes(bare(address)) === false)
-        return peer;
-    }
-    return undefined;
-  }
-
-  async #followEvents(client: DiagnosticsClient, watched: WatchedNode): Promise<void> {
-    const { signal } = watched.stop;
-    const { startedAt } = await client.read(NodeSection, { signal });
-    if (startedAt !== watched.startedAt) watched.lastEvent = 0;
-    watched.startedAt = startedAt;
-    const events = client.events({ after: watched.lastEvent, signal });
-    for await (const event of events) {
-      if (event.kind === "missed") continue;
-      const { sequence, name, facts } = event;
-      watched.lastEvent = sequence;
-      const at = Math.min(event.at, this.#clock.now());
-      this.#events.push({ at, peer: client.peer, name, facts });
-    }
-  }
-
-  /** Limits the time of a request. */
-  async #inTime<Value>(
-    signal: AbortSignal,
-    request: (limit: AbortSignal) => Promise<Value>,
-  ): Promise<Value> {
-    const { answerMs } = networkWatchLimits;
-    using deadline = new Deadline(this.#clock, answerMs, {
-      signal,
-      reason: () => new Error(`no answer in ${answerMs / 1_000} s`),
-    });
-    return await request(deadline.signal);
   }
 }
