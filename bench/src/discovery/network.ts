@@ -152,7 +152,7 @@ export class Host {
       diagnostics: {
         addSection: () => nothing,
         addAction: () => nothing,
-        problems: () => new ProblemRegistry(clock).createReporter(silentLogger),
+        problems: () => new ProblemRegistry(this.clock).createReporter(silentLogger),
         emit: () => {},
       },
       seeds: this.#seeds,

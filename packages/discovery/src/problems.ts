@@ -25,12 +25,14 @@ export const CatalogUnavailable = defineProblem("catalog.unavailable", {
   remedy: "give it a seed with the full catalog",
 });
 
+/** The clock of `peer` is too far off. A node names itself if it disagrees with most of its peers. */
 export const ClockDiffers = defineProblem<{ peer: string }>("clock.differs", {
   severity: "warning",
   title: (_, node) => `${node} disagrees with a peer about the time`,
   remedy: "set the wrong clock, for example with NTP",
 });
 
+/** Another running node has the secret key of this node. */
 export const NodeDuplicated = defineProblem("node.duplicate", {
   severity: "error",
   title: (_, node) => `Two nodes run with the key of ${node}`,

@@ -1,6 +1,7 @@
 // The problems that the members of groups report. Each title has a row in docs/operations/monitoring.md.
 import { defineProblem } from "@mosaik/transport";
 
+/** The member has stopped after an error. `group` is the id of its group, and `machine` the name of the state machine. */
 export const GroupHalted = defineProblem<{ group: string; machine: string }>("group.halted", {
   severity: "error",
   title: ({ machine }, node) => `${node} halted in ${machine}`,
@@ -8,6 +9,7 @@ export const GroupHalted = defineProblem<{ group: string; machine: string }>("gr
   logLevel: "debug", // The member logs the cause, with its stack.
 });
 
+/** The member knows of a second instance of its group. */
 export const GroupSplit = defineProblem<{ group: string; machine: string }>("group.split", {
   severity: "warning",
   title: ({ machine }, node) => `${node} has met another instance of ${machine}`,
@@ -15,6 +17,7 @@ export const GroupSplit = defineProblem<{ group: string; machine: string }>("gro
   logLevel: "info", // After a recovery, a former member meets the new instance and follows it within seconds.
 });
 
+/** The member has raised an alarm about its own node, such as a slow disk. */
 export const GroupAlarmRaised = defineProblem<{ group: string; machine: string }>("group.alarm", {
   severity: "warning",
   title: (_, node) => `${node} raises an alarm`,
@@ -22,6 +25,7 @@ export const GroupAlarmRaised = defineProblem<{ group: string; machine: string }
   logLevel: "debug", // The part that raises the alarm logs the cause.
 });
 
+/** The member has long been waiting for founders or for a leader, or is still catching up. */
 export const GroupOffline = defineProblem<{ group: string; machine: string }>("group.offline", {
   severity: "warning",
   title: ({ machine }, node) => `${node} is offline in ${machine}`,

@@ -1,6 +1,7 @@
 // The problems that streams report. Each title has a row in docs/operations/monitoring.md.
 import { defineProblem } from "@mosaik/transport";
 
+/** The peer `producer` has another codec or version of a stream that this node consumes. */
 export const StreamIncompatible = defineProblem<{ stream: string; producer: string }>(
   "stream.incompatible",
   {

@@ -42,7 +42,15 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/store/src/work/queue-kind.ts": [],
   "packages/mosaik/src/operations/connectivity.ts": ["@mosaik/primitives"],
   // These two use the names by which spaces appear in the catalog and among the groups.
-  "packages/mosaik/src/operations/health/": ["@mosaik/store", "@mosaik/primitives"],
+  // The verdict also uses the definitions of the problems that it explains.
+  "packages/mosaik/src/operations/health/": [
+    "@mosaik/discovery",
+    "@mosaik/groups",
+    "@mosaik/streams",
+    "@mosaik/transport",
+    "@mosaik/store",
+    "@mosaik/primitives",
+  ],
   "packages/mosaik/src/operations/snapshot/": ["@mosaik/store", "@mosaik/primitives"],
   "packages/primitives/src/binary/": [
     "packages/primitives/src/bytes.ts",

@@ -1,7 +1,8 @@
-import type { GroupId, PeerId } from "@mosaik/primitives";
+import { type GroupId, type PeerId, silentLogger } from "@mosaik/primitives";
 import { InMemoryMeter } from "@mosaik/primitives/internal";
 import { World } from "@mosaik/testing";
 import type { ServiceContext } from "@mosaik/transport";
+import { ProblemRegistry } from "@mosaik/transport/internal";
 import { expect, it } from "vitest";
 import { instance, logOf, me, NodeFixture, one } from "../../test/raft/node-fixture.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
@@ -45,10 +46,15 @@ it("the end of an alarm is not counted as another alarm", () => {
     snapshotProgress: () => undefined,
   });
   const meter = new InMemoryMeter();
-  const context = { clock, meter, diagnostics: { emit: () => {} } } as unknown as ServiceContext; // no more is used
+  const problems = () => new ProblemRegistry(clock).createReporter(silentLogger);
+  const context = {
+    clock,
+    meter,
+    diagnostics: { emit: () => {}, problems },
+  } as unknown as ServiceContext; // no more is used
   const group = "group" as GroupId;
   const member = { id: me, overview: source.overview };
-  reportChanges(context, group, member, new GroupProblems(context, group));
+  reportChanges(context, group, member, new GroupProblems(context, group, "ledger"));
   source.raiseAlarm("peer" as PeerId, "slow-disk", "the disk is slow");
   source.clearAlarm("slow-disk");
   const alarms = meter.snapshots.find(({ metric }) => metric === groupsMetrics.alarms);

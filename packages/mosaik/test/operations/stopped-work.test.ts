@@ -154,15 +154,23 @@ test("a view that has stopped is reported without the text of its error", async 
   expect(JSON.stringify(problems)).not.toContain("ann@");
 });
 
+const sent = {
+  severity: "warning",
+  title: "It is shut",
+  remedy: "open it",
+  facts: {},
+  since: 0,
+} as const;
+
 test.each(["shop.closed", "group.offline"])("%s is shown if nothing else explains it", (name) => {
-  const problems = [{ name, message: "it is down", facts: {}, since: 0 }];
+  const problems = { listed: [{ ...sent, name, message: "it is down" }] };
   expect(assess({ peer: "a", problems }).problems).toMatchObject([
-    { title: `a reports ${name}`, evidence: "on a, it is down" },
+    { title: "It is shut", remedy: "open it", evidence: "on a, it is down" },
   ]);
 });
 
 test("the same report of two nodes is one problem", () => {
-  const problems = [{ name: "outbox.held", message: "rows wait", facts: { table: "t" }, since: 0 }];
+  const problems = { listed: [{ ...sent, name: "outbox.held", message: "rows wait" }] };
   expect(assess({ peer: "a", problems }, { peer: "b", problems }).problems).toMatchObject([
     { evidence: "on a and b, rows wait" },
   ]);

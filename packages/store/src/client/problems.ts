@@ -1,6 +1,7 @@
 // The problems that a client of the data nodes reports. Each title has a row in docs/operations/monitoring.md.
 import { defineProblem } from "@mosaik/transport";
 
+/** The data nodes hold the key space `found` instead of the key space that this client `used`. */
 export const DataLost = defineProblem<{ space: string; used: string; found: string }>("data.lost", {
   severity: "error",
   title: (_, node) => `${node} has lost the data that it used`,

@@ -12,24 +12,28 @@ export const DataNodeRefused = defineProblem<{ space: string }>("data.refused", 
   remedy: "check its `dir` and `data` options against those of the other data nodes",
 });
 
+/** Two sets of data nodes have started the same space, and do not share their data. */
 export const SpaceSplit = defineProblem<{ space: string }>("data.split", {
   severity: "error",
   title: ({ space }) => `${spaceInTitle(space)} exists twice`,
   remedy: "choose the data nodes whose data to keep, as the log of the reporting node explains",
 });
 
+/** The space has reached its quota, and refuses writes that grow it. */
 export const SpaceFull = defineProblem<{ space: string }>("data.full", {
   severity: "error",
   title: ({ space }) => `${spaceInTitle(space)} is full`,
   remedy: "delete data, or restart the data nodes one by one with a higher --quota or quotaBytes",
 });
 
+/** The space is close to its quota. */
 export const SpaceNearlyFull = defineProblem<{ space: string }>("data.nearly-full", {
   severity: "warning",
   title: ({ space }) => `${spaceInTitle(space)} is nearly full`,
   remedy: "delete data, or restart the data nodes one by one with a higher --quota or quotaBytes",
 });
 
+/** A space cannot be founded, or cannot get one of its replicas. */
 export const PlacementBlocked = defineProblem<{ space: string }>("data.placement", {
   severity: "warning",
   title: ({ space }) => `${spaceInTitle(space)} is not on the data nodes that it needs`,

@@ -25,6 +25,7 @@ export class ProblemRegistry {
     this.#clock = clock;
   }
 
+  /** Creates the reporter of one owner, which writes to `log`. */
   createReporter(log: Logger): ProblemReporter {
     const own = new Map<string, OpenProblem>();
     let unconfirmed: Set<OpenProblem> | undefined;

@@ -1,4 +1,4 @@
-import { type GroupMembership, GroupOffline } from "@mosaik/groups/internal";
+import { GroupAlarmRaised, type GroupMembership, GroupOffline } from "@mosaik/groups/internal";
 import { silentLogger } from "@mosaik/primitives";
 import { toolTag } from "@mosaik/primitives/internal";
 import { keyspaceMachineName } from "@mosaik/store/internal";
@@ -532,7 +532,9 @@ test("a member that does not answer is reported at once, and as starved if the c
 });
 
 test("a starved member is listed once, although its own status names the alarm too", () => {
-  const problems = [{ name: "group.alarm", message: "it stood still", facts: {}, since: 0 }];
+  const problems = reported("db", (own) =>
+    own.set(GroupAlarmRaised, { group: "g", machine: "ledger" }, "it stood still"),
+  );
   const starved = node("db", { offers: { "group.starved": ["g"] }, problems });
   expect(titles(assess([starved]))).toEqual(["The process of db is starved"]);
 });

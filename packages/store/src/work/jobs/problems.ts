@@ -1,10 +1,10 @@
 // The problems that workers and schedules report. Each title has a row in docs/operations/monitoring.md.
 import { defineProblem } from "@mosaik/transport";
-import { parseGroupName } from "../event-log/group-names.ts";
+import { companionSeparator } from "../../engine/spaces/names.ts";
 
 function queueInTitle(queue: string): string {
-  const names = parseGroupName(queue);
-  return names ? `The consumer group ${names.group} of ${names.log}` : `The queue ${queue}`;
+  const [log, group] = queue.split(companionSeparator);
+  return group === undefined ? `The queue ${queue}` : `The consumer group ${group} of ${log}`;
 }
 
 export const WorkerStalled = defineProblem<{ queue: string }>("worker.stalled", {
