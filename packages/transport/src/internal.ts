@@ -21,17 +21,19 @@ export { dialFailure } from "./connections/joining.ts";
 export { replyOf } from "./connections/reply.ts";
 export { withFacts } from "./context-facts.ts";
 export { framesCost, itemCost, payloadBytes, ReceiveCredit, SendCredit } from "./credit.ts";
-export { applyDelta, type Delta, difference, type Plain } from "./diagnostics/delta.ts";
-export type { EventFact } from "./diagnostics/diagnostics.ts";
-export { hasFacts, severities } from "./diagnostics/problem.ts";
-export { ProblemRegistry } from "./diagnostics/problem-registry.ts";
 export {
-  type DialAttempt,
-  DialsSection,
   LogNamespacesAction,
   LogsSection,
   MetricsSection,
   ProblemsSection,
+} from "./diagnostics/built-in-sections.ts";
+export { applyDelta, type Delta, difference, type Plain } from "./diagnostics/delta.ts";
+export type { EventFact } from "./diagnostics/diagnostics.ts";
+export { hasFacts, severities } from "./diagnostics/problem.ts";
+export { describeProblems, ProblemRegistry } from "./diagnostics/problem-registry.ts";
+export {
+  type DialAttempt,
+  DialsSection,
   ReachabilitySection,
   RefusalsSection,
   RelaySection,

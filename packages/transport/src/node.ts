@@ -27,6 +27,7 @@ import {
   onAbort,
   processTag,
   readTuning,
+  teeMeter,
   waitOptions,
 } from "@mosaik/primitives/internal";
 import { runtimeFault } from "@mosaik/primitives/internal/runtime";
@@ -45,12 +46,7 @@ import { ConnectionManager } from "./connections/connection-manager.ts";
 import { joinWithin } from "./connections/joining.ts";
 import { detachedLogger } from "./detached-ports.ts";
 import type { Diagnostics, NodeStatus } from "./diagnostics/diagnostics.ts";
-import {
-  addLogDiagnostics,
-  createNodeMeter,
-  DiagnosticsRegistry,
-  publishProblems,
-} from "./diagnostics/registry.ts";
+import { countProblems, DiagnosticsRegistry } from "./diagnostics/registry.ts";
 import { NodeSection } from "./diagnostics/sections.ts";
 import { guardedTelemetry } from "./guarded-telemetry.ts";
 import { formatInvite, resolveSeeds } from "./invite.ts";
@@ -513,7 +509,12 @@ async function startNode<const M extends ServiceFactories>(
   const tags = tagsOf(init);
   names.learnOwn(identity.peer, tags);
   const id = networkId(init.network);
-  const diagnostics = new DiagnosticsRegistry({ clock, log: log.child("diagnostics"), invitedKey });
+  const diagnostics = new DiagnosticsRegistry({
+    clock,
+    log: log.child("diagnostics"),
+    invitedKey,
+    givenLog,
+  });
   const own = log.child("transport");
   const context = { network: id, identity, clock, random, log: own };
   const givenTelemetry = init.telemetry?.();
@@ -522,8 +523,8 @@ async function startNode<const M extends ServiceFactories>(
   checkType("telemetry", "the result of calling openTelemetry()", init.telemetry, isTelemetry);
   const telemetry = givenTelemetry && guardedTelemetry(givenTelemetry, log.child("telemetry"));
   cleanup.add(() => telemetry?.close?.());
-  const meter = createNodeMeter(diagnostics, telemetry?.meter);
-  publishProblems(diagnostics, meter, identity.peer);
+  const meter = telemetry?.meter ? teeMeter(diagnostics.meter, telemetry.meter) : diagnostics.meter;
+  countProblems(diagnostics, meter);
   const transport = await init.transport({
     ...context,
     isProtected: secrets.length > 0 || init.admit !== undefined,
@@ -531,7 +532,6 @@ async function startNode<const M extends ServiceFactories>(
     diagnostics: diagnostics.scope(own),
     meter,
   });
-  addLogDiagnostics(diagnostics, givenLog ?? silentLogger);
   addNodeSection({
     ...init,
     tags,

@@ -1,24 +1,11 @@
 // The problems that the transport reports. Each title has a row in docs/operations/monitoring.md.
 import { defineProblem } from "./diagnostics/problem.ts";
 
-/** This is only a notice, because a client behind a load balancer works without being dialled. */
-export const NodeUnreachable = defineProblem("node.unreachable", {
-  severity: "notice",
-  title: (_, node) => `${node} cannot be dialled`,
-  remedy: "open its port, set `announce`, or run a relay",
-});
-
 /** A peer in the catalog does not answer at its addresses. The verdict reports separately what fails because of that. */
 export const PeerUnreachable = defineProblem<{ peer: string }>("peer.unreachable", {
   severity: "notice",
   title: (_, node) => `${node} cannot dial a peer`,
   remedy: "check the peer's address and firewall",
-});
-
-export const RelayExhausted = defineProblem<{ relay: string }>("relay.exhausted", {
-  severity: "warning",
-  title: (_, node) => `${node} has met the limit of a relay`,
-  remedy: "raise the relay's limit, or let the nodes connect directly",
 });
 
 /** The folder of the running node was removed, so its data ends with its process. */

@@ -2,9 +2,8 @@ import { defineMessage, type Infer, type PeerId, type Timer } from "@mosaik/prim
 import { Deadline, every } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 import { reachabilityLimits as limits } from "../config.ts";
-import type { ProblemReporter } from "../diagnostics/problem.ts";
+import { defineProblem, type ProblemReporter } from "../diagnostics/problem.ts";
 import { ReachabilitySection } from "../diagnostics/sections.ts";
-import { NodeUnreachable, RelayExhausted } from "../problems.ts";
 import { defineProtocol, type Link } from "../protocol.ts";
 import type { ConnectionInfo } from "../service.ts";
 import {
@@ -17,6 +16,19 @@ import {
 } from "../transport.ts";
 import { HolePunching, type HolePunchingInit } from "./hole-punching.ts";
 import { replyOf } from "./reply.ts";
+
+/** This is only a notice, because a client behind a load balancer works without being dialled. */
+const NodeUnreachable = defineProblem("node.unreachable", {
+  severity: "notice",
+  title: (_, node) => `${node} cannot be dialled`,
+  remedy: "open its port, set `announce`, or run a relay",
+});
+
+const RelayExhausted = defineProblem<{ relay: string }>("relay.exhausted", {
+  severity: "warning",
+  title: (_, node) => `${node} has met the limit of a relay`,
+  remedy: "raise the relay's limit, or let the nodes connect directly",
+});
 
 const address = v.pipe(v.string(), v.maxLength(512));
 

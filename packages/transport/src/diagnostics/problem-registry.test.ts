@@ -3,7 +3,7 @@ import { World } from "@mosaik/testing";
 import { expect, test } from "vitest";
 import { diagnosticsLimits } from "../config.ts";
 import { defineProblem } from "./problem.ts";
-import { ProblemRegistry } from "./problem-registry.ts";
+import { describeProblems, ProblemRegistry } from "./problem-registry.ts";
 
 const Jammed = defineProblem<{ door: string }>("door.jammed", {
   severity: "error",
@@ -55,5 +55,5 @@ test("replace ends the problems that are not set again, and leaves the others un
 test("the details of a problem are not sent to readers", () => {
   const { registry, problems } = setUp();
   problems.set(Jammed, front, "rust", { code: "secret" });
-  expect(JSON.stringify(registry.describe("peer"))).not.toContain("secret");
+  expect(JSON.stringify(describeProblems(registry, "peer"))).not.toContain("secret");
 });

@@ -1,8 +1,8 @@
 import { type Clock, type Infer, type Logger, WatchSource } from "@mosaik/primitives";
 import { diagnosticsLimits } from "../config.ts";
+import type { ProblemsSection } from "./built-in-sections.ts";
 import type { NodeProblem, NodeStatus } from "./diagnostics.ts";
 import { hasFacts, type ProblemDefinition, type ProblemReporter, severities } from "./problem.ts";
-import type { ProblemsSection } from "./sections.ts";
 
 interface OpenProblem {
   readonly definition: ProblemDefinition;
@@ -19,7 +19,7 @@ export class ProblemRegistry {
   readonly status: WatchSource<NodeStatus> = new WatchSource<NodeStatus>({ problems: [] });
   readonly #clock: Clock;
   /** The oldest first. */
-  readonly #open = new Set<OpenProblem>();
+  readonly open = new Set<OpenProblem>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -33,7 +33,7 @@ export class ProblemRegistry {
       for (const [key, problem] of own) {
         if (!isOver(problem)) continue;
         own.delete(key);
-        this.#open.delete(problem);
+        this.open.delete(problem);
         log.info(`the problem ${problem.shown.name} has ended`, problem.shown.facts);
         this.#publish();
       }
@@ -57,7 +57,7 @@ export class ProblemRegistry {
         if (own.has(key) && problem.shown.message === message) return;
         problem.shown = { ...problem.shown, message };
         own.set(key, problem);
-        this.#open.add(problem);
+        this.open.add(problem);
         this.#publish();
       },
       clear: ({ name }, facts = {}) =>
@@ -74,43 +74,46 @@ export class ProblemRegistry {
     };
   }
 
-  /**
-   * What readers get: the most severe problems, and the number of the rest. Within a severity the
-   * kinds take turns, so that a hundred stopped views cannot hide that the node's files were removed.
-   */
-  describe(peer: string): Infer<typeof ProblemsSection.value> {
-    const counts = new Map<string, number>();
-    const ranked = [...this.#open]
-      .map(({ definition, shown }) => {
-        const turn = counts.get(shown.name) ?? 0;
-        counts.set(shown.name, turn + 1);
-        return { definition, shown, turn, rank: severities.indexOf(shown.severity) };
-      })
-      .sort((a, b) => a.rank - b.rank || a.turn - b.turn);
-    const rest = ranked.splice(diagnosticsLimits.problemsSentMax);
-    const listed = ranked.map(({ definition, shown }) => ({
-      ...shown,
-      title: cut(definition.title(shown.facts, peer)),
-      message: cut(shown.message),
-      remedy: cut(definition.remedy),
-      facts: Object.fromEntries(
-        Object.entries(shown.facts).map(([name, fact]) => [
-          name,
-          Number.isFinite(fact) ? fact : cut(String(fact)),
-        ]),
-      ),
-      ...(definition.queue && { queue: cut(definition.queue(shown.facts)) }),
-    }));
-    const [worst] = rest;
-    return {
-      listed,
-      ...(worst && { omitted: { count: rest.length, severity: worst.shown.severity } }),
-    };
-  }
-
   #publish(): void {
-    this.status.set({ problems: [...this.#open].map(({ shown }) => shown) });
+    this.status.set({ problems: [...this.open].map(({ shown }) => shown) });
   }
+}
+
+/**
+ * What readers get: the most severe problems, and the number of the rest. Within a severity the
+ * kinds take turns, so that a hundred stopped views cannot hide that the node's files were removed.
+ */
+export function describeProblems(
+  { open }: ProblemRegistry,
+  peer: string,
+): Infer<typeof ProblemsSection.value> {
+  const counts = new Map<string, number>();
+  const ranked = [...open]
+    .map(({ definition, shown }) => {
+      const turn = counts.get(shown.name) ?? 0;
+      counts.set(shown.name, turn + 1);
+      return { definition, shown, turn, rank: severities.indexOf(shown.severity) };
+    })
+    .sort((a, b) => a.rank - b.rank || a.turn - b.turn);
+  const rest = ranked.splice(diagnosticsLimits.problemsSentMax);
+  const listed = ranked.map(({ definition, shown }) => ({
+    ...shown,
+    title: cut(definition.title(shown.facts, peer)),
+    message: cut(shown.message),
+    remedy: cut(definition.remedy),
+    facts: Object.fromEntries(
+      Object.entries(shown.facts).map(([name, fact]) => [
+        name,
+        Number.isFinite(fact) ? fact : cut(String(fact)),
+      ]),
+    ),
+    ...(definition.queue && { queue: cut(definition.queue(shown.facts)) }),
+  }));
+  const [worst] = rest;
+  return {
+    listed,
+    ...(worst && { omitted: { count: rest.length, severity: worst.shown.severity } }),
+  };
 }
 
 function cut(text: string): string {

@@ -1,9 +1,8 @@
 import * as v from "valibot";
-import { defineAction, defineSection } from "./diagnostics.ts";
-import { severities } from "./problem.ts";
+import { defineSection } from "./diagnostics.ts";
 
-const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-const text = v.pipe(v.string(), v.maxLength(512));
+export const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+export const text = v.pipe(v.string(), v.maxLength(512));
 
 /** The identity of a node: network, peer, services, versions. */
 export const NodeSection = defineSection("node", {
@@ -25,27 +24,6 @@ export const NodeSection = defineSection("node", {
     /** The node's wall clock now and when it started, in milliseconds since 1970. */
     now: v.number(),
     startedAt: v.number(),
-  }),
-});
-
-/** The problems of `node.status`, the most severe first. A title names its node by the peer id. */
-export const ProblemsSection = defineSection("problems", {
-  version: 1,
-  value: v.object({
-    listed: v.array(
-      v.object({
-        name: text,
-        severity: v.picklist(severities),
-        title: text,
-        message: text,
-        remedy: text,
-        facts: v.record(text, v.union([text, v.number()])),
-        queue: v.optional(text),
-        since: v.number(),
-      }),
-    ),
-    /** How many problems did not fit into the list, and the worst severity among them. */
-    omitted: v.optional(v.object({ count, severity: v.picklist(severities) })),
   }),
 });
 
@@ -117,22 +95,6 @@ export const RefusalsSection = defineSection("refusals", {
   ),
 });
 
-/**
- * Which components of the node's log are enabled. The section exists only if the logger can be
- * switched.
- */
-export const LogsSection = defineSection("logs", {
-  version: 1,
-  value: v.object({ namespaces: text }),
-});
-
-/** Enables parts of the log: names separated by commas, with `*` for any text, and `-` to exclude. */
-export const LogNamespacesAction = defineAction("logs.switch", {
-  version: 1,
-  input: v.object({ namespaces: text }),
-  output: v.object({ namespaces: text }),
-});
-
 /** Whether other nodes can dial this node, according to the peers that it has asked to try. */
 export const ReachabilitySection = defineSection("reachability", {
   version: 1,
@@ -163,34 +125,4 @@ export const RelaySection = defineSection("relay", {
     /** Bytes relayed so far, in both directions. */
     bytes: count,
   }),
-});
-
-/** The metrics of a node, by name. */
-export const MetricsSection = defineSection("metrics", {
-  version: 1,
-  value: v.record(
-    text,
-    v.object({
-      kind: v.picklist(["counter", "gauge", "histogram"]),
-      help: text,
-      unit: text,
-      /** The name of the label, if the metric has several series. */
-      label: v.optional(text),
-      /** The upper bounds of a histogram's buckets. */
-      buckets: v.optional(v.array(v.number())),
-      /**
-       * The values of a counter or a gauge, by label value. A metric without a label uses the empty
-       * string.
-       */
-      numbers: v.record(text, v.number()),
-      /**
-       * For a histogram: the count, the sum, and how many observations were at most each bucket's
-       * upper bound.
-       */
-      distributions: v.record(
-        text,
-        v.object({ count: v.number(), sum: v.number(), atMost: v.array(v.number()) }),
-      ),
-    }),
-  ),
 });

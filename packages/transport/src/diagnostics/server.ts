@@ -6,6 +6,7 @@ import { type AccessRules, type Entrance, entranceOf, isLoopback, operating } fr
 import { difference, type Plain } from "./delta.ts";
 import { type Forwarding, forward } from "./forward.ts";
 import type { DiagnosticsRegistry, DiagnosticsResponse } from "./registry.ts";
+import type { DiagnosticsResponder } from "./responder.ts";
 import type { DiagnosticsLink, DiagnosticsMessage } from "./wire.ts";
 
 /**
@@ -39,6 +40,7 @@ type Request<Kind extends DiagnosticsMessage["kind"]> = Extract<DiagnosticsMessa
 export interface ServerResources {
   readonly context: ServiceContext;
   readonly registry: DiagnosticsRegistry;
+  readonly responder: DiagnosticsResponder;
   readonly rules: AccessRules;
   /** Finds the key that the programs of a user share on this machine. */
   readonly localKey: () => Promise<Uint8Array | undefined>;
@@ -55,6 +57,7 @@ export class DiagnosticsServer {
   readonly #link: DiagnosticsLink;
   readonly #context: ServiceContext;
   readonly #registry: DiagnosticsRegistry;
+  readonly #responder: DiagnosticsResponder;
   readonly #rules: AccessRules;
   readonly #localKey: ServerResources["localKey"];
   readonly #queue: RequestQueue;
@@ -75,6 +78,7 @@ export class DiagnosticsServer {
     this.#link = link;
     this.#context = resources.context;
     this.#registry = resources.registry;
+    this.#responder = resources.responder;
     this.#rules = resources.rules;
     this.#localKey = resources.localKey;
     this.#queue = resources.queue;
@@ -173,7 +177,7 @@ export class DiagnosticsServer {
     if (to !== undefined) return this.#forward(to as PeerId); // an invalid id has no address
     this.#hasEntered = true;
     this.#reviewing = gate.onReview(() => this.#review());
-    const { sections, actions } = this.#registry;
+    const { sections, actions } = this.#responder;
     // Where grants are checked, they alone decide, for each request.
     const mayReadData = mayAct || gate.checksGrants || this.#entrance !== "same-machine";
     this.#link.send({ kind: "welcome", mayAct, mayReadData, sections, actions });
@@ -223,9 +227,9 @@ export class DiagnosticsServer {
 
   /** The answer to a client that may not read a section at this moment; `undefined` if it may. */
   #refusalOf({ name, query }: SectionRequest): DiagnosticsResponse | undefined {
-    if (!this.#registry.isContent(name) || this.#isOperator()) return undefined;
+    if (!this.#responder.isContent(name) || this.#isOperator()) return undefined;
     if (this.#hello?.isForwarded) return refused("reading this data");
-    if (this.#isSecretEnough() && !this.#registry.isRestrictedQuery(name, query)) return undefined;
+    if (this.#isSecretEnough() && !this.#responder.isRestrictedQuery(name, query)) return undefined;
     // Every node that has the read key could use it on the others, so it opens no content. If grants are checked, the
     // key of this machine's user does not count either.
     if (this.#entrance === "same-user" && !this.#context.gate.checksGrants) return undefined;
@@ -235,12 +239,12 @@ export class DiagnosticsServer {
   #read(request: Request<"read">): void {
     const { id, name, version, query } = request;
     const read = (): void => {
-      const answer = this.#refusalOf(request) ?? this.#registry.read(name, version, query);
+      const answer = this.#refusalOf(request) ?? this.#responder.read(name, version, query);
       if (!(answer instanceof Promise)) return this.#answer(id, answer);
       // The right may have ended while the section waited for the disk.
       void answer.then((value) => this.#answer(id, this.#refusalOf(request) ?? value));
     };
-    const waitMs = query === undefined ? 0 : this.#registry.dueInMs(name, query);
+    const waitMs = query === undefined ? 0 : this.#responder.dueInMs(name, query);
     this.#later(id, waitMs, read);
   }
 
@@ -263,9 +267,9 @@ export class DiagnosticsServer {
   #act({ id, name, version, input }: Request<"act">): void {
     const isAllowed =
       this.#isOperator() ||
-      (this.#isSecretEnough() && !this.#registry.isRestrictedAction(name, input));
+      (this.#isSecretEnough() && !this.#responder.isRestrictedAction(name, input));
     if (!isAllowed || this.#hello?.isForwarded) return this.#answer(id, refused("acting"));
-    void this.#registry.act(name, version, input).then((answer) => this.#answer(id, answer));
+    void this.#responder.act(name, version, input).then((answer) => this.#answer(id, answer));
   }
 
   #follow({ id, name, version, query, everyMs }: Request<"follow">): void {
@@ -275,13 +279,13 @@ export class DiagnosticsServer {
     let sent: { readonly value: Plain } | undefined;
     let late = false;
     const update = (): void => {
-      const answer = this.#refusalOf({ name, query }) ?? this.#registry.read(name, version, query);
+      const answer = this.#refusalOf({ name, query }) ?? this.#responder.read(name, version, query);
       if (answer instanceof Promise) {
         const text = `the section ${name} can be read, but not followed`;
         return this.#fail(id, { ok: false, why: "failed", text });
       }
       if (!answer.ok) return this.#fail(id, answer);
-      const waitMs = Math.max(leastMs, this.#registry.dueInMs(name, query));
+      const waitMs = Math.max(leastMs, this.#responder.dueInMs(name, query));
       request.timer = clock.after(waitMs, tick);
       const delta = sent === undefined ? undefined : difference(sent.value, answer.value);
       if (sent === undefined) this.#answer(id, answer);

@@ -11,6 +11,7 @@ import { version } from "../version.ts";
 import { proofKey } from "./access.ts";
 import { connectClient, type DiagnosticsClient } from "./client.ts";
 import { DiagnosticsScope } from "./registry.ts";
+import { addBuiltInSections, DiagnosticsResponder } from "./responder.ts";
 import { DiagnosticsServer, RequestQueue, type ServerResources } from "./server.ts";
 import { type DiagnosticsLink, DiagnosticsProtocol } from "./wire.ts";
 
@@ -127,9 +128,11 @@ export class DiagnosticsService implements Service {
     if (!(scope instanceof DiagnosticsScope)) {
       throw new TypeError("the diagnostics service takes the context that composeNode gives it");
     }
+    addBuiltInSections(scope.registry, context.peer);
     this.#resources = {
       context,
       registry: scope.registry,
+      responder: new DiagnosticsResponder(scope.registry, clock, context.log),
       queue: new RequestQueue(clock),
       countForwarded: (link, to) => this.#countForwarded(link, to),
       ...access,

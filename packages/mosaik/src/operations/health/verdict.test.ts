@@ -4,7 +4,12 @@ import { toolTag } from "@mosaik/primitives/internal";
 import { keyspaceMachineName } from "@mosaik/store/internal";
 import { World } from "@mosaik/testing";
 import { defineProblem, type ProblemReporter } from "@mosaik/transport";
-import { FilesRemoved, PeerUnreachable, ProblemRegistry } from "@mosaik/transport/internal";
+import {
+  describeProblems,
+  FilesRemoved,
+  PeerUnreachable,
+  ProblemRegistry,
+} from "@mosaik/transport/internal";
 import { expect, test } from "vitest";
 import { consumedStream, membership, producedStream } from "../../../test/operations/sections.ts";
 import type { ObservedEvent } from "../snapshot/network-snapshot.ts";
@@ -62,7 +67,7 @@ function members(names: readonly string[], away: readonly string[] = [], of: obj
 function reported(peer: string, report: (problems: ProblemReporter) => void) {
   const registry = new ProblemRegistry(new World({ seed: 1 }).clock());
   report(registry.createReporter(silentLogger));
-  return registry.describe(peer);
+  return describeProblems(registry, peer);
 }
 
 const trio = ["aggregator-1", "aggregator-2", "aggregator-3"];

@@ -1,4 +1,4 @@
-// The problems that workers and schedules report. Each title has a row in docs/operations/monitoring.md.
+// The problems that workers report. Each title has a row in docs/operations/monitoring.md.
 import { defineProblem } from "@mosaik/transport";
 import { companionSeparator } from "../../engine/spaces/names.ts";
 
@@ -27,16 +27,4 @@ export const ThreadFailed = defineProblem<{ queue: string }>("thread.failed", {
   remedy: "read the error in the log of the node",
   queue: ({ queue }) => queue,
   logLevel: "error", // Other workers may keep the queue going, but this worker's module is broken.
-});
-
-export const ScheduleFailing = defineProblem<{ schedule: string }>("schedule.failing", {
-  severity: "warning",
-  title: ({ schedule }) => `The schedule ${schedule} keeps failing`,
-  remedy: "read the error in the log of the node",
-});
-
-export const ScheduleStalled = defineProblem<{ schedule: string }>("schedule.stalled", {
-  severity: "warning",
-  title: ({ schedule }) => `The schedule ${schedule} waits for a run that does not end`,
-  remedy: "restart the node, or choose a longer interval",
 });

@@ -7,14 +7,13 @@ import {
   inspectable,
   sleep,
 } from "@mosaik/primitives/internal";
-import type { ProblemReporter } from "@mosaik/transport";
+import { defineProblem, type ProblemReporter } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { Leadership } from "../../../client/lock/lock.ts";
 import { clockRoundMs, dialBackoff, scheduleAttemptsMax } from "../../../config.ts";
 import { type Call, type CollectionRef, call } from "../../../engine/operation.ts";
 import { stallCheckMs, stallMs } from "../config.ts";
 import { idempotencyKeyOf } from "../idempotency-key.ts";
-import { ScheduleFailing, ScheduleStalled } from "../problems.ts";
 import { advanceSchedule, finishRun, type ScheduleUpdate, storeSchedule } from "./operations.ts";
 import {
   type ScheduleProgress,
@@ -23,6 +22,18 @@ import {
   scheduleId,
 } from "./record-operations.ts";
 import { SchedulePlan, type ScheduleStep } from "./schedule-plan.ts";
+
+const ScheduleFailing = defineProblem<{ schedule: string }>("schedule.failing", {
+  severity: "warning",
+  title: ({ schedule }) => `The schedule ${schedule} keeps failing`,
+  remedy: "read the error in the log of the node",
+});
+
+const ScheduleStalled = defineProblem<{ schedule: string }>("schedule.stalled", {
+  severity: "warning",
+  title: ({ schedule }) => `The schedule ${schedule} waits for a run that does not end`,
+  remedy: "restart the node, or choose a longer interval",
+});
 
 /**
  * The argument of a scheduled function. Its `token` belongs to the node's leadership, so

@@ -1,0 +1,202 @@
+import {
+  type Clock,
+  type Infer,
+  isMosaikError,
+  type Logger,
+  type SwitchableLogger,
+} from "@mosaik/primitives";
+import { inspectable, type MetricSnapshot, validate } from "@mosaik/primitives/internal";
+import {
+  LogNamespacesAction,
+  LogsSection,
+  MetricsSection,
+  ProblemsSection,
+} from "./built-in-sections.ts";
+import type { Plain } from "./delta.ts";
+import type { Diagnostics } from "./diagnostics.ts";
+import { describeProblems } from "./problem-registry.ts";
+import type {
+  DiagnosticsRegistry,
+  DiagnosticsResponse,
+  RegisteredSection,
+  SectionResponse,
+} from "./registry.ts";
+import type { failures } from "./wire.ts";
+
+/**
+ * Answers requests for the sections and actions of a registry. Only the diagnostics service imports this file, so a page
+ * without that service does not bundle it.
+ */
+export class DiagnosticsResponder {
+  readonly #sections: DiagnosticsRegistry["sections"];
+  readonly #actions: DiagnosticsRegistry["actions"];
+  readonly #clock: Clock;
+  readonly #log: Logger;
+
+  constructor({ sections, actions }: DiagnosticsRegistry, clock: Clock, log: Logger) {
+    this.#sections = sections;
+    this.#actions = actions;
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  /** Names and versions of the sections. */
+  get sections(): { readonly name: string; readonly version: number }[] {
+    return [...this.#sections.values()].map(({ section }) => listed(section));
+  }
+
+  /** Names and versions of the actions. */
+  get actions(): { readonly name: string; readonly version: number }[] {
+    return [...this.#actions.values()].map(({ action }) => listed(action));
+  }
+
+  /** True for a section that shows what users store or send. */
+  isContent(name: string): boolean {
+    return this.#sections.get(name)?.section.isContent === true;
+  }
+
+  /** True if the network's secret alone does not allow this query of a section. */
+  isRestrictedQuery(name: string, query: unknown): boolean {
+    const registered = this.#sections.get(name);
+    if (registered?.isRestricted === undefined) return false;
+    const asked = validate(registered.section.query, query);
+    return asked.ok && registered.isRestricted(asked.value);
+  }
+
+  /** True if the network's secret alone does not allow an action with this input. */
+  isRestrictedAction(name: string, input: unknown): boolean {
+    const registered = this.#actions.get(name);
+    if (registered?.isRestricted === undefined) return false;
+    const asked = validate(registered.action.input, input);
+    return asked.ok && registered.isRestricted(asked.value);
+  }
+
+  /** Milliseconds until the value of a section may be computed again. */
+  dueInMs(name: string, query: unknown): number {
+    const registered = this.#sections.get(name);
+    const limit = query === undefined ? registered?.refresh : registered?.queries;
+    return Math.max(0, (limit?.freshUntilMs ?? 0) - this.#clock.monotonic());
+  }
+
+  /** Reads a section. The value may have been computed a moment ago. */
+  read(name: string, version: number, query: unknown): SectionResponse {
+    const registered = this.#sections.get(name);
+    if (registered?.section.version !== version) return unknownName("section", name, version);
+    const asked = validate(registered.section.query, query);
+    if (!asked.ok) return failed("malformed", asked.error.message);
+    const from = this.#clock.monotonic();
+    const limit = query === undefined ? registered.refresh : registered.queries;
+    if (query === undefined && registered.made && !limit.isDue(from)) return registered.made;
+    const answer = this.#describe(registered, asked.value);
+    limit.made(from, this.#clock.monotonic());
+    if (query === undefined) registered.made = answer;
+    return answer;
+  }
+
+  /** Runs an action. */
+  async act(name: string, version: number, input: unknown): Promise<DiagnosticsResponse> {
+    const registered = this.#actions.get(name);
+    if (registered?.action.version !== version) return unknownName("action", name, version);
+    const asked = validate(registered.action.input, input);
+    if (!asked.ok) return failed("malformed", asked.error.message);
+    try {
+      const output = await registered.act(asked.value);
+      for (const section of this.#sections.values()) section.made = undefined; // it may show
+      return { ok: true, value: output as Plain }; // the encoder refuses what is not
+    } catch (error) {
+      return failed(isBadInput(error) ? "malformed" : "failed", textOf(error));
+    }
+  }
+
+  #describe({ section, describe }: RegisteredSection, query: unknown): SectionResponse {
+    // The encoder refuses a value that is not plain.
+    const described = (value: unknown): DiagnosticsResponse => ({
+      ok: true,
+      value: value as Plain,
+    });
+    const threw = (error: unknown): DiagnosticsResponse => {
+      if (isBadInput(error)) return failed("malformed", textOf(error));
+      this.#log.warn("a diagnostics section failed", { section: section.name, error });
+      return failed("failed", textOf(error));
+    };
+    try {
+      const value = describe(query);
+      return value instanceof Promise ? value.then(described, threw) : described(value);
+    } catch (error) {
+      return threw(error);
+    }
+  }
+}
+
+/** Adds the sections for the metrics, the problems and the logger of a node. */
+export function addBuiltInSections(registry: DiagnosticsRegistry, peer: string): void {
+  const { meter, problemRegistry, givenLog } = registry;
+  registry.addSection(MetricsSection, () =>
+    Object.fromEntries(meter.snapshots.map((one) => [one.metric.name, metricValue(one)])),
+  );
+  registry.addSection(ProblemsSection, () => describeProblems(problemRegistry, peer));
+  if (givenLog !== undefined) addLogDiagnostics(registry, givenLog);
+}
+
+/** Adds the section and the action for a logger's namespaces, if the logger has namespaces. */
+function addLogDiagnostics(registry: Diagnostics, log: Logger): void {
+  if (!isSwitchable(log)) return;
+  registry.addSection(LogsSection, () => ({ namespaces: log.namespaces }));
+  registry.addAction(LogNamespacesAction, ({ namespaces }) => {
+    log.namespaces = namespaces;
+    return { namespaces: log.namespaces };
+  });
+}
+
+function isSwitchable(log: Logger): log is SwitchableLogger {
+  return "namespaces" in log;
+}
+
+function metricValue({
+  metric,
+  numbers,
+  distributions,
+}: MetricSnapshot): Infer<typeof MetricsSection.value>[string] {
+  const { kind, help, unit, label, buckets } = metric;
+  return {
+    kind,
+    help,
+    unit,
+    numbers: Object.fromEntries(numbers),
+    distributions: Object.fromEntries(
+      [...distributions].map(([of, { count, sum, atMost }]) => [
+        of,
+        { count, sum, atMost: [...atMost] },
+      ]),
+    ),
+    ...(label === undefined ? {} : { label }),
+    ...(buckets === undefined ? {} : { buckets: [...buckets] }),
+  };
+}
+
+function listed({ name, version }: { name: string; version: number }) {
+  return { name, version };
+}
+
+function unknownName(
+  kind: "section" | "action",
+  name: string,
+  version: number,
+): DiagnosticsResponse {
+  return failed("unknown", `this node has no ${kind} "${name}" of version ${version}`);
+}
+
+function failed(why: (typeof failures)[number], text: string): DiagnosticsResponse {
+  return { ok: false, why, text: text.slice(0, 512) };
+}
+
+/** Whether a section or an action has refused its input, which is a fault of the request and not of this node. */
+function isBadInput(thrown: unknown): boolean {
+  const error = inspectable(thrown);
+  return error instanceof RangeError || isMosaikError(error, "INVALID_VALUE");
+}
+
+function textOf(thrown: unknown): string {
+  const error = inspectable(thrown);
+  return error instanceof Error ? error.message : String(error);
+}
