@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { EventRing, RefreshLimit } from "./registry.ts";
+import { EventRing } from "./registry.ts";
+import { RefreshLimit } from "./responder.ts";
 
 function ring(limit: number, count: number): EventRing {
   const events = new EventRing(limit);

@@ -2,19 +2,9 @@ import type { Clock, Logger, Meter } from "@mosaik/primitives";
 import { InMemoryMeter } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import { transportMetrics } from "../metrics.ts";
-import type { Plain } from "./delta.ts";
 import type { Action, DiagnosticEvent, Diagnostics, Section } from "./diagnostics.ts";
 import type { ProblemReporter } from "./problem.ts";
 import { ProblemRegistry } from "./problem-registry.ts";
-import type { failures } from "./wire.ts";
-
-/** The outcome of a request. */
-export type DiagnosticsResponse =
-  | { readonly ok: true; readonly value: Plain }
-  | { readonly ok: false; readonly why: (typeof failures)[number]; readonly text: string };
-
-/** The value of a section. The promise never rejects. */
-export type SectionResponse = DiagnosticsResponse | Promise<DiagnosticsResponse>;
 
 type Restriction = ((request: unknown) => boolean) | undefined;
 
@@ -22,11 +12,6 @@ export interface RegisteredSection {
   readonly isRestricted: Restriction;
   readonly section: Section<unknown, unknown>;
   readonly describe: (query: unknown) => unknown;
-  /** The limit for reads without a query, whose value is kept in `made`. */
-  readonly refresh: RefreshLimit;
-  /** The limit for reads with a query, each of which has a value of its own. */
-  readonly queries: RefreshLimit;
-  made: SectionResponse | undefined;
 }
 
 interface RegisteredAction {
@@ -82,9 +67,6 @@ export class DiagnosticsRegistry implements Diagnostics {
       section,
       describe: describe as (query: unknown) => unknown, // a query is checked before it is given
       isRestricted: isRestricted as Restriction, // likewise
-      refresh: new RefreshLimit(diagnosticsLimits),
-      queries: new RefreshLimit({ ...diagnosticsLimits, freshMs: 0 }),
-      made: undefined,
     });
   }
 
@@ -202,41 +184,6 @@ export class EventRing {
     const at = this.#events.length - (this.#last - from + 1);
     const events = from > this.#last ? [] : this.#events.slice(at, at + countMax);
     return { missed: Math.max(0, Math.min(from, this.#last + 1) - (sequence + 1)), events };
-  }
-}
-
-/**
- * Limits how often a value is computed. The more expensive a value was, the longer it stays fresh,
- * so that all computations together take at most a share of the time.
- */
-export class RefreshLimit {
-  readonly #freshMs: number;
-  readonly #shareMax: number;
-  #freshUntil = Number.NEGATIVE_INFINITY;
-
-  constructor(init: {
-    /** A value stays fresh for at least this long. */
-    readonly freshMs: number;
-    /** The largest share of the time that computing it may take. */
-    readonly shareMax: number;
-  }) {
-    this.#freshMs = init.freshMs;
-    this.#shareMax = init.shareMax;
-  }
-
-  /** True if the value may be computed again. */
-  isDue(nowMs: number): boolean {
-    return nowMs >= this.#freshUntil;
-  }
-
-  /** The time until which the last value is fresh. */
-  get freshUntilMs(): number {
-    return this.#freshUntil;
-  }
-
-  /** Records that the value was computed, and how long that took. */
-  made(fromMs: number, toMs: number): void {
-    this.#freshUntil = fromMs + Math.max(this.#freshMs, (toMs - fromMs) / this.#shareMax);
   }
 }
 

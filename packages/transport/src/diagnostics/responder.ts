@@ -6,6 +6,7 @@ import {
   type SwitchableLogger,
 } from "@mosaik/primitives";
 import { inspectable, type MetricSnapshot, validate } from "@mosaik/primitives/internal";
+import { diagnosticsLimits } from "../config.ts";
 import {
   LogNamespacesAction,
   LogsSection,
@@ -15,13 +16,24 @@ import {
 import type { Plain } from "./delta.ts";
 import type { Diagnostics } from "./diagnostics.ts";
 import { describeProblems } from "./problem-registry.ts";
-import type {
-  DiagnosticsRegistry,
-  DiagnosticsResponse,
-  RegisteredSection,
-  SectionResponse,
-} from "./registry.ts";
+import type { DiagnosticsRegistry, RegisteredSection } from "./registry.ts";
 import type { failures } from "./wire.ts";
+
+/** The outcome of a request. */
+export type DiagnosticsResponse =
+  | { readonly ok: true; readonly value: Plain }
+  | { readonly ok: false; readonly why: (typeof failures)[number]; readonly text: string };
+
+/** The value of a section. The promise never rejects. */
+type SectionResponse = DiagnosticsResponse | Promise<DiagnosticsResponse>;
+
+interface SectionCache {
+  /** The limit for reads without a query, whose value is kept in `made`. */
+  readonly refresh: RefreshLimit;
+  /** The limit for reads with a query, each of which has a value of its own. */
+  readonly queries: RefreshLimit;
+  made: SectionResponse | undefined;
+}
 
 /**
  * Answers requests for the sections and actions of a registry. Only the diagnostics service imports this file, so a page
@@ -30,6 +42,7 @@ import type { failures } from "./wire.ts";
 export class DiagnosticsResponder {
   readonly #sections: DiagnosticsRegistry["sections"];
   readonly #actions: DiagnosticsRegistry["actions"];
+  readonly #caches = new WeakMap<RegisteredSection, SectionCache>();
   readonly #clock: Clock;
   readonly #log: Logger;
 
@@ -74,7 +87,8 @@ export class DiagnosticsResponder {
   /** Milliseconds until the value of a section may be computed again. */
   dueInMs(name: string, query: unknown): number {
     const registered = this.#sections.get(name);
-    const limit = query === undefined ? registered?.refresh : registered?.queries;
+    const cache = registered && this.#cacheOf(registered);
+    const limit = query === undefined ? cache?.refresh : cache?.queries;
     return Math.max(0, (limit?.freshUntilMs ?? 0) - this.#clock.monotonic());
   }
 
@@ -84,12 +98,13 @@ export class DiagnosticsResponder {
     if (registered?.section.version !== version) return unknownName("section", name, version);
     const asked = validate(registered.section.query, query);
     if (!asked.ok) return failed("malformed", asked.error.message);
+    const cache = this.#cacheOf(registered);
     const from = this.#clock.monotonic();
-    const limit = query === undefined ? registered.refresh : registered.queries;
-    if (query === undefined && registered.made && !limit.isDue(from)) return registered.made;
+    const limit = query === undefined ? cache.refresh : cache.queries;
+    if (query === undefined && cache.made && !limit.isDue(from)) return cache.made;
     const answer = this.#describe(registered, asked.value);
     limit.made(from, this.#clock.monotonic());
-    if (query === undefined) registered.made = answer;
+    if (query === undefined) cache.made = answer;
     return answer;
   }
 
@@ -101,11 +116,21 @@ export class DiagnosticsResponder {
     if (!asked.ok) return failed("malformed", asked.error.message);
     try {
       const output = await registered.act(asked.value);
-      for (const section of this.#sections.values()) section.made = undefined; // it may show
+      for (const section of this.#sections.values()) this.#cacheOf(section).made = undefined; // it may show
       return { ok: true, value: output as Plain }; // the encoder refuses what is not
     } catch (error) {
       return failed(isBadInput(error) ? "malformed" : "failed", textOf(error));
     }
+  }
+
+  #cacheOf(section: RegisteredSection): SectionCache {
+    const cache = this.#caches.get(section) ?? {
+      refresh: new RefreshLimit(diagnosticsLimits),
+      queries: new RefreshLimit({ ...diagnosticsLimits, freshMs: 0 }),
+      made: undefined,
+    };
+    this.#caches.set(section, cache);
+    return cache;
   }
 
   #describe({ section, describe }: RegisteredSection, query: unknown): SectionResponse {
@@ -199,4 +224,39 @@ function isBadInput(thrown: unknown): boolean {
 function textOf(thrown: unknown): string {
   const error = inspectable(thrown);
   return error instanceof Error ? error.message : String(error);
+}
+
+/**
+ * Limits how often a value is computed. The more expensive a value was, the longer it stays fresh,
+ * so that all computations together take at most a share of the time.
+ */
+export class RefreshLimit {
+  readonly #freshMs: number;
+  readonly #shareMax: number;
+  #freshUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(init: {
+    /** A value stays fresh for at least this long. */
+    readonly freshMs: number;
+    /** The largest share of the time that computing it may take. */
+    readonly shareMax: number;
+  }) {
+    this.#freshMs = init.freshMs;
+    this.#shareMax = init.shareMax;
+  }
+
+  /** True if the value may be computed again. */
+  isDue(nowMs: number): boolean {
+    return nowMs >= this.#freshUntil;
+  }
+
+  /** The time until which the last value is fresh. */
+  get freshUntilMs(): number {
+    return this.#freshUntil;
+  }
+
+  /** Records that the value was computed, and how long that took. */
+  made(fromMs: number, toMs: number): void {
+    this.#freshUntil = fromMs + Math.max(this.#freshMs, (toMs - fromMs) / this.#shareMax);
+  }
 }

@@ -5,8 +5,8 @@ import type { ServiceContext } from "../service.ts";
 import { type AccessRules, type Entrance, entranceOf, isLoopback, operating } from "./access.ts";
 import { difference, type Plain } from "./delta.ts";
 import { type Forwarding, forward } from "./forward.ts";
-import type { DiagnosticsRegistry, DiagnosticsResponse } from "./registry.ts";
-import type { DiagnosticsResponder } from "./responder.ts";
+import type { DiagnosticsRegistry } from "./registry.ts";
+import type { DiagnosticsResponder, DiagnosticsResponse } from "./responder.ts";
 import type { DiagnosticsLink, DiagnosticsMessage } from "./wire.ts";
 
 /**
