@@ -5,12 +5,14 @@
  * @module
  */
 
+export { defineProblem, type ProblemReporter } from "@mosaik/transport";
 export { followDefinitions } from "./client/bounds.ts";
 export type { Executor, KeyspaceClient } from "./client/client.ts";
 export { type ClientFlow, type ClientReport, ClientSection } from "./client/client-section.ts";
 export type { TransactionExecutor } from "./client/definition.ts";
 export { inventoryPages } from "./client/keyspace.ts";
 export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./client/offers.ts";
+export { DataLost } from "./client/problems.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
 export { defineAttachedMap } from "./collections/map/map.ts";
 export { deleteEntries, getTtl, incrementEntry, setEntries } from "./collections/map/operations.ts";
@@ -73,6 +75,7 @@ export {
   RetireAction,
 } from "./server/placement/sections.ts";
 export { placementOffer } from "./server/placement/wire.ts";
+export { PlacementBlocked, SpaceFull, SpaceNearlyFull, SpaceSplit } from "./server/problems.ts";
 export {
   describeCollection,
   describeListed,

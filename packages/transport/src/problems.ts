@@ -1,0 +1,17 @@
+// The problems that the transport reports. Each title has a row in docs/operations/monitoring.md.
+import { defineProblem } from "./diagnostics/problem.ts";
+
+/** A peer in the catalog does not answer at its addresses. The verdict reports separately what fails because of that. */
+export const PeerUnreachable = defineProblem<{ peer: string }>("peer.unreachable", {
+  severity: "notice",
+  title: (_, node) => `${node} cannot dial a peer`,
+  remedy: "check the peer's address and firewall",
+});
+
+/** The folder of the running node was removed, so its data ends with its process. */
+export const FilesRemoved = defineProblem<{ code: string }>("data.removed", {
+  severity: "error",
+  title: (_, node) => `The files of ${node} were removed`,
+  remedy:
+    "restart it, and stop no other data node until it has caught up; if no other node has its data, make a backup first",
+});
