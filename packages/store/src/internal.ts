@@ -114,6 +114,7 @@ export { queueLimits } from "./work/jobs/queue/operations/limits.ts";
 export { listSchedulesIn } from "./work/jobs/schedule/schedule-records.ts";
 export { type JobSignal, signalsOf } from "./work/jobs/workflow/job-signals.ts";
 export { sampleTimeline } from "./work/jobs/workflow/timeline.ts";
+export { clusterIdOf } from "./work/outbox/cluster-id.ts";
 export {
   callsOfEntries,
   decodeOutboxEntry,
@@ -124,6 +125,5 @@ export {
   prepareSignal,
   targetOfEntry,
 } from "./work/outbox/entries.ts";
-export { originOf } from "./work/outbox/origin.ts";
 export { receiptsName, storeReceipt } from "./work/outbox/receipt-operations.ts";
 export { type ReportedView, ViewsSection } from "./work/view/diagnostics.ts";

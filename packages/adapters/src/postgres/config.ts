@@ -32,13 +32,13 @@ export const pageLimits = {
 /** One write adds at most this many rows, which is the limit of a queue, and this many bytes unless it has only one row. */
 export const batchLimits = { itemsMax: 256, bytesMax: (256 * KiB) as number } as const;
 /** How long the relay waits for the writes of a page, in milliseconds. It then goes on without the slow targets. */
-export const laneWaitMs = 100;
+export const publishWaitMs = 100;
 /** The most targets whose claims a relay remembers, besides those for which it is working. It claims the others again. */
-export const lanesMax = 1_024;
+export const publishersMax = 1_024;
 /** How often a relay checks whether the target of another relay has become its own, and how many times for one row. */
-export const foreignTarget = { checkEveryMs: 1_000, checksMax: 600 } as const;
+export const standby = { checkEveryMs: 1_000, checksMax: 600 } as const;
 /** A busy relay removes the receipts of a target's deleted rows once it has this many. An idle relay removes them all. */
-export const spentReceiptsMax = 64;
+export const obsoleteReceiptsMax = 64;
 
 /** When a held row is tried again. */
 export const rowBackoff: BackoffPolicy = { firstMs: 250, longestMs: 30_000 };

@@ -76,22 +76,24 @@ export async function connect(
   host: PollerHost,
   signal: AbortSignal,
 ): Promise<RelayConnection> {
-  const inTime = async <Value>(start: () => Promise<Value>): Promise<Value> => {
+  const withTimeout = async <Value>(start: () => Promise<Value>): Promise<Value> => {
     signal.throwIfAborted();
     const reason = () =>
       new MosaikError("TIMEOUT", `PostgreSQL did not answer within ${answerTimeoutMs} ms`);
     using deadline = new Deadline(clock, answerTimeoutMs, { signal, reason });
     return await host.request("the outbox's query", () => abortable(start(), deadline.signal));
   };
-  return "connect" in database ? connectToPool(database, inTime) : usePGlite(database, inTime);
+  return "connect" in database
+    ? connectToPool(database, withTimeout)
+    : usePGlite(database, withTimeout);
 }
 
-type InTime = <Value>(start: () => Promise<Value>) => Promise<Value>;
+type WithTimeout = <Value>(start: () => Promise<Value>) => Promise<Value>;
 
-async function connectToPool(pool: PgPool, inTime: InTime): Promise<RelayConnection> {
+async function connectToPool(pool: PgPool, withTimeout: WithTimeout): Promise<RelayConnection> {
   const connecting = pool.connect();
   const destroy = (): void => void connecting.then(discard).catch(() => {});
-  const client = await inTime(() => connecting).catch((error: unknown) => {
+  const client = await withTimeout(() => connecting).catch((error: unknown) => {
     destroy();
     throw error;
   });
@@ -104,7 +106,7 @@ async function connectToPool(pool: PgPool, inTime: InTime): Promise<RelayConnect
   });
   const run = async (sql: string): Promise<readonly unknown[]> => {
     if (broken !== undefined) throw broken;
-    return lastRows(await inTime(() => client.query(sql)));
+    return lastRows(await withTimeout(() => client.query(sql)));
   };
   return {
     run,
@@ -128,15 +130,15 @@ function discard(client: PgConnection): void {
   client.on("error", () => {});
 }
 
-function usePGlite(database: PGliteDatabase, inTime: InTime): RelayConnection {
+function usePGlite(database: PGliteDatabase, withTimeout: WithTimeout): RelayConnection {
   let listening: Promise<() => Promise<void>> | undefined;
   return {
-    run: async (sql) => lastRows(await inTime(() => database.exec(sql))),
+    run: async (sql) => lastRows(await withTimeout(() => database.exec(sql))),
     isDirect: async () => true,
     async listen(channel, wake) {
       const started = database.listen(`"${channel}"`, wake);
       listening = started;
-      await inTime(() => started);
+      await withTimeout(() => started);
     },
     [Symbol.dispose]: () => void listening?.then((stop) => stop()).catch(() => {}),
   };

@@ -4,12 +4,12 @@ import { decodeOutboxEntry, type OutboxEntry } from "@mosaik/store/internal";
 import { batchLimits, pageLimits } from "./config.ts";
 import type { Receipts } from "./receipts.ts";
 import type { RelayReport } from "./report.ts";
-import type { Row } from "./rows.ts";
+import type { OutboxRow } from "./rows.ts";
 import { storableText } from "./table.ts";
 
 /** What has become of some rows. A row that is in neither collection waits for an earlier row with its key. */
 export interface RowsOutcome {
-  readonly rows: readonly Row[];
+  readonly rows: readonly OutboxRow[];
   /** The rows to delete. They include the signals that have come too late, and have been reported. */
   readonly delivered: Set<string>;
   /** The error of each row that was refused. */
@@ -18,10 +18,10 @@ export interface RowsOutcome {
 
 /** A row that can be sent as soon as its previous row has been delivered. */
 export interface SendableRow {
-  readonly row: Row;
+  readonly row: OutboxRow;
   readonly entry: OutboxEntry;
   /** The id of the first row with its target and key. */
-  readonly line: string;
+  readonly headId: string;
 }
 
 /** These errors mean that a write was not applied, and may be about one of its rows. Any other error ends the claim. */
@@ -52,17 +52,20 @@ function isTooLate(error: unknown): boolean {
  * only if the table has no earlier row with its key, or together with or after that row. A signal is sent only once the
  * row of its job has left the table.
  */
-export function sortOut(page: readonly Row[]): { candidates: SendableRow[]; unsent: RowsOutcome } {
+export function splitPage(page: readonly OutboxRow[]): {
+  candidates: SendableRow[];
+  unsent: RowsOutcome;
+} {
   const refused = new Map<string, string>();
-  const lines = new Map<string, string>();
+  const headIds = new Map<string, string>();
   const candidates: SendableRow[] = [];
   for (const row of page) {
     let waitsForJob = row.jobRow !== null;
     PLANTED: if (globalThis.plantedBug === "signal-overtakes-job") waitsForJob = false;
     if (waitsForJob) continue;
-    let line = row.previous === null ? row.id : lines.get(row.previous);
-    PLANTED: if (globalThis.plantedBug === "overtakes-held-row") line ??= row.id;
-    if (line === undefined) continue;
+    let headId = row.previous === null ? row.id : headIds.get(row.previous);
+    PLANTED: if (globalThis.plantedBug === "overtakes-held-row") headId ??= row.id;
+    if (headId === undefined) continue;
     const entry =
       row.payload === null
         ? fail(`the payload has more than ${pageLimits.payloadBytes} bytes`)
@@ -72,13 +75,13 @@ export function sortOut(page: readonly Row[]): { candidates: SendableRow[]; unse
     else if (storableText(entry.value.name) !== row.target)
       refused.set(row.id, `the payload is for another target, "${entry.value.name}"`);
     else {
-      lines.set(row.id, line);
-      candidates.push({ row, entry: entry.value, line });
+      headIds.set(row.id, headId);
+      candidates.push({ row, entry: entry.value, headId });
     }
   }
   // A signal whose job is in this page is not held, so the next page has it again.
   const ids = new Set<string | null>(page.map(({ id }) => id));
-  const rows = page.filter(({ id, jobRow }) => !lines.has(id) && !ids.has(jobRow));
+  const rows = page.filter(({ id, jobRow }) => !headIds.has(id) && !ids.has(jobRow));
   return { candidates, unsent: { rows, delivered: new Set(), refused } };
 }
 
@@ -87,7 +90,7 @@ export function refuseAll(candidates: readonly SendableRow[], refusal: string): 
   return {
     rows: candidates.map(({ row }) => row),
     delivered: new Set(),
-    refused: new Map(candidates.map(({ line }) => [line, refusal])),
+    refused: new Map(candidates.map(({ headId }) => [headId, refusal])),
   };
 }
 
@@ -100,9 +103,9 @@ export async function deliver(
 ): Promise<RowsOutcome> {
   const rows = candidates.map(({ row }) => row);
   const outcome: RowsOutcome = { rows, delivered: new Set(), refused: new Map() };
-  const blockedLines = new Set<string>();
+  const refusedHeadIds = new Set<string>();
   async function send(wanted: readonly SendableRow[]): Promise<void> {
-    const batch = wanted.filter(({ line }) => !blockedLines.has(line));
+    const batch = wanted.filter(({ headId }) => !refusedHeadIds.has(headId));
     const [first] = batch;
     if (first === undefined) return;
     const ids = batch.map(({ row }) => row.id);
@@ -123,13 +126,13 @@ export async function deliver(
       }
       if (batch.length === 1) {
         outcome.refused.set(first.row.id, refusal);
-        blockedLines.add(first.line);
+        refusedHeadIds.add(first.headId);
         return;
       }
     }
     // The keys are sent side by side, so that a page full of refused rows costs few round trips.
-    const byLine = [...Map.groupBy(batch, ({ line }) => line).values()];
-    if (byLine.length > 1) await Promise.all(byLine.map(send));
+    const byKey = [...Map.groupBy(batch, ({ headId }) => headId).values()];
+    if (byKey.length > 1) await Promise.all(byKey.map(send));
     else {
       const half = Math.ceil(batch.length / 2);
       await send(batch.slice(0, half));

@@ -16,7 +16,7 @@ export type Queryable =
   | { unsafe(sql: string): unknown };
 
 /** The members through which the libraries are used. They say how to send a statement, and never prove a transaction. */
-interface Members {
+interface DriverMembers {
   readonly $executeRawUnsafe?: RunQuery;
   readonly executeQuery?: (query: object) => Promise<unknown>;
   readonly unsafe?: RunQuery;
@@ -24,13 +24,13 @@ interface Members {
   readonly execute?: RunQuery;
   readonly raw?: RunQuery;
   /** Drizzle's handle of the driver below it. */
-  readonly session?: { readonly client?: Members };
+  readonly session?: { readonly client?: DriverMembers };
   /** The connection of an entity manager of TypeORM. */
   readonly queryRunner?: object;
   /** How a transaction of knex commits, how it has ended, and the transaction around a savepoint. */
   commit?: (value?: unknown) => Promise<unknown>;
   readonly executionPromise?: Promise<unknown>;
-  readonly parentTransaction?: Members;
+  readonly parentTransaction?: DriverMembers;
   /** Prisma's engine, which begins and ends the transactions of all its clients. */
   readonly _engine?: object;
   readonly [prismaScope]?: { readonly txId?: string };
@@ -41,7 +41,7 @@ const prismaScope: unique symbol = Symbol.for("prisma.client.transaction.scope_c
 const formerPrismaId: unique symbol = Symbol.for("prisma.client.transaction.id");
 
 /** How to send statements through a {@link Queryable}. */
-export interface Sender {
+export interface StatementSender {
   send(sql: string): Promise<unknown>;
   /** False if a later commit, rollback or savepoint might overtake a statement. */
   readonly keepsOrder: boolean;
@@ -53,14 +53,14 @@ export interface Sender {
  *
  * @throws `TypeError` if the value cannot run a query.
  */
-export function senderOf(owner: string, queryable: Queryable): Sender {
-  const db: Members = Object(queryable);
+export function senderOf(owner: string, queryable: Queryable): StatementSender {
+  const db: DriverMembers = Object(queryable);
   const { $executeRawUnsafe, executeQuery, unsafe, query, execute, raw } = db;
   if (typeof $executeRawUnsafe === "function") {
     const id = db[prismaScope]?.txId ?? db[formerPrismaId];
     const send = eagerly(db, $executeRawUnsafe);
     if (id === undefined) return { send, keepsOrder: false };
-    return holdingBack(Object(db._engine), ["transaction"], send, id);
+    return delayingMethods(Object(db._engine), ["transaction"], send, id);
   }
   if (typeof executeQuery === "function") {
     const send = eagerly(db, (sql) => {
@@ -84,7 +84,7 @@ export function senderOf(owner: string, queryable: Queryable): Sender {
     const isPGlite = "exec" in db && "listen" in db;
     if (isPg || isPGlite) return { send, keepsOrder: true };
     const methods = ["startTransaction", "commitTransaction", "rollbackTransaction"];
-    return holdingBack(db.queryRunner ?? db, methods, send);
+    return delayingMethods(db.queryRunner ?? db, methods, send);
   }
   if (typeof execute === "function") {
     // Drizzle hands a statement on a few steps later, when Postgres.js or PGlite may have committed already.
@@ -94,7 +94,7 @@ export function senderOf(owner: string, queryable: Queryable): Sender {
     return { send: eagerly(db, execute), keepsOrder: false };
   }
   if (typeof raw === "function") {
-    const sender = holdingBack(db, ["commit", "rollback"], eagerly(db, raw));
+    const sender = delayingMethods(db, ["commit", "rollback"], eagerly(db, raw));
     if (sender.keepsOrder) rejectFailedCommit(db);
     return sender;
   }
@@ -113,10 +113,10 @@ function eagerly(db: unknown, run: RunQuery): (sql: string) => Promise<unknown> 
 }
 
 /** The transactions of knex whose `commit` has been replaced. */
-const rejecting = new WeakSet<Members>();
+const rejecting = new WeakSet<DriverMembers>();
 
 /** The `commit()` of knex resolves even if PostgreSQL refuses to commit, as it does after a failed call of the outbox. */
-function rejectFailedCommit(trx: Members): void {
+function rejectFailedCommit(trx: DriverMembers): void {
   const { commit, executionPromise, parentTransaction } = trx;
   if (parentTransaction !== undefined) return rejectFailedCommit(parentTransaction);
   if (commit === undefined || rejecting.has(trx)) return;
@@ -133,12 +133,12 @@ function rejectFailedCommit(trx: Members): void {
 const unanswered = new WeakMap<object, Map<Promise<unknown>, string | undefined>>();
 
 /** Makes some methods of an object wait until the statements have been answered, if they can be replaced. */
-function holdingBack(
+function delayingMethods(
   owner: object,
   methods: readonly string[],
-  send: Sender["send"],
+  send: StatementSender["send"],
   transactionId?: string,
-): Sender {
+): StatementSender {
   const statements = unanswered.get(owner) ?? wrapMethods(owner, methods);
   if (statements === undefined) return { send, keepsOrder: false };
   return {

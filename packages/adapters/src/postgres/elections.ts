@@ -2,7 +2,7 @@ import { condition, MosaikError, WatchSource } from "@mosaik/primitives";
 import { onAbort } from "@mosaik/primitives/internal";
 import type { KeyspaceServices, Leadership } from "@mosaik/store";
 import { defaultSpace } from "@mosaik/store/internal";
-import type { RelayBond } from "./bond.ts";
+import type { OwnershipCheck } from "./ownership.ts";
 
 /**
  * The elections of one outbox, one in each space, so that a space which is down costs no other space its relay. They
@@ -13,26 +13,26 @@ export class SpaceElections implements AsyncDisposable {
   readonly signal: AbortSignal;
   readonly #node: Pick<KeyspaceServices, "data" | "elect">;
   readonly #name: string;
-  readonly #bond: RelayBond;
+  readonly #ownership: OwnershipCheck;
   readonly #failure = new AbortController();
   readonly #stopping: Disposable;
-  readonly #standing = new Map<string, { stop: AbortController; done: Promise<unknown> }>();
+  readonly #campaigns = new Map<string, { stop: AbortController; done: Promise<unknown> }>();
   readonly #led = new Set<string>();
   /** The present term, which lasts while this relay leads in any space. */
-  readonly #term = new WatchSource<AbortController | undefined>(undefined);
+  readonly #leadership = new WatchSource<AbortController | undefined>(undefined);
 
   constructor(
     node: Pick<KeyspaceServices, "data" | "elect">,
     outbox: string,
-    bond: RelayBond,
+    ownership: OwnershipCheck,
     stop: AbortSignal,
   ) {
-    this.#bond = bond;
+    this.#ownership = ownership;
     this.#node = node;
     this.#name = `outbox/${outbox}`;
     this.signal = this.#failure.signal;
     this.#stopping = onAbort(stop, (reason) => this.#fail(reason));
-    this.review();
+    this.syncSpaces();
   }
 
   /** The spaces in which this relay leads. */
@@ -44,34 +44,36 @@ export class SpaceElections implements AsyncDisposable {
   isInChargeOf(space: string): boolean {
     // Somebody has to try a space that no data node names: a laptop serves it anyway, and elsewhere the error says why not.
     const [first = defaultSpace] = this.#node.data.client.spaces();
-    return this.#led.has(this.#standing.has(space) ? space : first);
+    return this.#led.has(this.#campaigns.has(space) ? space : first);
   }
 
   /** Stands for election in the spaces that exist now, and in no others. */
-  review(): void {
+  syncSpaces(): void {
     if (this.signal.aborted) return;
     const spaces = this.#node.data.client.spaces();
-    for (const space of spaces) if (!this.#standing.has(space)) this.#stand(space);
-    for (const [space, { stop }] of this.#standing)
+    for (const space of spaces) if (!this.#campaigns.has(space)) this.#campaign(space);
+    for (const [space, { stop }] of this.#campaigns)
       if (!spaces.includes(space)) stop.abort(new MosaikError("CLOSED", "the space is gone"));
   }
 
   /** Waits until this relay leads in some space, and returns a signal that aborts when it leads in none. */
-  async nextTerm(): Promise<AbortSignal> {
+  async waitForLeadership(): Promise<AbortSignal> {
     for (;;) {
-      await condition(this.#term, (term) => term !== undefined, { signal: this.signal });
+      await condition(this.#leadership, (leadership) => leadership !== undefined, {
+        signal: this.signal,
+      });
       this.signal.throwIfAborted();
-      if (this.#term.value !== undefined) return this.#term.value.signal;
+      if (this.#leadership.value !== undefined) return this.#leadership.value.signal;
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stopping[Symbol.dispose]();
     this.#fail(new MosaikError("CLOSED", "the relay has given up its lead"));
-    await Promise.all([...this.#standing.values()].map(({ done }) => done));
+    await Promise.all([...this.#campaigns.values()].map(({ done }) => done));
   }
 
-  #stand(space: string): void {
+  #campaign(space: string): void {
     const stop = new AbortController();
     // The names differ, because an operator can move an election into another space.
     const name = space === defaultSpace ? this.#name : `${this.#name}/${space}`;
@@ -80,29 +82,29 @@ export class SpaceElections implements AsyncDisposable {
       .catch((error: unknown) => {
         if (!stop.signal.aborted) this.#fail(error);
       })
-      .finally(() => this.#standing.delete(space));
-    this.#standing.set(space, { stop, done });
+      .finally(() => this.#campaigns.delete(space));
+    this.#campaigns.set(space, { stop, done });
   }
 
   async #lead(space: string, { signal }: Leadership): Promise<void> {
     // This is checked for each lead, because data nodes that come back with other data end the lead too.
     try {
-      await this.#bond.admit(space, signal);
+      await this.#ownership.waitUntilOwned(space, signal);
     } catch (error) {
       if (!signal.aborted) this.#fail(error);
       return;
     }
     this.#led.add(space);
-    if (this.#term.value === undefined) this.#term.set(new AbortController());
+    if (this.#leadership.value === undefined) this.#leadership.set(new AbortController());
     await new Promise((resolve) => onAbort(signal, resolve));
     this.#led.delete(space);
     if (this.#led.size > 0) return;
-    this.#term.value?.abort(signal.reason);
-    this.#term.set(undefined);
+    this.#leadership.value?.abort(signal.reason);
+    this.#leadership.set(undefined);
   }
 
   #fail(error: unknown): void {
     this.#failure.abort(error);
-    for (const { stop } of this.#standing.values()) stop.abort(error);
+    for (const { stop } of this.#campaigns.values()) stop.abort(error);
   }
 }

@@ -22,12 +22,12 @@ import type {
   SendSignalOptions,
   SignalDefinition,
 } from "@mosaik/store/jobs";
-import { type BindResult, bindTable } from "./bond.ts";
 import { tableDefault } from "./config.ts";
 import { checkRelayDatabase, type RelayDatabase } from "./connection.ts";
 import { type Queryable, senderOf } from "./drivers.ts";
-import { presenceOf } from "./presence.ts";
+import { type BindResult, bindTable } from "./ownership.ts";
 import { ElectedRelay, type OutboxRelay, type RelayOptions } from "./relay.ts";
+import { relayMonitorOf } from "./relay-monitor.ts";
 import { createStatement, failStatement, insertStatement, parseTableName } from "./table.ts";
 
 /** What an outbox needs of a node. Every node from `createNode` has it, whether or not it is a data node. */
@@ -216,7 +216,7 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
   const { client } = node.data;
   const network = node.name;
   const host = pollerHostOf(node, client.context.clock);
-  const presence = presenceOf(host.node.discovery, host.node.data.client.context, table.text);
+  const monitor = relayMonitorOf(host.node.discovery, host.node.data.client.context, table.text);
 
   // Nothing is awaited before a statement is sent, so it keeps its place before later calls and before the commit.
   async function insert<Entry extends PreparedEntry>(
@@ -257,7 +257,7 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
       throw error;
     }
     await inserting;
-    presence.expect();
+    monitor.scheduleCheck();
     return entry;
   }
 
@@ -279,7 +279,7 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
     },
     relay: (database, relayOptions) =>
       new ElectedRelay(
-        { node: host.node, host, network, table, notify, presence },
+        { node: host.node, host, network, table, notify, monitor },
         database,
         relayOptions,
       ),

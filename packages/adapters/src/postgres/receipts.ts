@@ -100,7 +100,7 @@ export class Receipts {
   }
 
   /** The receipts of this outbox, except those of some rows. PostgreSQL must have confirmed the deletion of all others. */
-  spent(undeleted: readonly string[]): Key[] {
+  obsolete(undeleted: readonly string[]): Key[] {
     const kept = new Set(undeleted);
     return [...this.#own].flatMap(([key, ids]) =>
       kept.size > 0 && ids.some((id) => kept.has(id)) ? [] : [key],
@@ -108,9 +108,9 @@ export class Receipts {
   }
 
   /** Removes receipts that are {@link spent}. */
-  async remove(spent: readonly Key[]): Promise<void> {
-    for (const key of spent) this.#own.delete(key);
-    for (const keys of inBatches(spent, { itemsMax: pageEntriesMax })) {
+  async remove(obsolete: readonly Key[]): Promise<void> {
+    for (const key of obsolete) this.#own.delete(key);
+    for (const keys of inBatches(obsolete, { itemsMax: pageEntriesMax })) {
       await this.#write([call(this.#init.map, deleteEntries, keys)]);
     }
   }

@@ -11,15 +11,15 @@ import {
   sleep,
 } from "@mosaik/primitives/internal";
 import type { KeyspaceServices } from "@mosaik/store";
-import { RelayBond, type TakeOver } from "./bond.ts";
 import { endCheckMs, pollMsDefault, relayBackoff } from "./config.ts";
 import { checkRelayDatabase, connect, isDatabaseClosed, type RelayDatabase } from "./connection.ts";
 import { SpaceElections } from "./elections.ts";
-import type { RelayPresence } from "./presence.ts";
+import { OwnershipCheck, type TakeOverState } from "./ownership.ts";
+import { RelayLoop } from "./relay-loop.ts";
+import type { RelayMonitor } from "./relay-monitor.ts";
 import { RelayReport } from "./report.ts";
 import { OutboxRows } from "./rows.ts";
 import type { TableName } from "./table.ts";
-import { Term } from "./term.ts";
 
 /** Options of `outbox.relay`. */
 export interface RelayOptions {
@@ -64,7 +64,7 @@ export interface RelayedOutbox {
   readonly network: string;
   readonly table: TableName;
   readonly notify: boolean;
-  readonly presence: RelayPresence;
+  readonly monitor: RelayMonitor;
 }
 
 /**
@@ -76,7 +76,7 @@ export class ElectedRelay implements OutboxRelay {
   readonly #database: RelayDatabase;
   readonly #pollMs: number;
   readonly #listen: boolean | undefined;
-  readonly #takeOver: TakeOver | undefined;
+  readonly #takeOver: TakeOverState | undefined;
   readonly #report: RelayReport;
   readonly #stop = new AbortController();
   readonly #done: Promise<void>;
@@ -90,9 +90,9 @@ export class ElectedRelay implements OutboxRelay {
     this.#database = database;
     this.#pollMs = pollMs;
     this.#listen = listen;
-    this.#takeOver = takeOver ? { served: new Set() } : undefined;
+    this.#takeOver = takeOver ? { formerOwners: new Set() } : undefined;
     this.#report = new RelayReport(outbox.node.data.client.context, outbox.table.text);
-    const announcement = outbox.presence.announce();
+    const announcement = outbox.monitor.announce();
     this.#done = detached(() => this.#run()).finally(() => announcement[Symbol.dispose]());
   }
 
@@ -118,7 +118,7 @@ export class ElectedRelay implements OutboxRelay {
     using _watching = { [Symbol.dispose]: stopWatching };
     for (let failures = 0; ; ) {
       const startedMs = clock.monotonic();
-      const error = await this.#stand().catch((failure: unknown) => failure);
+      const error = await this.#campaign().catch((failure: unknown) => failure);
       // An election also ends with `CLOSED` when a module that was reloaded has started another relay.
       if (signal.aborted || isDatabaseClosed(this.#database) || isMosaikError(error, "CLOSED"))
         return;
@@ -130,7 +130,7 @@ export class ElectedRelay implements OutboxRelay {
   }
 
   /** Stands for election, and works whenever it leads. It ends only by throwing. */
-  async #stand(): Promise<never> {
+  async #campaign(): Promise<never> {
     const { node, host, network, table } = this.#outbox;
     host.acted(); // rows may be waiting for the election
     const { client } = node.data;
@@ -138,15 +138,15 @@ export class ElectedRelay implements OutboxRelay {
     const name = await this.#identify();
     await client.meetNetwork({ signal: this.#stop.signal });
     const parts = { client, host, network, table, database: this.#database };
-    const bond = new RelayBond(parts, this.#report, this.#takeOver);
-    await using elections = new SpaceElections(node, name, bond, this.#stop.signal);
-    using _reviewing = { [Symbol.dispose]: every(clock, endCheckMs, () => elections.review()) };
+    const ownership = new OwnershipCheck(parts, this.#report, this.#takeOver);
+    await using elections = new SpaceElections(node, name, ownership, this.#stop.signal);
+    using _syncing = { [Symbol.dispose]: every(clock, endCheckMs, () => elections.syncSpaces()) };
     for (;;) {
       // After a failure, this node may now wait for ever behind a leader that does the work.
       const standingBy = clock.after(2 * relayBackoff.longestMs, () => this.#report.recovered());
-      const term = await elections.nextTerm().finally(() => standingBy.cancel());
-      await this.#lead(name, elections, bond, term).catch((error: unknown) => {
-        if (!term.aborted) throw error;
+      const leadership = await elections.waitForLeadership().finally(() => standingBy.cancel());
+      await this.#lead(name, elections, ownership, leadership).catch((error: unknown) => {
+        if (!leadership.aborted) throw error;
       });
     }
   }
@@ -161,8 +161,8 @@ export class ElectedRelay implements OutboxRelay {
   async #lead(
     name: string,
     elections: SpaceElections,
-    bond: RelayBond,
-    term: AbortSignal,
+    ownership: OwnershipCheck,
+    leadership: AbortSignal,
   ): Promise<never> {
     const { node, host, table, notify } = this.#outbox;
     const { client } = node.data;
@@ -170,7 +170,7 @@ export class ElectedRelay implements OutboxRelay {
     // The lanes end with the term, whatever has ended that.
     const ending = new AbortController();
     using _aborting = { [Symbol.dispose]: () => ending.abort() };
-    using _following = onAbort(term, (reason) => ending.abort(reason));
+    using _following = onAbort(leadership, (reason) => ending.abort(reason));
     const { signal } = ending;
     if ([...elections.led].some((space) => client.inSpace(space).isDurable === false))
       report.inMemory();
@@ -179,20 +179,20 @@ export class ElectedRelay implements OutboxRelay {
     if ((await rows.identify()) !== name)
       throw new MosaikError("UNAVAILABLE", "the pool now connects to another database");
     const pollMs = this.#pollMs;
-    const work = new Term({
+    const loop = new RelayLoop({
       client,
       host,
       outbox: name,
       elections,
-      bond,
+      ownership,
       rows,
       report,
       pollMs,
       signal,
     });
     const listens = notify && (this.#listen ?? (await connection.isDirect()));
-    if (listens) await connection.listen(table.bare, work.wake);
+    if (listens) await connection.listen(table.bare, loop.wake);
     else if (notify && this.#listen === undefined) report.polls();
-    return await work.run();
+    return await loop.run();
   }
 }

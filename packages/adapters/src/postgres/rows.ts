@@ -11,7 +11,7 @@ export const RowId: v.GenericSchema<string> = v.pipe(v.string(), v.regex(/^[0-9a
 const Count = v.pipe(v.string(), v.transform(Number));
 
 /** A row that is new, or is due for another attempt. */
-export interface Row {
+export interface OutboxRow {
   readonly id: string;
   readonly target: string;
   readonly key: string | null;
@@ -28,10 +28,10 @@ export interface Row {
   readonly attempts: number;
   readonly state: "new" | "held";
   /** The id of the table's bond at the moment at which the row was read. */
-  readonly bond: string | null;
+  readonly ownerId: string | null;
 }
 
-const Row: v.GenericSchema<unknown, Row> = v.object({
+const OutboxRow: v.GenericSchema<unknown, OutboxRow> = v.object({
   id: RowId,
   target: v.string(),
   key: v.nullable(v.string()),
@@ -41,26 +41,26 @@ const Row: v.GenericSchema<unknown, Row> = v.object({
   ageMs: Count,
   attempts: Count,
   state: v.picklist(["new", "held"]),
-  bond: v.nullable(RowId),
+  ownerId: v.nullable(RowId),
 });
 
 /** The data to which a table belongs. */
-export interface Bond {
+export interface TableOwner {
   /** It changes whenever the table is given to other data, but not when a space is added. */
   readonly id: string;
   readonly network: string;
   /** The origin of each space. It is empty until the first relay has run. */
-  readonly origins: Readonly<Record<string, string>>;
+  readonly clusterIds: Readonly<Record<string, string>>;
 }
 
-const Bond: v.GenericSchema<unknown, Bond> = v.object({
+const TableOwner: v.GenericSchema<unknown, TableOwner> = v.object({
   id: RowId,
   network: v.string(),
-  origins: v.pipe(v.string(), v.parseJson(), v.record(v.string(), v.string())),
+  clusterIds: v.pipe(v.string(), v.parseJson(), v.record(v.string(), v.string())),
 });
 
 /** A row that stays in the table for now. */
-interface Hold {
+interface HeldRow {
   readonly id: string;
   readonly error: string;
   readonly retryMs: number;
@@ -69,7 +69,7 @@ interface Hold {
 /** What a round of the relay has done with its rows. */
 export interface Settlement {
   readonly delivered: readonly string[];
-  readonly held: readonly Hold[];
+  readonly held: readonly HeldRow[];
   /** The delivered rows that other rows of their keys may be waiting for. */
   readonly unblocking: readonly string[];
 }
@@ -121,29 +121,29 @@ export class OutboxRows {
   }
 
   /** Reads the bond. A table that has none is given to `network`. */
-  async readBond(network: string): Promise<Bond> {
-    const { bond } = this.#table;
+  async readOwner(network: string): Promise<TableOwner> {
+    const { ownerTable } = this.#table;
     const [row] = await this.#run(
-      "bond",
-      `INSERT INTO ${bond} (network) VALUES (${textLiteral(network)}) ON CONFLICT DO NOTHING;
-      SELECT id::text, network, origins::text FROM ${bond}`,
+      "owner",
+      `INSERT INTO ${ownerTable} (network) VALUES (${textLiteral(network)}) ON CONFLICT DO NOTHING;
+      SELECT id::text, network, cluster_ids::text AS "clusterIds" FROM ${ownerTable}`,
     );
-    return v.parse(Bond, row);
+    return v.parse(TableOwner, row);
   }
 
   /** Changes the bond, and returns false if it is no longer as it was read. */
-  async changeBond(
-    before: Bond,
-    { network, origins }: Omit<Bond, "id">,
+  async changeOwner(
+    before: TableOwner,
+    { network, clusterIds }: Omit<TableOwner, "id">,
     how: "extend" | "replace",
   ): Promise<boolean> {
     const json = (value: object): string => `${textLiteral(JSON.stringify(value))}::jsonb`;
     const changed = await this.#run(
       how,
       `SELECT ${waitForDisk};
-      UPDATE ${this.#table.bond} SET id = ${how === "extend" ? "id" : "gen_random_uuid()"},
-        network = ${textLiteral(network)}, origins = ${json(origins)}
-      WHERE id = '${before.id}' AND origins = ${json(before.origins)} RETURNING true`,
+      UPDATE ${this.#table.ownerTable} SET id = ${how === "extend" ? "id" : "gen_random_uuid()"},
+        network = ${textLiteral(network)}, cluster_ids = ${json(clusterIds)}
+      WHERE id = '${before.id}' AND cluster_ids = ${json(before.clusterIds)} RETURNING true`,
     );
     return changed.length > 0;
   }
@@ -161,8 +161,8 @@ export class OutboxRows {
    * @param except - the ids of rows to leave out.
    * @param exceptTargets - the targets whose rows are left out.
    */
-  async read(except: readonly string[], exceptTargets: readonly string[]): Promise<Row[]> {
-    const { sql, bond } = this.#table;
+  async read(except: readonly string[], exceptTargets: readonly string[]): Promise<OutboxRow[]> {
+    const { sql, ownerTable } = this.#table;
     const targets = exceptTargets.map(textLiteral);
     const isFree = `target <> ALL (ARRAY[${targets}]::text[])`;
     const isWanted = `id <> ALL (${idArray(except)})`;
@@ -187,7 +187,7 @@ export class OutboxRows {
     const rows = await this.#run(
       "read",
       `SET LOCAL synchronous_commit = off;
-      ${waiting} SELECT id::text, target, key, attempts::text, (SELECT id::text FROM ${bond}) AS bond,
+      ${waiting} SELECT id::text, target, key, attempts::text, (SELECT id::text FROM ${ownerTable}) AS "ownerId",
         CASE WHEN retry_at IS NULL THEN 'new' ELSE 'held' END AS state,
         CASE WHEN length(payload) <= ${pageLimits.payloadBytes} THEN encode(payload, 'hex') END AS payload,
         floor(1000 * greatest(0, extract(epoch FROM now()) - extract(epoch FROM created_at)))::text AS "ageMs",
@@ -204,7 +204,7 @@ export class OutboxRows {
         UNION ALL ${upToBytes("retry_at, position", heldRows)}
       ) AS page ORDER BY page.position`,
     );
-    return rows.map((row) => v.parse(Row, row));
+    return rows.map((row) => v.parse(OutboxRow, row));
   }
 
   /**

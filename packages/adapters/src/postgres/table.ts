@@ -11,7 +11,7 @@ export interface TableName {
   /** The name as it stands in SQL. */
   readonly sql: string;
   /** The table with its bond, as it stands in SQL. */
-  readonly bond: string;
+  readonly ownerTable: string;
 }
 
 /** @throws `TypeError` or `RangeError` if a value cannot be the name of the table. */
@@ -25,7 +25,7 @@ export function parseTableName(text: string): TableName {
     );
   }
   const parts = { schema, bare };
-  return { text, ...parts, sql: inSchema(parts, ""), bond: inSchema(parts, "_bond") };
+  return { text, ...parts, sql: inSchema(parts, ""), ownerTable: inSchema(parts, "_owner") };
 }
 
 /** The name of something that stands beside the table. */
@@ -54,7 +54,7 @@ export function outboxSql(table: string = tableDefault): string {
 
 // Receipts name rows by `id`, because a `position` is used again after TRUNCATE, and in every other database.
 function tableStatements(name: TableName): string {
-  const { sql, bare, bond } = name;
+  const { sql, bare, ownerTable } = name;
   return `CREATE TABLE IF NOT EXISTS ${sql} (
   id uuid PRIMARY KEY DEFAULT gen_random_uuid(),
   position bigint GENERATED ALWAYS AS IDENTITY,
@@ -72,11 +72,11 @@ CREATE INDEX IF NOT EXISTS "${bare}_new" ON ${sql} (target, position) WHERE retr
 CREATE INDEX IF NOT EXISTS "${bare}_held" ON ${sql} (retry_at, position) WHERE retry_at IS NOT NULL;
 CREATE INDEX IF NOT EXISTS "${bare}_key" ON ${sql} (target, key, position) WHERE key IS NOT NULL;
 CREATE INDEX IF NOT EXISTS "${bare}_job" ON ${sql} (target, job_id, position) WHERE job_id IS NOT NULL;
-CREATE TABLE IF NOT EXISTS ${bond} (
+CREATE TABLE IF NOT EXISTS ${ownerTable} (
   is_only_row boolean PRIMARY KEY DEFAULT true CHECK (is_only_row),
   id uuid NOT NULL DEFAULT gen_random_uuid(),
   network text NOT NULL,
-  origins jsonb NOT NULL DEFAULT '{}'
+  cluster_ids jsonb NOT NULL DEFAULT '{}'
 );
 ${guardStatements(name)}${failFunction(name)}${addFunction(name)}`;
 }
@@ -139,13 +139,13 @@ END $fail$;
 
 /** The function that inserts a row for a network, or makes the commit fail if the table belongs to another network. */
 function addFunction(name: TableName): string {
-  const { sql, text, bond } = name;
+  const { sql, text, ownerTable } = name;
   return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_add")}(text, text, text, text, text, bytea) RETURNS void LANGUAGE plpgsql AS $add$
-DECLARE bound text := (SELECT network FROM ${bond});
+DECLARE bound text := (SELECT network FROM ${ownerTable});
 BEGIN
   IF bound IS NULL THEN
-    INSERT INTO ${bond} (network) VALUES ($1) ON CONFLICT DO NOTHING;
-    bound := (SELECT network FROM ${bond});
+    INSERT INTO ${ownerTable} (network) VALUES ($1) ON CONFLICT DO NOTHING;
+    bound := (SELECT network FROM ${ownerTable});
   END IF;
   IF bound IS DISTINCT FROM $1 THEN
     PERFORM ${inSchema(name, "_fail")}(format('${text} belongs to the network "%s", so nothing was added for "%s". '
@@ -164,7 +164,7 @@ END $add$;
  * once, needs the right to create even if there is nothing to do, and waits for every open transaction with a row.
  */
 export function createStatement(name: TableName, network: string): string {
-  const { schema, sql, bond } = name;
+  const { schema, sql, ownerTable } = name;
   const createSchema = `IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '${schema}') THEN
   CREATE SCHEMA IF NOT EXISTS "${schema}";
 END IF;`;
@@ -172,7 +172,7 @@ END IF;`;
 IF to_regclass('${sql}') IS NOT NULL THEN RETURN; END IF;
 PERFORM pg_advisory_xact_lock(hashtext('mosaik outbox'));
 ${schema === undefined ? "" : createSchema}
-${tableStatements(name)}INSERT INTO ${bond} (network) VALUES (${textLiteral(network)}) ON CONFLICT DO NOTHING;
+${tableStatements(name)}INSERT INTO ${ownerTable} (network) VALUES (${textLiteral(network)}) ON CONFLICT DO NOTHING;
 END $create$`;
 }
 

@@ -122,7 +122,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
   );
 
   it("gives a new table to only one of two networks whose first transactions overlap", async () => {
-    await pool.query("DELETE FROM mosaik.outbox_bond");
+    await pool.query("DELETE FROM mosaik.outbox_owner");
     const { data, elect, discovery } = node;
     const blog = createOutbox({ name: "blog", data, elect, discovery });
     let second: Promise<unknown> | undefined;
@@ -274,7 +274,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
   it("needs few privileges, and adds nothing twice if a policy hides rows from its deletion", async () => {
     await pool.query(`CREATE ROLE modest LOGIN; GRANT USAGE ON SCHEMA mosaik TO modest;
       GRANT SELECT, INSERT, UPDATE, DELETE ON mosaik.outbox TO modest;
-      GRANT SELECT, INSERT, UPDATE ON mosaik.outbox_bond TO modest`);
+      GRANT SELECT, INSERT, UPDATE ON mosaik.outbox_owner TO modest`);
     const modest = connect(url.replace("admin", "modest"));
     await outbox.createTable(modest);
     await send("a", modest);

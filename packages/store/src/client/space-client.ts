@@ -221,7 +221,7 @@ export class SpaceClient {
   }
 
   /** What tells this key space from every other, or `undefined` before the first contact. A restore brings back that of its backup. */
-  get origin(): string | undefined {
+  get clusterId(): string | undefined {
     return this.#known?.origin;
   }
 

@@ -36,7 +36,7 @@ const textOf = (hex: string) => decodeUtf8(decodeHex(hex));
 /**
  * What the outbox may assume of PostgreSQL: positions rise in the order of the insertions, rows appear when they are
  * committed, a statement is atomic, locked rows are skipped, and a commit is refused after a failed call or an insert for
- * another network than that of the bond. Statements and answers can be late or lost, and so can notifications.
+ * another network than that of the owner. Statements and answers can be late or lost, and so can notifications.
  *
  * The model recognises each statement by its comment. The tests with PGlite check the SQL itself.
  */
@@ -49,8 +49,8 @@ export class ModelDatabase {
   readonly #number: number;
   readonly #rows = new Map<string, StoredRow>();
   readonly #listeners = new Set<() => void>();
-  #bond: { id: string; network: string; origins: string } | undefined;
-  #bonds = 0;
+  #owner: { id: string; network: string; clusterIds: string } | undefined;
+  #owners = 0;
   #lastPosition = 0;
   #lastRead = 0;
 
@@ -65,8 +65,8 @@ export class ModelDatabase {
   }
 
   /** Whether a relay has given the table to its data. */
-  get hasOrigins(): boolean {
-    return this.#bond !== undefined && this.#bond.origins !== "{}";
+  get hasClusterIds(): boolean {
+    return this.#owner !== undefined && this.#owner.clusterIds !== "{}";
   }
 
   begin(): ModelTransaction {
@@ -77,7 +77,7 @@ export class ModelDatabase {
         const [network = "", target = "", key = "", jobId = "", signal = "", payload = ""] =
           hexValuesOf(sql);
         hasFailed ||=
-          sql.includes("outbox fail") || this.#bondFor(network).network !== textOf(network);
+          sql.includes("outbox fail") || this.#ownerFor(network).network !== textOf(network);
         if (hasFailed) return;
         const position = ++this.#lastPosition;
         const id = `${this.#number}-${position}`.padStart(36, "0");
@@ -136,8 +136,8 @@ export class ModelDatabase {
 
   #execute(sql: string): object[] {
     if (sql.includes("outbox identify")) return [{ place: `database ${this.#number}` }];
-    if (sql.includes("outbox bond")) return [{ ...this.#bondFor(hexValuesOf(sql)[0] ?? "") }];
-    if (/outbox (extend|replace)/.test(sql)) return this.#changeBond(sql);
+    if (sql.includes("outbox owner")) return [{ ...this.#ownerFor(hexValuesOf(sql)[0] ?? "") }];
+    if (/outbox (extend|replace)/.test(sql)) return this.#changeOwner(sql);
     if (sql.includes("outbox read")) return this.#read(sql);
     if (sql.includes("outbox settle")) {
       const statements = sql.split(";").map((part) => part.trim());
@@ -150,22 +150,22 @@ export class ModelDatabase {
     return [{ rows: `${held.length}`, error: null }];
   }
 
-  #bondFor(networkHex: string) {
-    this.#bond ??= { id: this.#nextBondId(), network: textOf(networkHex), origins: "{}" };
-    return this.#bond;
+  #ownerFor(networkHex: string) {
+    this.#owner ??= { id: this.#nextOwnerId(), network: textOf(networkHex), clusterIds: "{}" };
+    return this.#owner;
   }
 
-  #changeBond(sql: string): object[] {
-    const [network = "", origins = "", before] = hexValuesOf(sql).map(textOf);
-    const bond = this.#bond;
-    if (bond === undefined || !sql.includes(bond.id) || bond.origins !== before) return [];
-    const id = sql.includes("outbox extend") ? bond.id : this.#nextBondId();
-    this.#bond = { id, network, origins };
+  #changeOwner(sql: string): object[] {
+    const [network = "", clusterIds = "", before] = hexValuesOf(sql).map(textOf);
+    const owner = this.#owner;
+    if (owner === undefined || !sql.includes(owner.id) || owner.clusterIds !== before) return [];
+    const id = sql.includes("outbox extend") ? owner.id : this.#nextOwnerId();
+    this.#owner = { id, network, clusterIds };
     return [{}];
   }
 
-  #nextBondId(): string {
-    return `b-${++this.#bonds}`.padStart(36, "0");
+  #nextOwnerId(): string {
+    return `b-${++this.#owners}`.padStart(36, "0");
   }
 
   #read(sql: string): object[] {
@@ -196,7 +196,7 @@ export class ModelDatabase {
         key,
         payload,
         ageMs: "0",
-        bond: this.#bond?.id ?? null,
+        ownerId: this.#owner?.id ?? null,
         attempts: `${attempts}`,
         state: retryAt === undefined ? "new" : "held",
         previous:

@@ -182,7 +182,9 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
           for (const name of ["a", "b", "c"])
             await sim.addMachine({ name: `relay ${name}`, program: relay }).start();
           // A table belongs to whoever uses it first.
-          await sim.expect("the tables are bound", () => databases.every((one) => one.hasOrigins));
+          await sim.expect("the tables are bound", () =>
+            databases.every((one) => one.hasClusterIds),
+          );
         },
         async act() {
           const calls = createOutbox(running().node);

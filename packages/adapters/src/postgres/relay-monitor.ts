@@ -8,21 +8,25 @@ type Context = KeyspaceClient["context"];
 const offerKind = "outbox.relay";
 
 /** A node has one presence for each table, however often `createOutbox` is called. */
-const presences = new WeakMap<Discovery, Map<string, RelayPresence>>();
+const monitors = new WeakMap<Discovery, Map<string, RelayMonitor>>();
 
 /** Returns the presence of the relays of a table, as a node sees it. */
-export function presenceOf(discovery: Discovery, context: Context, table: string): RelayPresence {
-  const tables = presences.get(discovery) ?? new Map<string, RelayPresence>();
-  const presence = tables.get(table) ?? new RelayPresence(discovery, context, table);
-  presences.set(discovery, tables.set(table, presence));
-  return presence;
+export function relayMonitorOf(
+  discovery: Discovery,
+  context: Context,
+  table: string,
+): RelayMonitor {
+  const tables = monitors.get(discovery) ?? new Map<string, RelayMonitor>();
+  const monitor = tables.get(table) ?? new RelayMonitor(discovery, context, table);
+  monitors.set(discovery, tables.set(table, monitor));
+  return monitor;
 }
 
 /**
  * Warns a node that adds rows if no node runs a relay for them. Relays are found in the catalog rather than in their
  * election, so a writer needs neither a grant nor an answer from the data nodes.
  */
-export class RelayPresence {
+export class RelayMonitor {
   readonly #discovery: Discovery;
   readonly #context: Context;
   readonly #table: string;
@@ -43,7 +47,7 @@ export class RelayPresence {
   }
 
   /** Looks for a relay after a while, and again and again until there is one. */
-  expect(): void {
+  scheduleCheck(): void {
     this.#timer ??= this.#context.clock.after(relayCheckMs, () => {
       this.#timer = undefined;
       if (!this.#context.signal.aborted) this.#check();
@@ -58,7 +62,7 @@ export class RelayPresence {
       this.#problem = undefined;
       return;
     }
-    this.expect();
+    this.scheduleCheck();
     if (this.#problem !== undefined || this.#discovery.isAsking(offerKind, this.#id)) return;
     const { log, diagnostics } = this.#context;
     const table = this.#table;

@@ -16,7 +16,7 @@ const db = new PGlite();
 beforeEach(() => db.exec(`DROP SCHEMA IF EXISTS mosaik CASCADE; ${outboxSql()}`));
 afterAll(() => db.close());
 
-/** All test nodes have the same network name, and the seed decides the origin of their data. */
+/** All test nodes have the same network name, and the seed decides the cluster id of their data. */
 const startWithData = (seed: number) => createTestNode({ seed, log: silentLogger });
 
 function renamed(node: TestNode, name: string): OutboxNode {
@@ -82,7 +82,7 @@ it.each([
 it("a laptop is refused by a table whose data has no default space", async () => {
   await using laptop = await startWithData(2);
   await db.exec(
-    `INSERT INTO mosaik.outbox_bond (network, origins) VALUES ('test', '{"jobs": "7"}')`,
+    `INSERT INTO mosaik.outbox_owner (network, cluster_ids) VALUES ('test', '{"jobs": "7"}')`,
   );
   await send(laptop);
   createOutbox(laptop).relay(db);
@@ -95,7 +95,7 @@ it("a space that has come back empty gets no rows, and the other spaces get thei
   const { node, cluster } = site;
   const Clicks = defineQueue("clicks", { schema: z.string(), space: "events" });
   await bindTo(node);
-  await db.exec(`UPDATE mosaik.outbox_bond SET origins = origins || '{"events": "lost"}'`);
+  await db.exec(`UPDATE mosaik.outbox_owner SET cluster_ids = cluster_ids || '{"events": "lost"}'`);
   for (const queue of [Mails, Clicks]) await send(node, queue);
   createOutbox(node).relay(db);
   await cluster.advance(10_000);
@@ -103,7 +103,7 @@ it("a space that has come back empty gets no rows, and the other spaces get thei
   expect([problemsOf(node), await rowsLeft()]).toEqual([["outbox.refused"], [{ attempts: 0 }]]);
 });
 
-it("a restore into new data nodes keeps the bond, even if the backup is older than the bond", async () => {
+it("a restore into new data nodes keeps the table, even if the backup is older than its first relay", async () => {
   await using lost = await createTestCluster({ seed: 1, dataNodes: 1, log: silentLogger });
   const former = await lost.leader();
   const backup: Uint8Array[] = [];

@@ -5,13 +5,23 @@ import {
   type PollerHost,
   waitAtMost,
 } from "@mosaik/primitives/internal";
-import { heldCount, lanesMax, laneWaitMs, rowBackoff, spentReceiptsMax } from "./config.ts";
-import { type RowsOutcome, sortOut } from "./delivery.ts";
-import { type LaneParts, type StepResult, TargetLane } from "./lane.ts";
-import { type OutboxRows, type Row, type Settlement, waitsForKey } from "./rows.ts";
+import {
+  heldCount,
+  obsoleteReceiptsMax,
+  publishersMax,
+  publishWaitMs,
+  rowBackoff,
+} from "./config.ts";
+import { type RowsOutcome, splitPage } from "./delivery.ts";
+import { type OutboxRow, type OutboxRows, type Settlement, waitsForKey } from "./rows.ts";
+import {
+  type PublisherResult,
+  TargetPublisher,
+  type TargetPublisherParts,
+} from "./target-publisher.ts";
 
 /** What a relay works with while it leads. */
-export interface TermParts extends LaneParts {
+export interface RelayLoopParts extends TargetPublisherParts {
   readonly rows: OutboxRows;
   readonly host: PollerHost;
   readonly pollMs: number;
@@ -21,12 +31,12 @@ export interface TermParts extends LaneParts {
  * The time for which one relay leads. It reads pages of rows and hands them to a lane for each target, until anything
  * fails in PostgreSQL. A lane that takes long is left out of the next pages, so it delays no other.
  */
-export class Term {
-  readonly #parts: TermParts;
-  readonly #lanes = new Map<string, TargetLane>();
+export class RelayLoop {
+  readonly #parts: RelayLoopParts;
+  readonly #publishers = new Map<string, TargetPublisher>();
   /** The targets whose lanes have begun a step that is not settled yet. */
   readonly #busy = new Set<string>();
-  readonly #finished: (StepResult & { readonly target?: string })[] = [];
+  readonly #finished: (PublisherResult & { readonly target?: string })[] = [];
   #isWoken = false;
   #endWait: (() => void) | undefined;
   /** When the held rows are counted next, on the monotonic clock. */
@@ -34,7 +44,7 @@ export class Term {
   /** The rows that have been added and are not deleted yet, because another transaction has locked them. */
   #undeleted: readonly string[] = [];
 
-  constructor(parts: TermParts) {
+  constructor(parts: RelayLoopParts) {
     this.#parts = parts;
   }
 
@@ -57,58 +67,62 @@ export class Term {
         this.#isWoken = false;
         hasSettled = (await this.#settle()) || hasSettled;
         const page = await rows.read(this.#undeleted, [...this.#busy]);
-        if (page[0] !== undefined) this.#parts.bond.expectId(page[0].bond);
-        const isSending = [...this.#busy].some((target) => !this.#lanes.get(target)?.isForeign);
+        if (page[0] !== undefined) this.#parts.ownership.checkOwnerId(page[0].ownerId);
+        const isSending = [...this.#busy].some(
+          (target) => !this.#publishers.get(target)?.isStandingBy,
+        );
         if (page.length > 0 || isSending) host.acted();
-        this.#forgetLanes(page);
+        this.#evictPublishers(page);
         // A read alone proves little, because it may be the deletions that fail.
-        const isFailing = [...this.#lanes.values()].some((lane) => lane.isFailing);
+        const isFailing = [...this.#publishers.values()].some((publisher) => publisher.isFailing);
         if (!isFailing && (hasSettled || page.length === 0)) report.recovered();
         if (page.length > 0) await this.#send(page);
         await this.#countHeld();
         if (page.length > 0) continue;
         await this.#wait();
         // Right after a row, this write would delay the next row.
-        if (!this.#isWoken) await this.#tidy(1);
+        if (!this.#isWoken) await this.#pruneReceipts(1);
       }
     } finally {
       report.held(0);
     }
   }
 
-  async #send(page: readonly Row[]): Promise<void> {
-    const { candidates, unsent } = sortOut(page);
+  async #send(page: readonly OutboxRow[]): Promise<void> {
+    const { candidates, unsent } = splitPage(page);
     this.#finished.push({ outcome: unsent });
     const byTarget = Map.groupBy(candidates, ({ entry }) => entry.name);
-    await this.#await(
+    await this.#track(
       [...byTarget].map(([target, own]) => {
-        const lane = this.#lanes.get(target) ?? new TargetLane(this.#parts);
-        this.#lanes.set(target, lane);
-        return [target, lane.send(own)];
+        const publisher = this.#publishers.get(target) ?? new TargetPublisher(this.#parts);
+        this.#publishers.set(target, publisher);
+        return [target, publisher.send(own)];
       }),
     );
   }
 
-  async #tidy(atLeast: number): Promise<void> {
-    const steps = [...this.#lanes].flatMap(([target, lane]) => {
-      const step = this.#busy.has(target) ? undefined : lane.tidy(this.#undeleted, atLeast);
-      return step === undefined ? [] : [[target, step] as const];
+  async #pruneReceipts(atLeast: number): Promise<void> {
+    const tasks = [...this.#publishers].flatMap(([target, publisher]) => {
+      const task = this.#busy.has(target)
+        ? undefined
+        : publisher.pruneReceipts(this.#undeleted, atLeast);
+      return task === undefined ? [] : [[target, task] as const];
     });
-    await this.#await(steps);
+    await this.#track(tasks);
   }
 
   /** Waits a moment for some steps, so that they are usually settled together, and before the next page is read. */
-  async #await(steps: readonly (readonly [string, Promise<StepResult>])[]): Promise<void> {
-    const awaited = steps.flatMap(([target, step]) => {
+  async #track(tasks: readonly (readonly [string, Promise<PublisherResult>])[]): Promise<void> {
+    const awaited = tasks.flatMap(([target, task]) => {
       this.#busy.add(target);
-      const finishing = step.then((result) => {
+      const finishing = task.then((result) => {
         this.#finished.push({ ...result, target });
         this.wake();
       });
-      return this.#lanes.get(target)?.isFailing ? [] : [finishing];
+      return this.#publishers.get(target)?.isFailing ? [] : [finishing];
     });
     if (awaited.length > 0)
-      await waitAtMost(this.#parts.client.context.clock, laneWaitMs, Promise.all(awaited));
+      await waitAtMost(this.#parts.client.context.clock, publishWaitMs, Promise.all(awaited));
   }
 
   /** Tells the table what the lanes have done, and frees them. Returns true if that took a statement. */
@@ -123,22 +137,22 @@ export class Term {
       ...results.flatMap(({ added = [] }) => added),
       ...settlements.flatMap((each) => each.delivered),
     ];
-    const hasNews = delivered.length + held.length > 0;
-    if (hasNews) {
+    const hasChanges = delivered.length + held.length > 0;
+    if (hasChanges) {
       const unblocking = settlements.flatMap((each) => each.unblocking);
       this.#undeleted = await this.#parts.rows.settle({ delivered, held, unblocking });
     }
     if (held.length > 0 && this.#countAtMs === Number.POSITIVE_INFINITY) this.#countAtMs = 0;
     for (const { target } of results) if (target !== undefined) this.#busy.delete(target);
-    if (delivered.length > 0) await this.#tidy(spentReceiptsMax);
-    return hasNews;
+    if (delivered.length > 0) await this.#pruneReceipts(obsoleteReceiptsMax);
+    return hasChanges;
   }
 
   /** Forgets the failures of targets that have no rows any more, and the oldest lanes if there are too many. */
-  #forgetLanes(page: readonly Row[]): void {
-    for (const [target, { isFailing }] of this.#lanes) {
-      const isUseless = (isFailing && page.length === 0) || this.#lanes.size > lanesMax;
-      if (isUseless && !this.#busy.has(target)) this.#lanes.delete(target);
+  #evictPublishers(page: readonly OutboxRow[]): void {
+    for (const [target, { isFailing }] of this.#publishers) {
+      const isUseless = (isFailing && page.length === 0) || this.#publishers.size > publishersMax;
+      if (isUseless && !this.#busy.has(target)) this.#publishers.delete(target);
     }
   }
 

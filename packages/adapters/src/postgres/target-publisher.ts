@@ -6,8 +6,7 @@ import {
   countEntries,
   type KeyspaceClient,
 } from "@mosaik/store/internal";
-import type { RelayBond } from "./bond.ts";
-import { foreignTarget, relayBackoff } from "./config.ts";
+import { relayBackoff, standby } from "./config.ts";
 import {
   deliver,
   describeRowRefusal,
@@ -16,48 +15,49 @@ import {
   type SendableRow,
 } from "./delivery.ts";
 import type { SpaceElections } from "./elections.ts";
+import type { OwnershipCheck } from "./ownership.ts";
 import { Receipts, receiptMapOf } from "./receipts.ts";
 import type { RelayReport } from "./report.ts";
 
 /** What the lanes of a term share. */
-export interface LaneParts {
+export interface TargetPublisherParts {
   readonly client: KeyspaceClient;
   /** The name of the outbox. */
   readonly outbox: string;
   readonly elections: Pick<SpaceElections, "isInChargeOf">;
-  readonly bond: RelayBond;
+  readonly ownership: OwnershipCheck;
   readonly report: RelayReport;
   /** Aborts when the term ends. */
   readonly signal: AbortSignal;
 }
 
 /** What a step of a lane leaves for the table. Its target's rows must not be read again until the table has it. */
-export interface StepResult {
+export interface PublisherResult {
   readonly outcome?: RowsOutcome;
   /** The rows that were added under earlier claims. */
   readonly added?: readonly string[];
 }
 
 /** The work of a relay for one queue or log. It takes one step at a time, and its steps never reject. */
-export class TargetLane {
+export class TargetPublisher {
   /** True from a failed step until the target answers again. */
   isFailing = false;
   /** True while a step only waits, because another relay is in charge of the target. */
-  isForeign = false;
-  readonly #parts: LaneParts;
+  isStandingBy = false;
+  readonly #parts: TargetPublisherParts;
   #claim:
     | { readonly target: Pick<CollectionRef, "name" | "space">; readonly receipts: Receipts }
     | undefined;
   #failures = 0;
 
-  constructor(parts: LaneParts) {
+  constructor(parts: TargetPublisherParts) {
     this.#parts = parts;
   }
 
   /** Delivers some rows. Without a claim it makes one instead, and the rows must be read again. */
-  send(candidates: readonly SendableRow[]): Promise<StepResult> {
+  send(candidates: readonly SendableRow[]): Promise<PublisherResult> {
     const { client, report } = this.#parts;
-    return this.#step(async () => {
+    return this.#runTask(async () => {
       const claim = this.#claim;
       if (claim === undefined || !this.#isOurs(claim.target)) return this.#makeClaim(candidates);
       const outcome = await deliver(
@@ -73,24 +73,27 @@ export class TargetLane {
   }
 
   /** Removes the receipts of deleted rows, or returns `undefined` if there are fewer than `atLeast`. */
-  tidy(undeleted: readonly string[], atLeast: number): Promise<StepResult> | undefined {
+  pruneReceipts(
+    undeleted: readonly string[],
+    atLeast: number,
+  ): Promise<PublisherResult> | undefined {
     const receipts = this.#claim?.receipts;
-    const spent = receipts?.spent(undeleted) ?? [];
-    if (receipts === undefined || spent.length < atLeast) return undefined;
-    return this.#step(() => receipts.remove(spent).then(() => ({})));
+    const obsolete = receipts?.obsolete(undeleted) ?? [];
+    if (receipts === undefined || obsolete.length < atLeast) return undefined;
+    return this.#runTask(() => receipts.remove(obsolete).then(() => ({})));
   }
 
   /** Whether this relay is in charge of a target, and the table belongs to the data in which that target is now. */
   #isOurs(target: Pick<CollectionRef, "name" | "space">): boolean {
-    const { client, elections, bond } = this.#parts;
-    const { origin } = client.at(target);
-    return elections.isInChargeOf(client.spaceOf(target)) && bond.includes(origin);
+    const { client, elections, ownership } = this.#parts;
+    const { clusterId } = client.at(target);
+    return elections.isInChargeOf(client.spaceOf(target)) && ownership.includes(clusterId);
   }
 
-  async #makeClaim(candidates: readonly SendableRow[]): Promise<StepResult> {
+  async #makeClaim(candidates: readonly SendableRow[]): Promise<PublisherResult> {
     const { client, outbox, report, signal } = this.#parts;
     const isServed = (space: string): boolean => client.spaces().includes(space);
-    const [first] = candidates as [SendableRow]; // a step has at least one row
+    const [first] = candidates as [SendableRow]; // a task has at least one row
     const { entry } = candidates.find((each) => isServed(each.entry.space)) ?? first;
     const target = { name: entry.name, space: entry.space };
     this.#claim = undefined;
@@ -106,15 +109,15 @@ export class TargetLane {
       // While another relay is in charge, this step keeps the rows out of our pages. Only a request shows a move.
       for (let checks = 0; ; checks++) {
         const map = receiptMapOf({ name: target.name, space: client.spaceOf(target) });
-        this.isForeign = !this.#isOurs(target);
-        if (!this.isForeign) {
+        this.isStandingBy = !this.#isOurs(target);
+        if (!this.isStandingBy) {
           const { receipts, added } = await Receipts.claim({ client, map, outbox, signal });
           this.#claim = { target, receipts };
           if (client.at(target).isDurable === false) report.inMemory();
           return { added };
         }
-        if (checks === foreignTarget.checksMax) return {};
-        await sleep(client.context.clock, foreignTarget.checkEveryMs, signal);
+        if (checks === standby.checksMax) return {};
+        await sleep(client.context.clock, standby.checkEveryMs, signal);
         await client.run(call(map, countEntries, null), { signal });
         this.isFailing = false;
       }
@@ -124,9 +127,9 @@ export class TargetLane {
     }
   }
 
-  async #step(work: () => Promise<StepResult>): Promise<StepResult> {
+  async #runTask(work: () => Promise<PublisherResult>): Promise<PublisherResult> {
     const { client, report, signal } = this.#parts;
-    this.isForeign = false;
+    this.isStandingBy = false;
     try {
       const result = await work();
       this.isFailing = false;

@@ -8,13 +8,16 @@ import { call } from "../../engine/operation.ts";
  *
  * @throws the errors of a read.
  */
-export async function originOf(
+export async function clusterIdOf(
   client: KeyspaceClient,
   space: string,
   options?: WaitOptions,
 ): Promise<string> {
   await client.run(call({ ...inventoryCollection, space }, probe, null), options);
-  const { origin } = client.inSpace(space);
-  invariant(origin !== undefined && origin !== "", "a space that has answered has an origin");
-  return origin;
+  const { clusterId } = client.inSpace(space);
+  invariant(
+    clusterId !== undefined && clusterId !== "",
+    "a space that has answered has a cluster id",
+  );
+  return clusterId;
 }
