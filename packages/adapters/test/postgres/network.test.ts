@@ -1,24 +1,22 @@
 /** @module-tag slow */
 
-import { PGlite } from "@electric-sql/pglite";
 import type { Span, Tracer } from "@mosaik/primitives";
 import { InMemoryMeter } from "@mosaik/primitives/internal";
 import { call, clearEntries } from "@mosaik/store/internal";
 import { defineQueue } from "mosaik";
-import { afterAll, beforeEach, expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
 import { z } from "zod";
 import { type Claims, Scene } from "../../../mosaik/test/rights/scene.ts";
-import { createOutbox, outboxSql } from "../../src/postgres/index.ts";
+import { createOutbox } from "../../src/postgres/index.ts";
 import { receiptMapOf } from "../../src/postgres/receipts.ts";
+import { db, resetDatabase } from "./pglite.ts";
 
 type Grants = NonNullable<Claims["grants"]>;
 
 const Mails = defineQueue("mails", { schema: z.string() });
 const Bills = defineQueue("bills", { schema: z.string() });
 
-const db = new PGlite();
-beforeEach(() => db.exec(`DROP SCHEMA IF EXISTS mosaik CASCADE; ${outboxSql()}`));
-afterAll(() => db.close());
+beforeEach(resetDatabase);
 
 it("a relay needs the documented grants and a writer none, and a row beyond them is held and counted", () => {
   const scene = new Scene();

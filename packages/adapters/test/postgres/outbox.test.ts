@@ -1,30 +1,22 @@
 /** @module-tag slow */
 
 import { setImmediate } from "node:timers/promises";
-import { PGlite } from "@electric-sql/pglite";
 import { createLogger, silentLogger } from "@mosaik/primitives";
 import { drizzle } from "drizzle-orm/pglite";
 import { defineEventLog, defineMap, defineQueue, defineSignal, jsonCodec } from "mosaik";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
-import { afterAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { z } from "zod";
-import {
-  createOutbox,
-  outboxSql,
-  type PGliteDatabase,
-  type Queryable,
-  type RunQuery,
-} from "../../src/postgres/index.ts";
+import { createOutbox, type Queryable, type RunQuery } from "../../src/postgres/index.ts";
 import { loseQuorum } from "../stores/cluster.ts";
+import { db, intercepted, neverDeleting, resetDatabase } from "./pglite.ts";
 import { countReceipts } from "./receipts.ts";
 
 const Mails = defineQueue("mails", { schema: z.string() });
 const Bills = defineQueue("bills", { schema: z.string() });
 const Orders = defineEventLog("orders", { schema: z.string(), retain: { bytes: 50_000_000 } });
 
-const db = new PGlite();
-beforeEach(() => db.exec(`DROP SCHEMA IF EXISTS mosaik CASCADE; ${outboxSql()}`));
-afterAll(() => db.close());
+beforeEach(resetDatabase);
 
 const quiet = { log: silentLogger };
 
@@ -49,12 +41,6 @@ async function eventsOf(node: TestNode): Promise<string[]> {
 const retryNow = () => db.exec("UPDATE mosaik.outbox SET retry_at = now() WHERE error IS NOT NULL");
 const problemsOf = (node: TestNode) => node.status.value.problems.map(({ name }) => name);
 const numbered = (length: number) => Array.from({ length }, (_, at) => `${at}`);
-
-/** The database, with a function that runs in place of each of the relay's statements. */
-function intercepted(run: (sql: string) => Promise<unknown>): PGliteDatabase {
-  const listen: PGliteDatabase["listen"] = (channel, wake) => db.listen(channel, wake);
-  return Object.assign({ closed: false, exec: run, listen }, { waitReady: db.waitReady });
-}
 
 describe("adding in a transaction", () => {
   it("adds a job and an event if the transaction commits, and neither if it rolls back", async () => {
@@ -431,9 +417,7 @@ describe("the relay", () => {
     await using node = await createTestNode(quiet);
     const outbox = createOutbox(node);
     await db.transaction((tx) => outbox.append(tx, Orders, "before"));
-    const first = outbox.relay(
-      intercepted((sql) => (sql.includes("DELETE") ? new Promise(() => {}) : db.exec(sql))),
-    );
+    const first = outbox.relay(neverDeleting);
     await node.advance(1_000);
     await first.close();
     await db.exec("TRUNCATE mosaik.outbox RESTART IDENTITY");

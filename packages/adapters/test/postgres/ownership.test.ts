@@ -1,20 +1,18 @@
 /** @module-tag slow */
 
-import { PGlite } from "@electric-sql/pglite";
 import { silentLogger } from "@mosaik/primitives";
 import { defineQueue } from "mosaik";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
-import { afterAll, beforeEach, expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
 import { z } from "zod";
 import { downloadSnapshot, uploadSnapshot } from "../../../groups/src/index.ts";
 import { createOutbox, type OutboxNode, outboxSql } from "../../src/postgres/index.ts";
 import { startTwoSpaces } from "../stores/cluster.ts";
+import { db, resetDatabase } from "./pglite.ts";
 
 const Mails = defineQueue("mails", { schema: z.string() });
 
-const db = new PGlite();
-beforeEach(() => db.exec(`DROP SCHEMA IF EXISTS mosaik CASCADE; ${outboxSql()}`));
-afterAll(() => db.close());
+beforeEach(resetDatabase);
 
 /** All test nodes have the same network name, and the seed decides the cluster id of their data. */
 const startWithData = (seed: number) => createTestNode({ seed, log: silentLogger });

@@ -1,13 +1,13 @@
 /** @module-tag slow */
 
-import { PGlite } from "@electric-sql/pglite";
 import { silentLogger } from "@mosaik/primitives";
 import { defineEventLog, defineQueue } from "mosaik";
 import { createTestNode, type TestNode } from "mosaik/testing";
-import { afterAll, beforeEach, expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
 import { z } from "zod";
-import { createOutbox, outboxSql, type PGliteDatabase } from "../../src/postgres/index.ts";
+import { createOutbox } from "../../src/postgres/index.ts";
 import { startTwoSpaces } from "../stores/cluster.ts";
+import { db, neverDeleting, resetDatabase } from "./pglite.ts";
 import { countReceipts } from "./receipts.ts";
 
 const logs = {
@@ -15,9 +15,7 @@ const logs = {
   events: defineEventLog("clicks", { schema: z.string(), space: "events" }),
 };
 
-const db = new PGlite();
-beforeEach(() => db.exec(`DROP SCHEMA IF EXISTS mosaik CASCADE; ${outboxSql()}`));
-afterAll(() => db.close());
+beforeEach(resetDatabase);
 
 const append = (node: TestNode, space: keyof typeof logs, text = "a") =>
   db.transaction((tx) => createOutbox(node).append(tx, logs[space], text));
@@ -27,16 +25,6 @@ const rowsLeft = async () =>
   (await db.query<{ target: string; error: string }>("SELECT target, error FROM mosaik.outbox"))
     .rows;
 const problemsOf = (node: TestNode) => node.status.value.problems.map(({ name }) => name);
-
-/** The database, except that no deletion arrives. */
-const neverDeleting: PGliteDatabase = Object.assign(
-  {
-    closed: false,
-    exec: (sql: string) => (sql.includes("DELETE") ? new Promise(() => {}) : db.exec(sql)),
-    listen: (channel: string, wake: () => void) => db.listen(channel, wake),
-  },
-  { waitReady: db.waitReady },
-);
 
 it("one transaction reaches several spaces, and creates each target in that of its definition", async () => {
   await using site = await startTwoSpaces();
