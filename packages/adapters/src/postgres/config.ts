@@ -33,14 +33,14 @@ export const pageLimits = {
 export const batchLimits = { itemsMax: 256, bytesMax: (256 * KiB) as number } as const;
 /** How long the relay waits for the writes of a page, in milliseconds. It then goes on without the slow targets. */
 export const publishWaitMs = 100;
-/** The most targets whose claims a relay remembers, besides those for which it is working. It claims the others again. */
+/** The most targets for which a relay keeps an idle publisher. An evicted publisher's target is claimed again. */
 export const publishersMax = 1_024;
-/** How often a relay checks whether the target of another relay has become its own, and how many times for one row. */
+/** How often a publisher on standby checks whether its relay is now in charge, and after how many checks it gives up. */
 export const standby = { checkEveryMs: 1_000, checksMax: 600 } as const;
 /** A busy relay removes the receipts of a target's deleted rows once it has this many. An idle relay removes them all. */
 export const obsoleteReceiptsMax = 64;
 
-/** When a held row is tried again. */
+/** The backoff for a held row, which is a row that was refused or waits behind a refused row. */
 export const rowBackoff: BackoffPolicy = { firstMs: 250, longestMs: 30_000 };
 /** The longest error that is stored in a row, in characters. */
 export const errorLengthMax = 1_000;

@@ -20,7 +20,7 @@ export interface RowsOutcome {
 export interface SendableRow {
   readonly row: OutboxRow;
   readonly entry: OutboxEntry;
-  /** The id of the first row with its target and key. */
+  /** The id of the first row with the same target and key. Rows with the same `headId` must be delivered in order. */
   readonly headId: string;
 }
 
@@ -48,9 +48,9 @@ function isTooLate(error: unknown): boolean {
 }
 
 /**
- * Parts a page into the rows that can be sent, and those that cannot. One rule keeps the order of a key: a row is sent
- * only if the table has no earlier row with its key, or together with or after that row. A signal is sent only once the
- * row of its job has left the table.
+ * Splits a page into the rows that can be sent now, and those that cannot. To keep the order of a key, a row is sent
+ * only if every earlier row with its key has left the table or is sent ahead of it from this page. A signal is sent
+ * only once the row of its job has left the table.
  */
 export function splitPage(page: readonly OutboxRow[]): {
   candidates: SendableRow[];
@@ -71,7 +71,7 @@ export function splitPage(page: readonly OutboxRow[]): {
         ? fail(`the payload has more than ${pageLimits.payloadBytes} bytes`)
         : decodeOutboxEntry(decodeHex(row.payload), row.ageMs);
     if (!entry.ok) refused.set(row.id, entry.error);
-    // The relay leaves out the rows of a busy target by their column.
+    // The relay skips a busy target by the column `target`. If that column lied, the row could be sent twice.
     else if (storableText(entry.value.name) !== row.target)
       refused.set(row.id, `the payload is for another target, "${entry.value.name}"`);
     else {
@@ -130,7 +130,8 @@ export async function deliver(
         return;
       }
     }
-    // The keys are sent side by side, so that a page full of refused rows costs few round trips.
+    // The error does not say which row was refused, so the batch is split until that row is alone. Different keys are
+    // retried concurrently to save round trips, and the rows of one key in order.
     const byKey = [...Map.groupBy(batch, ({ headId }) => headId).values()];
     if (byKey.length > 1) await Promise.all(byKey.map(send));
     else {

@@ -48,8 +48,9 @@ export interface StatementSender {
 }
 
 /**
- * pg, Postgres.js, Kysely and PGlite have one queue for all statements of a transaction. knex, TypeORM and Prisma take a
- * shorter way for those that end it, which are therefore made to wait. Nothing is assumed of any other object.
+ * Finds out how to send a statement so that a later commit cannot overtake it. pg, Postgres.js, Kysely and PGlite send
+ * all statements of a transaction in order. In knex, TypeORM and Prisma, a commit or rollback can overtake a pending
+ * statement, so those methods are wrapped to wait for it. Any other object is assumed not to keep the order.
  *
  * @throws `TypeError` if the value cannot run a query.
  */
@@ -87,7 +88,8 @@ export function senderOf(owner: string, queryable: Queryable): StatementSender {
     return delayingMethods(db.queryRunner ?? db, methods, send);
   }
   if (typeof execute === "function") {
-    // Drizzle hands a statement on a few steps later, when Postgres.js or PGlite may have committed already.
+    // Drizzle passes a statement to its driver asynchronously, when Postgres.js or PGlite may have committed already.
+    // So the statement is sent to that driver directly.
     const client = db.session?.client;
     const below = client?.unsafe ?? client?.query;
     if (typeof below === "function") return { send: eagerly(client, below), keepsOrder: true };
@@ -129,7 +131,7 @@ function rejectFailedCommit(trx: DriverMembers): void {
   };
 }
 
-/** The statements that have not been answered, by the object that ends their transaction, each with Prisma's id of it. */
+/** The pending statements of each object that ends transactions. For Prisma, each has the id of its transaction. */
 const unanswered = new WeakMap<object, Map<Promise<unknown>, string | undefined>>();
 
 /** Makes some methods of an object wait until the statements have been answered, if they can be replaced. */

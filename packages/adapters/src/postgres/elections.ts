@@ -5,8 +5,8 @@ import { defaultSpace } from "@mosaik/store/internal";
 import type { OwnershipCheck } from "./ownership.ts";
 
 /**
- * The elections of one outbox, one in each space, so that a space which is down costs no other space its relay. They
- * only share out the work. What keeps a row from being added twice is the claim on its target.
+ * Elects a relay for an outbox in each space separately, so that the outage of one space does not stop delivery to the
+ * others. The elections only divide the work. It is the fencing in `Receipts` that prevents duplicates.
  */
 export class SpaceElections implements AsyncDisposable {
   /** Aborts when an election has failed for good, or the relay closes. */
@@ -18,7 +18,7 @@ export class SpaceElections implements AsyncDisposable {
   readonly #stopping: Disposable;
   readonly #campaigns = new Map<string, { stop: AbortController; done: Promise<unknown> }>();
   readonly #led = new Set<string>();
-  /** The present term, which lasts while this relay leads in any space. */
+  /** Set while this relay leads in at least one space, and aborted when it leads in none. */
   readonly #leadership = new WatchSource<AbortController | undefined>(undefined);
 
   constructor(
@@ -42,7 +42,8 @@ export class SpaceElections implements AsyncDisposable {
 
   /** Whether this relay delivers the rows for a space. */
   isInChargeOf(space: string): boolean {
-    // Somebody has to try a space that no data node names: a laptop serves it anyway, and elsewhere the error says why not.
+    // A space that no data node announces has no election, so the leader of the first space takes its rows. A data node
+    // that serves all spaces, as on a laptop, accepts them. Otherwise they are held with an error that says why.
     const [first = defaultSpace] = this.#node.data.client.spaces();
     return this.#led.has(this.#campaigns.has(space) ? space : first);
   }
@@ -87,7 +88,7 @@ export class SpaceElections implements AsyncDisposable {
   }
 
   async #lead(space: string, { signal }: Leadership): Promise<void> {
-    // This is checked for each lead, because data nodes that come back with other data end the lead too.
+    // Ownership is checked after every election, because the data nodes may have come back with other data.
     try {
       await this.#ownership.waitUntilOwned(space, signal);
     } catch (error) {

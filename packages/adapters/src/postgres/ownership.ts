@@ -1,7 +1,9 @@
 /**
- * An outbox table belongs to the data of one network. Its bond, the one row of the table `TABLE_owner`, has the name of
- * that network, against which PostgreSQL checks every insert, and the origin of each of its spaces, which the relays
- * check. An origin is drawn when a space first begins, and is part of every backup, so a restore keeps the bond.
+ * An outbox table has one owner, so that a laptop or a second application cannot take its rows. The only row of the
+ * table `TABLE_owner` records the name of the owning network, and the cluster id of each of its spaces. PostgreSQL
+ * checks the name on every insert, and the relays check both.
+ *
+ * A space gets its cluster id when it first starts. Backups contain that id, so restored data still owns the table.
  *
  * @module
  */
@@ -53,16 +55,19 @@ export async function bindTable(parts: OwnershipParts, signal: AbortSignal): Pro
 
 /** The state of a relay with the option `takeOver`. */
 export interface TakeOverState {
-  /** The origins that have had the table. It is not taken back for them, or two such relays would take turns for ever. */
+  /**
+   * The cluster ids for which this relay has owned the table. It never takes the table back for them, because two
+   * relays with `takeOver` would then take it from each other for ever.
+   */
   readonly formerOwners: Set<string>;
 }
 
-/** What a relay has found out about the bond since it last began to stand for election. */
+/** Checks which spaces own the table, and remembers the answers. A relay starts with a new check after each failure. */
 export class OwnershipCheck {
   readonly #parts: OwnershipParts;
   readonly #report: RelayReport;
   readonly #takeOver: TakeOverState | undefined;
-  /** The origins of the spaces to which the rows may go. */
+  /** The cluster ids of the spaces to which rows may be delivered. */
   readonly #clusterIds = new Set<string | undefined>();
   #ownerId: string | undefined;
 
@@ -72,12 +77,12 @@ export class OwnershipCheck {
     this.#takeOver = takeOver;
   }
 
-  /** Whether rows may go to the space with this origin. */
+  /** Whether rows may be delivered to the space with this cluster id. */
   includes(clusterId: string | undefined): boolean {
     return this.#clusterIds.has(clusterId);
   }
 
-  /** @throws `CONFLICT` unless this is the id of the bond under which the spaces were admitted. */
+  /** @throws `CONFLICT` if the table has got another owner since the spaces were checked. */
   checkOwnerId(id: string | null): void {
     if (id !== this.#ownerId)
       throw new MosaikError(
@@ -119,7 +124,7 @@ export class OwnershipCheck {
       if (refusal !== undefined && !mayTakeOver) return refusal;
       const how = refusal === undefined ? "extend" : "replace";
       const clusterIds = { ...(how === "extend" && owner.clusterIds), [space]: clusterId };
-      // Another relay may change the bond first. Either way, it is read again.
+      // Another relay may change the owner first, so the loop reads the owner again in either case.
       const isChanged = await withRows(this.#parts, signal, (rows) =>
         rows.changeOwner(owner, { network, clusterIds }, how),
       );
@@ -127,7 +132,7 @@ export class OwnershipCheck {
     }
   }
 
-  /** Says why a space that the bond does not have must not be added to it. */
+  /** Says why a space must not be recorded as part of the table's owner, or returns `undefined` if it may be. */
   async #refusalOf(
     owner: TableOwner,
     space: string,
@@ -158,7 +163,7 @@ export class OwnershipCheck {
   }
 }
 
-/** Uses a connection of its own, because the relay's connection may be busy with a term. */
+/** Opens a separate connection, because the relay loop may be using the relay's main connection. */
 async function withRows<Value>(
   { client, host, database, table }: OwnershipParts,
   signal: AbortSignal,

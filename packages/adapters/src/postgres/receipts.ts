@@ -23,7 +23,10 @@ import {
 import * as v from "valibot";
 import { RowId } from "./rows.ts";
 
-/** A key is an outbox and the first row of a write, and its value lists the rows. The key of a claim has no row. */
+/**
+ * The key of a receipt is `[outbox, id of its first row]`, and its value lists the ids of its rows. The entry `[outbox,
+ * ""]` is the claim.
+ */
 export type ReceiptMap = CollectionDefinition<SharedMap<[string, string], string[]>>;
 
 const receiptSchemas = { key: v.tuple([v.string(), v.string()]), schema: v.array(RowId) };
@@ -46,13 +49,15 @@ export interface ReceiptsInit {
 }
 
 /**
- * The writes of a relay to one target, under one claim. A receipt says that its rows have been added and may still be in
- * the table.
+ * A relay's fenced writes to one target. Each write stores a receipt, which says that its rows have been added and may
+ * still be in the table.
  *
- * A relay claims a target by overwriting an entry among its receipts, and each later write requires that entry to be
- * unchanged. So no write under an earlier claim can be applied any more, and the receipts that are read next are
- * complete. The relay deletes their rows, does not read those that it cannot delete yet, and claims again at the first
- * doubt about a write. So a row that it reads has never been added, and it need not look for its receipt.
+ * A relay claims a target by overwriting one entry in the map of receipts. The version of that entry is its fencing
+ * token: each later write requires the entry to be unchanged. No write under an earlier claim can be applied any more,
+ * so the receipts that the relay reads next are complete.
+ *
+ * The relay deletes the rows of those receipts, skips any that it cannot delete yet, and claims again whenever the
+ * outcome of a write is unknown. A row that it reads has therefore never been added, and needs no lookup.
  */
 export class Receipts {
   readonly #init: ReceiptsInit;
@@ -99,7 +104,10 @@ export class Receipts {
     this.#own.set(key, ids);
   }
 
-  /** The receipts of this outbox, except those of some rows. PostgreSQL must have confirmed the deletion of all others. */
+  /**
+   * The receipts of this outbox that list none of the `undeleted` rows. PostgreSQL must have confirmed the deletion of
+   * all other delivered rows.
+   */
   obsolete(undeleted: readonly string[]): Key[] {
     const kept = new Set(undeleted);
     return [...this.#own].flatMap(([key, ids]) =>
@@ -107,7 +115,7 @@ export class Receipts {
     );
   }
 
-  /** Removes receipts that are {@link spent}. */
+  /** Removes receipts that are {@link obsolete}. */
   async remove(obsolete: readonly Key[]): Promise<void> {
     for (const key of obsolete) this.#own.delete(key);
     for (const keys of inBatches(obsolete, { itemsMax: pageEntriesMax })) {

@@ -13,6 +13,7 @@ import {
   rowBackoff,
 } from "./config.ts";
 import { type RowsOutcome, splitPage } from "./delivery.ts";
+import type { OwnershipCheck } from "./ownership.ts";
 import { type OutboxRow, type OutboxRows, type Settlement, waitsForKey } from "./rows.ts";
 import {
   type PublisherResult,
@@ -22,19 +23,21 @@ import {
 
 /** What a relay works with while it leads. */
 export interface RelayLoopParts extends TargetPublisherParts {
+  readonly ownership: OwnershipCheck;
   readonly rows: OutboxRows;
   readonly host: PollerHost;
   readonly pollMs: number;
 }
 
 /**
- * The time for which one relay leads. It reads pages of rows and hands them to a lane for each target, until anything
- * fails in PostgreSQL. A lane that takes long is left out of the next pages, so it delays no other.
+ * The work of a relay while it leads. The loop reads a page of rows, hands them to the publisher of each target, and
+ * settles the results: it deletes the delivered rows, and schedules a retry for the others. The next pages leave out a
+ * target whose publisher is still busy, so a slow target delays no other, and no row is sent twice at once.
  */
 export class RelayLoop {
   readonly #parts: RelayLoopParts;
   readonly #publishers = new Map<string, TargetPublisher>();
-  /** The targets whose lanes have begun a step that is not settled yet. */
+  /** The targets whose publishers have begun a task whose result is not yet recorded in the table. */
   readonly #busy = new Set<string>();
   readonly #finished: (PublisherResult & { readonly target?: string })[] = [];
   #isWoken = false;
@@ -58,7 +61,7 @@ export class RelayLoop {
   async run(): Promise<never> {
     const { rows, report, host } = this.#parts;
     using _polling = host.beforeSkip(() => {
-      // The monotonic clock ignores the skip, so an old count of the held rows would outlast it.
+      // A test is about to skip time. That does not move the monotonic clock, so the next count is made due here.
       if (Number.isFinite(this.#countAtMs)) this.#countAtMs = 0;
       this.wake();
     });
@@ -73,14 +76,14 @@ export class RelayLoop {
         );
         if (page.length > 0 || isSending) host.acted();
         this.#evictPublishers(page);
-        // A read alone proves little, because it may be the deletions that fail.
+        // A successful read does not show that the relay has recovered, because it may be the deletions that fail.
         const isFailing = [...this.#publishers.values()].some((publisher) => publisher.isFailing);
         if (!isFailing && (hasSettled || page.length === 0)) report.recovered();
         if (page.length > 0) await this.#send(page);
         await this.#countHeld();
         if (page.length > 0) continue;
         await this.#wait();
-        // Right after a row, this write would delay the next row.
+        // Receipts are pruned after a quiet interval, when that write is unlikely to delay a new row.
         if (!this.#isWoken) await this.#pruneReceipts(1);
       }
     } finally {
@@ -111,7 +114,7 @@ export class RelayLoop {
     await this.#track(tasks);
   }
 
-  /** Waits a moment for some steps, so that they are usually settled together, and before the next page is read. */
+  /** Marks the targets of some tasks as busy, and waits briefly, so that one statement can usually settle them all. */
   async #track(tasks: readonly (readonly [string, Promise<PublisherResult>])[]): Promise<void> {
     const awaited = tasks.flatMap(([target, task]) => {
       this.#busy.add(target);
@@ -125,7 +128,7 @@ export class RelayLoop {
       await waitAtMost(this.#parts.client.context.clock, publishWaitMs, Promise.all(awaited));
   }
 
-  /** Tells the table what the lanes have done, and frees them. Returns true if that took a statement. */
+  /** Records the results of finished tasks in the table, and frees their targets. Returns true if it ran a statement. */
   async #settle(): Promise<boolean> {
     const results = this.#finished.splice(0);
     const settlements = results.flatMap(({ outcome }) =>
@@ -148,7 +151,7 @@ export class RelayLoop {
     return hasChanges;
   }
 
-  /** Forgets the failures of targets that have no rows any more, and the oldest lanes if there are too many. */
+  /** Drops the failing publishers whose targets have no more rows, and the oldest publishers if there are too many. */
   #evictPublishers(page: readonly OutboxRow[]): void {
     for (const [target, { isFailing }] of this.#publishers) {
       const isUseless = (isFailing && page.length === 0) || this.#publishers.size > publishersMax;
@@ -165,7 +168,8 @@ export class RelayLoop {
         error: refused.get(id) ?? waitsForKey,
         retryMs: backoffMs(rowBackoff, Math.max(attempts, 0) + 1, random),
       }));
-    // Of each key whose held rows have begun to move, this finds the last delivered row, unless the next was refused.
+    // Once a held row is delivered, the rows behind it need not wait for their backoff. This finds the last delivered
+    // row of each such key, unless the row after it was refused.
     const unblocking = new Set<string>();
     for (const { id, previous, state } of page) {
       if (!delivered.has(id) && !refused.has(id)) continue;

@@ -7,10 +7,10 @@ type Context = KeyspaceClient["context"];
 
 const offerKind = "outbox.relay";
 
-/** A node has one presence for each table, however often `createOutbox` is called. */
+/** A node has one monitor for each table, however often `createOutbox` is called. */
 const monitors = new WeakMap<Discovery, Map<string, RelayMonitor>>();
 
-/** Returns the presence of the relays of a table, as a node sees it. */
+/** Returns a node's monitor for the relays of a table. */
 export function relayMonitorOf(
   discovery: Discovery,
   context: Context,

@@ -142,7 +142,7 @@ export class ElectedRelay implements OutboxRelay {
     await using elections = new SpaceElections(node, name, ownership, this.#stop.signal);
     using _syncing = { [Symbol.dispose]: every(clock, endCheckMs, () => elections.syncSpaces()) };
     for (;;) {
-      // After a failure, this node may now wait for ever behind a leader that does the work.
+      // A relay that has failed may never lead again, so it clears its problem after a while as a healthy standby.
       const standingBy = clock.after(2 * relayBackoff.longestMs, () => this.#report.recovered());
       const leadership = await elections.waitForLeadership().finally(() => standingBy.cancel());
       await this.#lead(name, elections, ownership, leadership).catch((error: unknown) => {
@@ -167,7 +167,7 @@ export class ElectedRelay implements OutboxRelay {
     const { node, host, table, notify } = this.#outbox;
     const { client } = node.data;
     const report = this.#report;
-    // The lanes end with the term, whatever has ended that.
+    // The publishers must stop with the loop, whether the relay has lost its leadership or PostgreSQL has failed.
     const ending = new AbortController();
     using _aborting = { [Symbol.dispose]: () => ending.abort() };
     using _following = onAbort(leadership, (reason) => ending.abort(reason));

@@ -27,7 +27,7 @@ export interface OutboxRow {
   readonly ageMs: number;
   readonly attempts: number;
   readonly state: "new" | "held";
-  /** The id of the table's bond at the moment at which the row was read. */
+  /** The id of the table's owner at the moment at which the row was read. */
   readonly ownerId: string | null;
 }
 
@@ -49,7 +49,7 @@ export interface TableOwner {
   /** It changes whenever the table is given to other data, but not when a space is added. */
   readonly id: string;
   readonly network: string;
-  /** The origin of each space. It is empty until the first relay has run. */
+  /** The cluster id of each space, by the name of the space. It is empty until the first relay has run. */
   readonly clusterIds: Readonly<Record<string, string>>;
 }
 
@@ -93,10 +93,10 @@ const unlessLocked = "FOR UPDATE SKIP LOCKED";
 
 /** The relay's statements on one table. */
 export class OutboxRows {
-  readonly #connection: RelayConnection;
+  readonly #connection: Pick<RelayConnection, "run">;
   readonly #table: TableName;
 
-  constructor(connection: RelayConnection, table: TableName) {
+  constructor(connection: Pick<RelayConnection, "run">, table: TableName) {
     this.#connection = connection;
     this.#table = table;
   }
@@ -120,7 +120,7 @@ export class OutboxRows {
     return `${text}/${digest("mosaik/adapters/outbox", place).slice(0, 16)}`;
   }
 
-  /** Reads the bond. A table that has none is given to `network`. */
+  /** Reads the owner. A table that has no owner is given to `network`. */
   async readOwner(network: string): Promise<TableOwner> {
     const { ownerTable } = this.#table;
     const [row] = await this.#run(
@@ -131,7 +131,7 @@ export class OutboxRows {
     return v.parse(TableOwner, row);
   }
 
-  /** Changes the bond, and returns false if it is no longer as it was read. */
+  /** Changes the owner by compare-and-set, and returns false if the owner is no longer `before`. */
   async changeOwner(
     before: TableOwner,
     { network, clusterIds }: Omit<TableOwner, "id">,

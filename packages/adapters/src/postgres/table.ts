@@ -10,7 +10,7 @@ export interface TableName {
   readonly bare: string;
   /** The name as it stands in SQL. */
   readonly sql: string;
-  /** The table with its bond, as it stands in SQL. */
+  /** The name of the table that records the owner, as it stands in SQL. */
   readonly ownerTable: string;
 }
 
@@ -28,13 +28,13 @@ export function parseTableName(text: string): TableName {
   return { text, ...parts, sql: inSchema(parts, ""), ownerTable: inSchema(parts, "_owner") };
 }
 
-/** The name of something that stands beside the table. */
+/** The SQL name of a table, function or trigger that is named after the outbox table, and is in its schema. */
 function inSchema({ schema, bare }: Pick<TableName, "schema" | "bare">, suffix: string): string {
   return `${schema === undefined ? "" : `"${schema}".`}"${bare}${suffix}"`;
 }
 
 /**
- * Returns the SQL statements that create the outbox table with its bond, its functions and its
+ * Returns the SQL statements that create the outbox table with its owner table, functions and
  * trigger, for a migration tool. They can be run more than once, and need PostgreSQL 13 or newer.
  *
  * @param table - the option `table` of the outbox. Default: `"mosaik.outbox"`.
@@ -81,7 +81,7 @@ CREATE TABLE IF NOT EXISTS ${ownerTable} (
 ${guardStatements(name)}${failFunction(name)}${addFunction(name)}`;
 }
 
-/** The setting in which a transaction has the beginning of the last statement that has added a row. */
+/** The transaction-local setting that holds the first characters of the last statement that added a row. */
 const addingStatement = "mosaik.outbox_statement";
 const currentStatement = "left(current_query(), 200)";
 

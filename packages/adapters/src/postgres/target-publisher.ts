@@ -19,30 +19,34 @@ import type { OwnershipCheck } from "./ownership.ts";
 import { Receipts, receiptMapOf } from "./receipts.ts";
 import type { RelayReport } from "./report.ts";
 
-/** What the lanes of a term share. */
+/** What the publishers of one relay loop share. */
 export interface TargetPublisherParts {
   readonly client: KeyspaceClient;
   /** The name of the outbox. */
   readonly outbox: string;
   readonly elections: Pick<SpaceElections, "isInChargeOf">;
-  readonly ownership: OwnershipCheck;
+  readonly ownership: Pick<OwnershipCheck, "includes">;
   readonly report: RelayReport;
-  /** Aborts when the term ends. */
+  /** Aborts when the relay loop ends. */
   readonly signal: AbortSignal;
 }
 
-/** What a step of a lane leaves for the table. Its target's rows must not be read again until the table has it. */
+/** The result of a publisher's task. The target's rows must not be read again until it is recorded in the table. */
 export interface PublisherResult {
   readonly outcome?: RowsOutcome;
   /** The rows that were added under earlier claims. */
   readonly added?: readonly string[];
 }
 
-/** The work of a relay for one queue or log. It takes one step at a time, and its steps never reject. */
+/**
+ * Delivers rows to one target, which is a queue or an event log. It runs one task at a time: claiming the target,
+ * sending rows or pruning receipts. A task never rejects. If it fails, it gives up the claim and resolves after a
+ * backoff.
+ */
 export class TargetPublisher {
-  /** True from a failed step until the target answers again. */
+  /** True from the failure of a task until the target answers again. */
   isFailing = false;
-  /** True while a step only waits, because another relay is in charge of the target. */
+  /** True while the current task only waits, because another relay is in charge of the target. */
   isStandingBy = false;
   readonly #parts: TargetPublisherParts;
   #claim:
@@ -54,7 +58,10 @@ export class TargetPublisher {
     this.#parts = parts;
   }
 
-  /** Delivers some rows. Without a claim it makes one instead, and the rows must be read again. */
+  /**
+   * Delivers some rows. If the target is not claimed yet, it only claims it, and the rows must be read again, because
+   * an earlier relay may have delivered them since they were read.
+   */
   send(candidates: readonly SendableRow[]): Promise<PublisherResult> {
     const { client, report } = this.#parts;
     return this.#runTask(async () => {
@@ -93,7 +100,7 @@ export class TargetPublisher {
   async #makeClaim(candidates: readonly SendableRow[]): Promise<PublisherResult> {
     const { client, outbox, report, signal } = this.#parts;
     const isServed = (space: string): boolean => client.spaces().includes(space);
-    const [first] = candidates as [SendableRow]; // a task has at least one row
+    const [first] = candidates as [SendableRow]; // a batch has at least one row
     const { entry } = candidates.find((each) => isServed(each.entry.space)) ?? first;
     const target = { name: entry.name, space: entry.space };
     this.#claim = undefined;
@@ -106,7 +113,8 @@ export class TargetPublisher {
       return { outcome: refuseAll(candidates, refusal) };
     }
     try {
-      // While another relay is in charge, this step keeps the rows out of our pages. Only a request shows a move.
+      // While another relay is in charge, this task keeps running, so that the relay loop skips the target's rows. Each
+      // round makes a cheap read, because the client learns only from a request that the target has moved.
       for (let checks = 0; ; checks++) {
         const map = receiptMapOf({ name: target.name, space: client.spaceOf(target) });
         this.isStandingBy = !this.#isOurs(target);

@@ -220,7 +220,10 @@ export class SpaceClient {
     return this.#known?.isDurable;
   }
 
-  /** What tells this key space from every other, or `undefined` before the first contact. A restore brings back that of its backup. */
+  /**
+   * The unique id of this key space (`origin` in the status of its data nodes), or `undefined` before the first
+   * contact. A restore brings back the id in the backup.
+   */
   get clusterId(): string | undefined {
     return this.#known?.origin;
   }

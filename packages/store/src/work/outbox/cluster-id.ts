@@ -4,7 +4,7 @@ import { inventoryCollection, probe } from "../../engine/common-operations.ts";
 import { call } from "../../engine/operation.ts";
 
 /**
- * Asks a space for its origin, by which an outbox table knows its data. It needs no grant.
+ * Asks a space for its cluster id, by which an outbox table recognises its owner. It needs no grant.
  *
  * @throws the errors of a read.
  */

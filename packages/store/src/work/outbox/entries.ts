@@ -60,7 +60,8 @@ const target = {
   bounds: layout.optional(boundsLayout),
 };
 
-// An entry is not a call of any operation, so whoever can write to the other database can only add, signal, and raise bounds.
+// An entry cannot name an arbitrary operation. Whoever can write to the outbox table can therefore only add jobs and
+// events, send signals, and raise the bounds of a target.
 const entryLayout: Layout<readonly [version: number, OutboxEntry]> = layout.tuple(
   layout.uint(),
   layout.variant("kind", {
@@ -98,7 +99,7 @@ export function prepareJob(
     bounds,
     job: withSpanContext(job, span),
   });
-  // If replacements changed places, an older value would replace the last value.
+  // Replacements of one job are ordered by its id, because otherwise an older value could replace a newer value.
   return { id, bytes, key: options?.key ?? (job.replace ? id : undefined), span };
 }
 
@@ -147,7 +148,7 @@ export function prepareSignal<Value, Input>(
   return { bytes, key: id, signal: sent.signal, span: undefined };
 }
 
-/** The queue or log for which an entry is. */
+/** The queue or log to which an entry is delivered. */
 export function targetOfEntry({ kind, name, codec, space, bounds }: OutboxEntry): CollectionRef {
   return { name, kind: kind === "signal" ? "queue" : kind, codec, space, bounds };
 }
