@@ -60,7 +60,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
 
     beforeEach(async () => {
       outcomes = [];
-      await admin.query("TRUNCATE orders, mosaik.outbox");
+      await admin.query("DELETE FROM orders; DELETE FROM mosaik.outbox");
     });
 
     const order = (tx: Transaction) => tx.query("INSERT INTO orders VALUES ('tea')");
@@ -115,18 +115,6 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
     describe.each(["caught", "not awaited"])("failed call that is %s", (how) => {
       it.each<[string, (tx: Transaction) => Promise<unknown>, string, string]>([
         ["an invalid value", (tx) => add(tx, "a", 7 as never), "refused", "expected string"],
-        [
-          "a value that is too large",
-          (tx) => add(tx, "a", "x".repeat(600_000)),
-          "refused",
-          "bytes",
-        ],
-        [
-          "an unknown option",
-          (tx) => outbox.add(tx.handle, Shipments, "a", { delay: 1 } as never),
-          "refused",
-          "delayMs",
-        ],
         [
           "the table of another network",
           (tx) => {

@@ -131,21 +131,30 @@ describe("adding in a transaction", () => {
     expect((await mails.get("b"))?.state).toBe("waiting");
   });
 
-  it("fails the transaction of a mistaken call, which nobody may be waiting for", async () => {
-    await using node = await createTestNode(quiet);
-    const outbox = createOutbox(node);
-    let adding: Promise<unknown> | undefined;
-    const committing = db.transaction(async (tx) => {
-      await outbox.add(tx, Mails, "fine");
-      adding = outbox.add(tx, Mails, 7 as never).catch(({ code }) => code);
-    });
-    await expect(committing).rejects.toMatchObject({
-      code: "23514",
-      message: expect.stringMatching(/a call of the outbox has failed in it: .*expected string/),
-    });
-    expect(await adding).toBe("INVALID_VALUE");
-    expect(await rowsLeft()).toEqual([]);
-  });
+  it.each([
+    { value: 7, options: {}, error: "INVALID_VALUE", reason: "expected string" },
+    { value: "x".repeat(600_000), options: {}, error: "TOO_LARGE", reason: "bytes" },
+    { value: "a", options: { delay: 1 }, error: "TypeError", reason: "delayMs" },
+  ])(
+    "fails the transaction of a mistaken call, which nobody may be waiting for: $error",
+    async ({ value, options, error, reason }) => {
+      await using node = await createTestNode(quiet);
+      const outbox = createOutbox(node);
+      let adding: Promise<unknown> | undefined;
+      const committing = db.transaction(async (tx) => {
+        await outbox.add(tx, Mails, "fine");
+        adding = outbox
+          .add(tx, Mails, value as never, options as never)
+          .catch(({ code, name }) => code ?? name);
+      });
+      await expect(committing).rejects.toMatchObject({
+        code: "23514",
+        message: expect.stringMatching(`a call of the outbox has failed in it: .*${reason}`),
+      });
+      expect(await adding).toBe(error);
+      expect(await rowsLeft()).toEqual([]);
+    },
+  );
 
   it("adds no row outside a transaction, with a driver that prepares its statements or with one that does not", async () => {
     await using node = await createTestNode(quiet);
@@ -354,6 +363,18 @@ describe("a signal", () => {
     expect(await rowsLeft()).toEqual([]);
   });
 
+  it("arrives although a later signal of its batch is too late", async () => {
+    const { invoices, received, commit, pay, lateSignals } = await start();
+    await invoices.add("first", { id: "a" });
+    await commit((tx) => pay(tx, "a", "for a"));
+    await invoices.add("second", { id: "b" });
+    await commit(async (tx) => {
+      await pay(tx, "b", "for b");
+      await pay(tx, "a", "late");
+    });
+    expect([received, lateSignals()]).toEqual([["for a", "for b"], 1]);
+  });
+
   it("is reported if its job had a generated id and is gone, which a follower is told too", async () => {
     const Forgetful = defineQueue("invoices", { schema: z.string(), retain: { jobs: 0 } });
     const { outbox, invoices, commit, pay, lateSignals } = await start(Forgetful);
@@ -419,7 +440,7 @@ describe("the relay", () => {
     await db.transaction((tx) => outbox.append(tx, Orders, "before"));
     const first = outbox.relay(neverDeleting);
     await node.advance(1_000);
-    await first.close();
+    await node.advanceUntil(first.close());
     await db.exec("TRUNCATE mosaik.outbox RESTART IDENTITY");
     await db.transaction((tx) => outbox.append(tx, Orders, "after"));
     outbox.relay(db);
@@ -612,7 +633,11 @@ describe("a row that cannot be delivered", () => {
     let reads = 0;
     // The relay gets only one page besides that with which it claims the targets.
     const isThirdRead = (sql: string) => sql.includes("outbox read") && ++reads > 2;
-    outbox.relay(intercepted((sql) => (isThirdRead(sql) ? new Promise(() => {}) : db.exec(sql))));
+    outbox.relay(
+      intercepted((sql) =>
+        isThirdRead(sql) ? Promise.reject(new Error("the server is down")) : db.exec(sql),
+      ),
+    );
     await node.advance(1_000);
     expect(await eventsOf(node)).toEqual(["paid"]);
   });

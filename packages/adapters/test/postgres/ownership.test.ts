@@ -8,7 +8,7 @@ import { z } from "zod";
 import { downloadSnapshot, uploadSnapshot } from "../../../groups/src/index.ts";
 import { createOutbox, type OutboxNode, outboxSql } from "../../src/postgres/index.ts";
 import { startTwoSpaces } from "../stores/cluster.ts";
-import { db, resetDatabase } from "./pglite.ts";
+import { db, intercepted, resetDatabase } from "./pglite.ts";
 
 const Mails = defineQueue("mails", { schema: z.string() });
 
@@ -27,6 +27,12 @@ const waitingIn = async (node: TestNode, queue = Mails) =>
   (await (await node.open(queue)).counts()).waiting;
 const problemsOf = (node: TestNode) => node.status.value.problems.map(({ name }) => name);
 const rowsLeft = async () => (await db.query("SELECT attempts FROM mosaik.outbox")).rows;
+
+async function recordedSpaces(): Promise<string[]> {
+  const sql =
+    "SELECT jsonb_object_keys(cluster_ids) AS space FROM mosaik.outbox_owner ORDER BY space";
+  return (await db.query<{ space: string }>(sql)).rows.map(({ space }) => space);
+}
 
 /** Runs a relay for long enough to bind the table. */
 async function bindTo(node: TestNode): Promise<void> {
@@ -168,4 +174,52 @@ it("a relay with takeOver takes the table from other data, but does not take it 
   expect([problemsOf(first), await waitingIn(first)]).toEqual([["outbox.refused"], 0]);
   await second.advance(3_000);
   expect([problemsOf(second), await waitingIn(second)]).toEqual([[], 1]);
+});
+
+it("a relay leaves the table of another network alone before that network's first relay has run", async () => {
+  await using node = await startWithData(1);
+  await send(renamed(node, "shop"));
+  createOutbox(node).relay(db);
+  await node.advance(1_000);
+  expect([problemsOf(node), await waitingIn(node)]).toEqual([["outbox.refused"], 0]);
+});
+
+it("a copy of the data under another network name is refused", async () => {
+  await using node = await startWithData(1);
+  await bindTo(node);
+  await send(node);
+  createOutbox(renamed(node, "staging")).relay(db);
+  await node.advance(1_000);
+  expect([problemsOf(node), await waitingIn(node)]).toEqual([["outbox.refused"], 0]);
+});
+
+it("a new space joins the owner only if a recorded space of its network has the recorded data", async () => {
+  await using site = await startTwoSpaces();
+  await bindTo(site.node);
+  expect(await recordedSpaces()).toEqual(["default", "events"]);
+  await db.exec(`UPDATE mosaik.outbox_owner SET cluster_ids = '{"default": "other"}'`);
+  await bindTo(site.node);
+  expect(await recordedSpaces()).toEqual(["default"]);
+});
+
+it("a takeover leaves no space to the former owner", async () => {
+  await using node = await startWithData(1);
+  await db.exec(
+    `INSERT INTO mosaik.outbox_owner (network, cluster_ids) VALUES ('test', '{"jobs": "7"}')`,
+  );
+  createOutbox(node).relay(db, { takeOver: true });
+  await node.advance(1_000);
+  expect(await recordedSpaces()).toEqual(["default"]);
+});
+
+it("bind tries again if the owner changes just before its update", async () => {
+  await using node = await startWithData(1);
+  let updates = 0;
+  const racing = intercepted(async (sql) => {
+    if (sql.includes("outbox replace") && ++updates === 1)
+      await db.exec("UPDATE mosaik.outbox_owner SET id = gen_random_uuid(), network = 'blog'");
+    return db.exec(sql);
+  });
+  const { formerNetwork } = await node.advanceUntil(createOutbox(node).bind(racing));
+  expect([formerNetwork, await recordedSpaces()]).toEqual(["blog", ["default"]]);
 });

@@ -16,7 +16,7 @@ export function intercepted(run: (sql: string) => Promise<unknown>): PGliteDatab
   return Object.assign({ closed: false, exec: run, listen }, { waitReady: db.waitReady });
 }
 
-/** The database, except that no deletion arrives. */
+/** The database, except that every deletion fails. */
 export const neverDeleting: PGliteDatabase = intercepted((sql) =>
-  sql.includes("DELETE") ? new Promise(() => {}) : db.exec(sql),
+  sql.includes("DELETE") ? Promise.reject(new Error("the connection was lost")) : db.exec(sql),
 );

@@ -20,6 +20,7 @@ import {
 const Mails = defineQueue("mails", { schema: z.string() });
 /** With this, only a notification can wake the relay before a test gives up. */
 const rarely = { pollMs: 60_000 };
+const often = { pollMs: 50 };
 const patiently = { timeout: 40_000 };
 
 describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () => {
@@ -52,9 +53,9 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
     return created;
   }
 
-  async function createDatabase(): Promise<string> {
+  async function createDatabase(options = ""): Promise<string> {
     const name = `test_${++databases}`;
-    await admin.query(`CREATE DATABASE ${name}`);
+    await admin.query(`CREATE DATABASE ${name} ${options}`);
     return server.url.replace(/postgres$/, name);
   }
 
@@ -121,6 +122,24 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
     },
   );
 
+  it("fails the commit of a failed call whose error the database cannot encode", async () => {
+    const latin = connect(await createDatabase("ENCODING LATIN1 TEMPLATE template0"));
+    await outbox.createTable(latin);
+    const committing = transact(latin, (tx) =>
+      outbox.add(tx, Mails, "a", { "€": 1 } as never).catch(() => {}),
+    );
+    await expect(committing).rejects.toMatchObject({ code: "23514" });
+  });
+
+  it("leaves no connection of a relay in the pool, where it would still be listening", async () => {
+    const own = connect(url);
+    const relay = outbox.relay(own, rarely);
+    await send("a");
+    await expect.poll(mails, patiently).toHaveLength(1);
+    await relay.close();
+    expect(own.totalCount).toBe(0);
+  });
+
   it("gives a new table to only one of two networks whose first transactions overlap", async () => {
     await pool.query("DELETE FROM mosaik.outbox_owner");
     const { data, elect, discovery } = node;
@@ -148,7 +167,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
       await using _ending = { [Symbol.asyncDispose]: () => pooled.end() };
       const channels = async () => (await pooled.query("SELECT pg_listening_channels()")).rowCount;
       await expect(outbox.add(pooled, Mails, "alone")).rejects.toMatchObject({ code: "25P01" });
-      const relay = outbox.relay(pooled, { pollMs: 50 });
+      const relay = outbox.relay(pooled, often);
       for (const text of ["first", "second"]) {
         await send(text, pooled);
         await expect.poll(mails, patiently).toContain(text);
@@ -187,7 +206,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
     await transact(pool, (tx) => outbox.add(tx, Mails, "ann", { key: "ann" }));
     await transact(pool, async (operator) => {
       await operator.query("DELETE FROM mosaik.outbox WHERE payload = 'x'");
-      outbox.relay(pool);
+      outbox.relay(pool, often);
       for (const text of ["bob", "cy"]) {
         await send(text);
         await expect.poll(mails, patiently).toContain(text);
@@ -197,7 +216,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
     await expect.poll(mails, patiently).toEqual(["bob", "cy", "ann"]);
   });
 
-  it("adds a row once that is locked just before its deletion, and passes it, also in the next term", async () => {
+  it("adds a row once that is locked just before its deletion, and passes it, also under the next relay", async () => {
     const receipts = () => countReceipts(node, Orders);
     const rowsLeft = async () => (await pool.query("SELECT FROM mosaik.outbox")).rowCount;
     // Without an id, nothing but its receipt keeps an event from being appended again.
@@ -214,8 +233,8 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
           return query(sql);
         }) as never;
       });
-      for (const text of ["first term", "second term"]) {
-        await using _relay = outbox.relay(intercepted);
+      for (const text of ["first relay", "second relay"]) {
+        await using _relay = outbox.relay(intercepted, often);
         await vi.waitUntil(() => locking !== undefined, patiently);
         await locking;
         await send(text);
@@ -223,9 +242,9 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
         await expect.poll(rowsLeft, patiently).toBe(1);
         await expect.poll(receipts, patiently).toBe(1);
       }
-      outbox.relay(pool);
-      await send("third term");
-      await expect.poll(mails, patiently).toContain("third term");
+      outbox.relay(pool, often);
+      await send("third relay");
+      await expect.poll(mails, patiently).toContain("third relay");
     });
     await expect.poll(rowsLeft, patiently).toBe(0);
     await expect.poll(receipts, patiently).toBe(0);
