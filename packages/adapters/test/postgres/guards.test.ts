@@ -116,6 +116,15 @@ describe("a row is added once", () => {
   });
 });
 
+it("rows that together exceed the size of a batch are added by separate writes", async () => {
+  const { node, outbox } = await start();
+  for (const letter of "ab")
+    await db.transaction((tx) => outbox.append(tx, Orders, letter.repeat(200_000)));
+  outbox.relay(db);
+  await node.advance(500);
+  expect(await countReceipts(node, Orders)).toBe(2);
+});
+
 describe("a relay stops delivering", () => {
   it.each(["isLeader", "isOwner"] as const)(
     "to a claimed target once %s is false",
