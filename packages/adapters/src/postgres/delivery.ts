@@ -60,11 +60,8 @@ export function splitPage(page: readonly OutboxRow[]): {
   const headIds = new Map<string, string>();
   const candidates: SendableRow[] = [];
   for (const row of page) {
-    let waitsForJob = row.jobRow !== null;
-    PLANTED: if (globalThis.plantedBug === "signal-overtakes-job") waitsForJob = false;
-    if (waitsForJob) continue;
-    let headId = row.previous === null ? row.id : headIds.get(row.previous);
-    PLANTED: if (globalThis.plantedBug === "overtakes-held-row") headId ??= row.id;
+    if (row.jobRow !== null) continue; // a signal waits for its job
+    const headId = row.previous === null ? row.id : headIds.get(row.previous);
     if (headId === undefined) continue;
     const entry =
       row.payload === null
