@@ -4,12 +4,12 @@ import { decodeOutboxEntry, type OutboxEntry } from "@mosaik/store/internal";
 import { batchLimits, pageLimits } from "./config.ts";
 import type { Receipts } from "./receipts.ts";
 import type { RelayReport } from "./report.ts";
-import type { Row } from "./rows.ts";
+import type { OutboxRow } from "./rows.ts";
 import { storableText } from "./table.ts";
 
 /** What has become of some rows. A row that is in neither collection waits for an earlier row with its key. */
 export interface RowsOutcome {
-  readonly rows: readonly Row[];
+  readonly rows: readonly OutboxRow[];
   /** The rows to delete. They include the signals that have come too late, and have been reported. */
   readonly delivered: Set<string>;
   /** The error of each row that was refused. */
@@ -18,10 +18,10 @@ export interface RowsOutcome {
 
 /** A row that can be sent as soon as its previous row has been delivered. */
 export interface SendableRow {
-  readonly row: Row;
+  readonly row: OutboxRow;
   readonly entry: OutboxEntry;
-  /** The id of the first row with its target and key. */
-  readonly line: string;
+  /** The id of the first row with the same target and key. Rows with the same `headId` must be delivered in order. */
+  readonly headId: string;
 }
 
 /** These errors mean that a write was not applied, and may be about one of its rows. Any other error ends the claim. */
@@ -48,34 +48,37 @@ function isTooLate(error: unknown): boolean {
 }
 
 /**
- * Parts a page into the rows that can be sent, and those that cannot. One rule keeps the order of a key: a row is sent
- * only if the table has no earlier row with its key, or together with or after that row. A signal is sent only once the
- * row of its job has left the table.
+ * Splits a page into the rows that can be sent now, and those that cannot. To keep the order of a key, a row is sent
+ * only if every earlier row with its key has left the table or is sent ahead of it from this page. A signal is sent
+ * only once the row of its job has left the table.
  */
-export function sortOut(page: readonly Row[]): { candidates: SendableRow[]; unsent: RowsOutcome } {
+export function splitPage(page: readonly OutboxRow[]): {
+  candidates: SendableRow[];
+  unsent: RowsOutcome;
+} {
   const refused = new Map<string, string>();
-  const lines = new Map<string, string>();
+  const headIds = new Map<string, string>();
   const candidates: SendableRow[] = [];
   for (const row of page) {
     if (row.jobRow !== null) continue; // a signal waits for its job
-    const line = row.previous === null ? row.id : lines.get(row.previous);
-    if (line === undefined) continue;
+    const headId = row.previous === null ? row.id : headIds.get(row.previous);
+    if (headId === undefined) continue;
     const entry =
       row.payload === null
         ? fail(`the payload has more than ${pageLimits.payloadBytes} bytes`)
         : decodeOutboxEntry(decodeHex(row.payload), row.ageMs);
     if (!entry.ok) refused.set(row.id, entry.error);
-    // The relay leaves out the rows of a busy target by their column.
+    // The relay skips a busy target by the column `target`. If that column lied, the row could be sent twice.
     else if (storableText(entry.value.name) !== row.target)
       refused.set(row.id, `the payload is for another target, "${entry.value.name}"`);
     else {
-      lines.set(row.id, line);
-      candidates.push({ row, entry: entry.value, line });
+      headIds.set(row.id, headId);
+      candidates.push({ row, entry: entry.value, headId });
     }
   }
   // A signal whose job is in this page is not held, so the next page has it again.
   const ids = new Set<string | null>(page.map(({ id }) => id));
-  const rows = page.filter(({ id, jobRow }) => !lines.has(id) && !ids.has(jobRow));
+  const rows = page.filter(({ id, jobRow }) => !headIds.has(id) && !ids.has(jobRow));
   return { candidates, unsent: { rows, delivered: new Set(), refused } };
 }
 
@@ -84,7 +87,7 @@ export function refuseAll(candidates: readonly SendableRow[], refusal: string): 
   return {
     rows: candidates.map(({ row }) => row),
     delivered: new Set(),
-    refused: new Map(candidates.map(({ line }) => [line, refusal])),
+    refused: new Map(candidates.map(({ headId }) => [headId, refusal])),
   };
 }
 
@@ -97,9 +100,9 @@ export async function deliver(
 ): Promise<RowsOutcome> {
   const rows = candidates.map(({ row }) => row);
   const outcome: RowsOutcome = { rows, delivered: new Set(), refused: new Map() };
-  const blockedLines = new Set<string>();
+  const refusedHeadIds = new Set<string>();
   async function send(wanted: readonly SendableRow[]): Promise<void> {
-    const batch = wanted.filter(({ line }) => !blockedLines.has(line));
+    const batch = wanted.filter(({ headId }) => !refusedHeadIds.has(headId));
     const [first] = batch;
     if (first === undefined) return;
     const ids = batch.map(({ row }) => row.id);
@@ -120,13 +123,14 @@ export async function deliver(
       }
       if (batch.length === 1) {
         outcome.refused.set(first.row.id, refusal);
-        blockedLines.add(first.line);
+        refusedHeadIds.add(first.headId);
         return;
       }
     }
-    // The keys are sent side by side, so that a page full of refused rows costs few round trips.
-    const byLine = [...Map.groupBy(batch, ({ line }) => line).values()];
-    if (byLine.length > 1) await Promise.all(byLine.map(send));
+    // The error does not say which row was refused, so the batch is split until that row is alone. Different keys are
+    // retried concurrently to save round trips, and the rows of one key in order.
+    const byKey = [...Map.groupBy(batch, ({ headId }) => headId).values()];
+    if (byKey.length > 1) await Promise.all(byKey.map(send));
     else {
       const half = Math.ceil(batch.length / 2);
       await send(batch.slice(0, half));

@@ -1,30 +1,22 @@
 /** @module-tag slow */
 
 import { setImmediate } from "node:timers/promises";
-import { PGlite } from "@electric-sql/pglite";
 import { createLogger, silentLogger } from "@mosaik/primitives";
 import { drizzle } from "drizzle-orm/pglite";
 import { defineEventLog, defineMap, defineQueue, defineSignal, jsonCodec } from "mosaik";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
-import { afterAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { z } from "zod";
-import {
-  createOutbox,
-  outboxSql,
-  type PGliteDatabase,
-  type Queryable,
-  type RunQuery,
-} from "../../src/postgres/index.ts";
+import { createOutbox, type Queryable, type RunQuery } from "../../src/postgres/index.ts";
 import { loseQuorum } from "../stores/cluster.ts";
+import { db, intercepted, neverDeleting, resetDatabase } from "./pglite.ts";
 import { countReceipts } from "./receipts.ts";
 
 const Mails = defineQueue("mails", { schema: z.string() });
 const Bills = defineQueue("bills", { schema: z.string() });
 const Orders = defineEventLog("orders", { schema: z.string(), retain: { bytes: 50_000_000 } });
 
-const db = new PGlite();
-beforeEach(() => db.exec(`DROP SCHEMA IF EXISTS mosaik CASCADE; ${outboxSql()}`));
-afterAll(() => db.close());
+beforeEach(resetDatabase);
 
 const quiet = { log: silentLogger };
 
@@ -49,12 +41,6 @@ async function eventsOf(node: TestNode): Promise<string[]> {
 const retryNow = () => db.exec("UPDATE mosaik.outbox SET retry_at = now() WHERE error IS NOT NULL");
 const problemsOf = (node: TestNode) => node.status.value.problems.map(({ name }) => name);
 const numbered = (length: number) => Array.from({ length }, (_, at) => `${at}`);
-
-/** The database, with a function that runs in place of each of the relay's statements. */
-function intercepted(run: (sql: string) => Promise<unknown>): PGliteDatabase {
-  const listen: PGliteDatabase["listen"] = (channel, wake) => db.listen(channel, wake);
-  return Object.assign({ closed: false, exec: run, listen }, { waitReady: db.waitReady });
-}
 
 describe("adding in a transaction", () => {
   it("adds a job and an event if the transaction commits, and neither if it rolls back", async () => {
@@ -145,21 +131,30 @@ describe("adding in a transaction", () => {
     expect((await mails.get("b"))?.state).toBe("waiting");
   });
 
-  it("fails the transaction of a mistaken call, which nobody may be waiting for", async () => {
-    await using node = await createTestNode(quiet);
-    const outbox = createOutbox(node);
-    let adding: Promise<unknown> | undefined;
-    const committing = db.transaction(async (tx) => {
-      await outbox.add(tx, Mails, "fine");
-      adding = outbox.add(tx, Mails, 7 as never).catch(({ code }) => code);
-    });
-    await expect(committing).rejects.toMatchObject({
-      code: "23514",
-      message: expect.stringMatching(/a call of the outbox has failed in it: .*expected string/),
-    });
-    expect(await adding).toBe("INVALID_VALUE");
-    expect(await rowsLeft()).toEqual([]);
-  });
+  it.each([
+    { value: 7, options: {}, error: "INVALID_VALUE", reason: "expected string" },
+    { value: "x".repeat(600_000), options: {}, error: "TOO_LARGE", reason: "bytes" },
+    { value: "a", options: { delay: 1 }, error: "TypeError", reason: "delayMs" },
+  ])(
+    "fails the transaction of a mistaken call, which nobody may be waiting for: $error",
+    async ({ value, options, error, reason }) => {
+      await using node = await createTestNode(quiet);
+      const outbox = createOutbox(node);
+      let adding: Promise<unknown> | undefined;
+      const committing = db.transaction(async (tx) => {
+        await outbox.add(tx, Mails, "fine");
+        adding = outbox
+          .add(tx, Mails, value as never, options as never)
+          .catch(({ code, name }) => code ?? name);
+      });
+      await expect(committing).rejects.toMatchObject({
+        code: "23514",
+        message: expect.stringMatching(`a call of the outbox has failed in it: .*${reason}`),
+      });
+      expect(await adding).toBe(error);
+      expect(await rowsLeft()).toEqual([]);
+    },
+  );
 
   it("adds no row outside a transaction, with a driver that prepares its statements or with one that does not", async () => {
     await using node = await createTestNode(quiet);
@@ -368,6 +363,18 @@ describe("a signal", () => {
     expect(await rowsLeft()).toEqual([]);
   });
 
+  it("arrives although a later signal of its batch is too late", async () => {
+    const { invoices, received, commit, pay, lateSignals } = await start();
+    await invoices.add("first", { id: "a" });
+    await commit((tx) => pay(tx, "a", "for a"));
+    await invoices.add("second", { id: "b" });
+    await commit(async (tx) => {
+      await pay(tx, "b", "for b");
+      await pay(tx, "a", "late");
+    });
+    expect([received, lateSignals()]).toEqual([["for a", "for b"], 1]);
+  });
+
   it("is reported if its job had a generated id and is gone, which a follower is told too", async () => {
     const Forgetful = defineQueue("invoices", { schema: z.string(), retain: { jobs: 0 } });
     const { outbox, invoices, commit, pay, lateSignals } = await start(Forgetful);
@@ -431,11 +438,9 @@ describe("the relay", () => {
     await using node = await createTestNode(quiet);
     const outbox = createOutbox(node);
     await db.transaction((tx) => outbox.append(tx, Orders, "before"));
-    const first = outbox.relay(
-      intercepted((sql) => (sql.includes("DELETE") ? new Promise(() => {}) : db.exec(sql))),
-    );
+    const first = outbox.relay(neverDeleting);
     await node.advance(1_000);
-    await first.close();
+    await node.advanceUntil(first.close());
     await db.exec("TRUNCATE mosaik.outbox RESTART IDENTITY");
     await db.transaction((tx) => outbox.append(tx, Orders, "after"));
     outbox.relay(db);
@@ -628,7 +633,11 @@ describe("a row that cannot be delivered", () => {
     let reads = 0;
     // The relay gets only one page besides that with which it claims the targets.
     const isThirdRead = (sql: string) => sql.includes("outbox read") && ++reads > 2;
-    outbox.relay(intercepted((sql) => (isThirdRead(sql) ? new Promise(() => {}) : db.exec(sql))));
+    outbox.relay(
+      intercepted((sql) =>
+        isThirdRead(sql) ? Promise.reject(new Error("the server is down")) : db.exec(sql),
+      ),
+    );
     await node.advance(1_000);
     expect(await eventsOf(node)).toEqual(["paid"]);
   });

@@ -223,8 +223,11 @@ export class SpaceClient {
     return this.#known?.isDurable;
   }
 
-  /** What tells this key space from every other, or `undefined` before the first contact. A restore brings back that of its backup. */
-  get origin(): string | undefined {
+  /**
+   * The unique id of this key space (`origin` in the status of its data nodes), or `undefined` before the first
+   * contact. A restore brings back the id in the backup.
+   */
+  get clusterId(): string | undefined {
     return this.#known?.origin;
   }
 

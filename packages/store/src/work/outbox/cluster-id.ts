@@ -4,17 +4,20 @@ import { inventoryCollection, probe } from "../../engine/common-operations.ts";
 import { call } from "../../engine/operation.ts";
 
 /**
- * Asks a space for its origin, by which an outbox table knows its data. It needs no grant.
+ * Asks a space for its cluster id, by which an outbox table recognises its owner. It needs no grant.
  *
  * @throws the errors of a read.
  */
-export async function originOf(
+export async function clusterIdOf(
   client: KeyspaceClient,
   space: string,
   options?: WaitOptions,
 ): Promise<string> {
   await client.run(call({ ...inventoryCollection, space }, probe, null), options);
-  const { origin } = client.inSpace(space);
-  invariant(origin !== undefined && origin !== "", "a space that has answered has an origin");
-  return origin;
+  const { clusterId } = client.inSpace(space);
+  invariant(
+    clusterId !== undefined && clusterId !== "",
+    "a space that has answered has a cluster id",
+  );
+  return clusterId;
 }

@@ -1,22 +1,20 @@
 /** @module-tag slow */
 
-import { PGlite } from "@electric-sql/pglite";
 import { silentLogger } from "@mosaik/primitives";
 import { defineQueue } from "mosaik";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
-import { afterAll, beforeEach, expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
 import { z } from "zod";
 import { downloadSnapshot, uploadSnapshot } from "../../../groups/src/index.ts";
 import { createOutbox, type OutboxNode, outboxSql } from "../../src/postgres/index.ts";
 import { startTwoSpaces } from "../stores/cluster.ts";
+import { db, intercepted, resetDatabase } from "./pglite.ts";
 
 const Mails = defineQueue("mails", { schema: z.string() });
 
-const db = new PGlite();
-beforeEach(() => db.exec(`DROP SCHEMA IF EXISTS mosaik CASCADE; ${outboxSql()}`));
-afterAll(() => db.close());
+beforeEach(resetDatabase);
 
-/** All test nodes have the same network name, and the seed decides the origin of their data. */
+/** All test nodes have the same network name, and the seed decides the cluster id of their data. */
 const startWithData = (seed: number) => createTestNode({ seed, log: silentLogger });
 
 function renamed(node: TestNode, name: string): OutboxNode {
@@ -29,6 +27,12 @@ const waitingIn = async (node: TestNode, queue = Mails) =>
   (await (await node.open(queue)).counts()).waiting;
 const problemsOf = (node: TestNode) => node.status.value.problems.map(({ name }) => name);
 const rowsLeft = async () => (await db.query("SELECT attempts FROM mosaik.outbox")).rows;
+
+async function recordedSpaces(): Promise<string[]> {
+  const sql =
+    "SELECT jsonb_object_keys(cluster_ids) AS space FROM mosaik.outbox_owner ORDER BY space";
+  return (await db.query<{ space: string }>(sql)).rows.map(({ space }) => space);
+}
 
 /** Runs a relay for long enough to bind the table. */
 async function bindTo(node: TestNode): Promise<void> {
@@ -82,7 +86,7 @@ it.each([
 it("a laptop is refused by a table whose data has no default space", async () => {
   await using laptop = await startWithData(2);
   await db.exec(
-    `INSERT INTO mosaik.outbox_bond (network, origins) VALUES ('test', '{"jobs": "7"}')`,
+    `INSERT INTO mosaik.outbox_owner (network, cluster_ids) VALUES ('test', '{"jobs": "7"}')`,
   );
   await send(laptop);
   createOutbox(laptop).relay(db);
@@ -95,7 +99,7 @@ it("a space that has come back empty gets no rows, and the other spaces get thei
   const { node, cluster } = site;
   const Clicks = defineQueue("clicks", { schema: z.string(), space: "events" });
   await bindTo(node);
-  await db.exec(`UPDATE mosaik.outbox_bond SET origins = origins || '{"events": "lost"}'`);
+  await db.exec(`UPDATE mosaik.outbox_owner SET cluster_ids = cluster_ids || '{"events": "lost"}'`);
   for (const queue of [Mails, Clicks]) await send(node, queue);
   createOutbox(node).relay(db);
   await cluster.advance(10_000);
@@ -103,7 +107,7 @@ it("a space that has come back empty gets no rows, and the other spaces get thei
   expect([problemsOf(node), await rowsLeft()]).toEqual([["outbox.refused"], [{ attempts: 0 }]]);
 });
 
-it("a restore into new data nodes keeps the bond, even if the backup is older than the bond", async () => {
+it("a restore into new data nodes keeps the table, even if the backup is older than its first relay", async () => {
   await using lost = await createTestCluster({ seed: 1, dataNodes: 1, log: silentLogger });
   const former = await lost.leader();
   const backup: Uint8Array[] = [];
@@ -170,4 +174,52 @@ it("a relay with takeOver takes the table from other data, but does not take it 
   expect([problemsOf(first), await waitingIn(first)]).toEqual([["outbox.refused"], 0]);
   await second.advance(3_000);
   expect([problemsOf(second), await waitingIn(second)]).toEqual([[], 1]);
+});
+
+it("a relay leaves the table of another network alone before that network's first relay has run", async () => {
+  await using node = await startWithData(1);
+  await send(renamed(node, "shop"));
+  createOutbox(node).relay(db);
+  await node.advance(1_000);
+  expect([problemsOf(node), await waitingIn(node)]).toEqual([["outbox.refused"], 0]);
+});
+
+it("a copy of the data under another network name is refused", async () => {
+  await using node = await startWithData(1);
+  await bindTo(node);
+  await send(node);
+  createOutbox(renamed(node, "staging")).relay(db);
+  await node.advance(1_000);
+  expect([problemsOf(node), await waitingIn(node)]).toEqual([["outbox.refused"], 0]);
+});
+
+it("a new space joins the owner only if a recorded space of its network has the recorded data", async () => {
+  await using site = await startTwoSpaces();
+  await bindTo(site.node);
+  expect(await recordedSpaces()).toEqual(["default", "events"]);
+  await db.exec(`UPDATE mosaik.outbox_owner SET cluster_ids = '{"default": "other"}'`);
+  await bindTo(site.node);
+  expect(await recordedSpaces()).toEqual(["default"]);
+});
+
+it("a takeover leaves no space to the former owner", async () => {
+  await using node = await startWithData(1);
+  await db.exec(
+    `INSERT INTO mosaik.outbox_owner (network, cluster_ids) VALUES ('test', '{"jobs": "7"}')`,
+  );
+  createOutbox(node).relay(db, { takeOver: true });
+  await node.advance(1_000);
+  expect(await recordedSpaces()).toEqual(["default"]);
+});
+
+it("bind tries again if the owner changes just before its update", async () => {
+  await using node = await startWithData(1);
+  let updates = 0;
+  const racing = intercepted(async (sql) => {
+    if (sql.includes("outbox replace") && ++updates === 1)
+      await db.exec("UPDATE mosaik.outbox_owner SET id = gen_random_uuid(), network = 'blog'");
+    return db.exec(sql);
+  });
+  const { formerNetwork } = await node.advanceUntil(createOutbox(node).bind(racing));
+  expect([formerNetwork, await recordedSpaces()]).toEqual(["blog", ["default"]]);
 });
