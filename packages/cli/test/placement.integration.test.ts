@@ -153,10 +153,10 @@ test("a space is retired only by force while it has data, and can be founded aga
   await whenPlaced(["default"]);
   expect(await json("data backup without.backup")).not.toHaveProperty("spaces");
   await transcript(
-    "data-refound",
-    "data refound events",
-    "data refound events --yes --json",
-    "data refound evnets --yes",
+    "data-recreate",
+    "data recreate events",
+    "data recreate events --yes --json",
+    "data recreate evnets --yes",
   );
   await whenPlaced();
   await json("data restore all.backup --space events --yes");
@@ -174,22 +174,22 @@ test("the default space is recovered from its last holder, beside data nodes wit
   await start("db-7", "db-8");
   await whenPlaced();
   expect(await values()).toEqual([3, 7]);
-  expect((await mosaik("data refound default --yes")).err).toContain("still has data");
+  expect((await mosaik("data recreate default --yes")).err).toContain("still has data");
 });
 
 test("while only data nodes without a copy run, nothing is healthy or saved until the spaces are founded again", async () => {
   await stop(...holdersOf("default"));
   await vi.waitFor(async () => {
     const { exitCode, out } = await mosaik("status --json");
-    expect([exitCode, out]).toEqual([7, expect.stringContaining("mosaik data refound default")]);
+    expect([exitCode, out]).toEqual([7, expect.stringContaining("mosaik data recreate default")]);
   }, patience);
   expect((await mosaik("data backup lost.backup")).err).toContain("'default' does not answer");
-  expect((await mosaik("data restore all.backup --yes")).err).toContain("data refound default");
+  expect((await mosaik("data restore all.backup --yes")).err).toContain("data recreate default");
 
-  await json("data refound default --yes");
+  await json("data recreate default --yes");
   await vi.waitFor(() => json("data status --check --space default"), patience);
   expect((await mosaik("data backup lost.backup")).err).toContain("'events' does not answer");
-  await json("data refound events --yes");
+  await json("data recreate events --yes");
   await whenPlaced();
   await json("data restore all.backup --yes");
   expect(await values()).toEqual([3, 7]);

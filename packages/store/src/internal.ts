@@ -69,7 +69,7 @@ export {
   DrainAction,
   type PlacementReport,
   PlacementSection,
-  RefoundAction,
+  RecreateAction,
   RetireAction,
 } from "./server/placement/sections.ts";
 export { placementOffer } from "./server/placement/wire.ts";

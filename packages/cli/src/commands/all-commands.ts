@@ -524,10 +524,14 @@ export function createCommands(environment: Environment): AnyCommand[] {
           new CommandLineOption("--space <name>", "the key space to recover, if several need it"),
         )
         .action(run(async () => (await import("./data/restore.ts")).recover)),
-      command("refound", acting, "start a key space again without data, after all copies were lost")
+      command(
+        "recreate",
+        acting,
+        "start a key space again without data, after all copies were lost",
+      )
         .argument("<space>", "name of the lost or retired key space, such as default")
-        .addHelpText("after", examples("mosaik data refound default"))
-        .action(run(async () => (await import("./data/refound.ts")).refound)),
+        .addHelpText("after", examples("mosaik data recreate default"))
+        .action(run(async () => (await import("./data/recreate.ts")).recreate)),
       command("retire", acting, "end a key space that is no longer needed")
         .argument("<space>", "name of the key space")
         .addOption(

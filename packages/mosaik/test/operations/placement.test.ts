@@ -70,7 +70,7 @@ test.each(["default", "events"])(
     expect(problems).toContainEqual(
       expect.objectContaining({
         title: `The space ${space} has no data node`,
-        remedy: expect.stringContaining(`mosaik data refound ${space}`),
+        remedy: expect.stringContaining(`mosaik data recreate ${space}`),
       }),
     );
   },

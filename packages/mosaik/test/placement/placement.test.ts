@@ -1,5 +1,5 @@
 import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
-import { RefoundAction, RetireAction } from "@mosaik/store/internal";
+import { RecreateAction, RetireAction } from "@mosaik/store/internal";
 import { defineMap } from "mosaik";
 import { watchNetwork } from "mosaik/operations";
 import { createTestCluster, type TestCluster, type TestNode } from "mosaik/testing";
@@ -115,7 +115,7 @@ test("a holder that has missed the retirement of its space does not bring it bac
   await cluster.advance(60_000);
   await using inspection = await planner.diagnostics.inspect(planner.peer);
   await cluster.advanceUntil(inspection.act(RetireAction, { space: "events", force: true }));
-  await cluster.advanceUntil(inspection.act(RefoundAction, { space: "events" }));
+  await cluster.advanceUntil(inspection.act(RecreateAction, { space: "events" }));
   await cluster.addNode({ space: spaces });
   const client = await cluster.addNode();
   const events = await client.open(mapIn("events"));

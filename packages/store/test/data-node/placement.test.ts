@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { modelEngine } from "../../src/engine/disk/memory/index.ts";
 import { defineMap, keyspaceClient } from "../../src/index.ts";
-import { type DataNodeWiring, RefoundAction, wiredDataNode } from "../../src/internal.ts";
+import { type DataNodeWiring, RecreateAction, wiredDataNode } from "../../src/internal.ts";
 import { placementProtocol } from "../../src/server/placement/wire.ts";
 import { type Cluster, inCluster, type Server } from "../cluster.ts";
 
@@ -162,7 +162,7 @@ test("a default space that is founded again creates nothing until it has read th
     for (const node of [lost, events]) await node.close();
 
     await using inspection = await successor.diagnostics.inspect(successor.peer);
-    await cluster.within(5_000, inspection.act(RefoundAction, { space: "default" }));
+    await cluster.within(5_000, inspection.act(RecreateAction, { space: "default" }));
     const AtHome = defineMap("events", { schema: z.string() });
     await expect(successor.open(AtHome)).rejects.toThrow('has not yet read the names in "events"');
     await cluster.restart(events);

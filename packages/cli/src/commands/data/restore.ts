@@ -47,7 +47,7 @@ export async function restore(
             : "no data node holds it";
         const message = `${path} has the space '${name}', but ${which}, so nothing was restored`;
         const remedy = live.some((space) => space.name === name)
-          ? `start its data nodes, or if their disks are lost, first run mosaik data refound ${name}`
+          ? `start its data nodes, or if their disks are lost, first run mosaik data recreate ${name}`
           : `start data nodes with --space ${name}`;
         const hint = `${remedy}${chosen.length > 1 ? ", or choose the other spaces with --space" : ""}`;
         throw new CliError("UNAVAILABLE", message, { hint });
@@ -150,7 +150,7 @@ export async function recover(
     const [only] = spaces;
     if (spaces.length === 1 && only?.dataNodes.length === 0) {
       const message = `no data node that answers has a copy of the space '${only.name}', so there is nothing to recover from`;
-      const hint = `start its data nodes; if all their disks are lost, run mosaik data refound ${only.name}, and restore a backup`;
+      const hint = `start its data nodes; if all their disks are lost, run mosaik data recreate ${only.name}, and restore a backup`;
       throw new CliError("UNAVAILABLE", message, { hint });
     }
     const stuck = spaces.filter(({ dataNodes, problem }) => dataNodes.length > 0 && problem);

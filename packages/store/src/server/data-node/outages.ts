@@ -22,7 +22,7 @@ export function whyFailed(
   return (
     `the files of the data node ${name} were damaged or removed, so it needs the data from the other data ` +
     "nodes: start all of them. If it was the only one, stop it, move the key space's files (`groups/GROUP*`, as " +
-    "its log names them) out of its folder, start it again, run `mosaik data refound SPACE`, and restore a backup"
+    "its log names them) out of its folder, start it again, run `mosaik data recreate SPACE`, and restore a backup"
   );
 }
 

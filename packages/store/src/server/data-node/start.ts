@@ -14,7 +14,7 @@ import { isEmpty, Replicas } from "../placement/replicas.ts";
 import {
   DrainAction,
   PlacementSection,
-  RefoundAction,
+  RecreateAction,
   RetireAction,
 } from "../placement/sections.ts";
 import {
@@ -113,8 +113,8 @@ export class RunningDataNode implements DataNode {
       diagnostics.addAction(RetireAction, ({ space, force }) =>
         done(this.#planner().retire(space, force)),
       ),
-      diagnostics.addAction(RefoundAction, ({ space }) =>
-        done(space === defaultSpace ? this.#refoundDefault() : this.#planner().refound(space)),
+      diagnostics.addAction(RecreateAction, ({ space }) =>
+        done(space === defaultSpace ? this.#recreateDefault() : this.#planner().recreate(space)),
       ),
     );
     if (this.#init.storage.durable)
@@ -257,7 +257,7 @@ export class RunningDataNode implements DataNode {
     await Promise.all(asking);
   }
 
-  async #refoundDefault(): Promise<void> {
+  async #recreateDefault(): Promise<void> {
     const replicas = this.#replicas;
     const replica = replicas.held.get(defaultSpace);
     if (replica !== undefined && !isEmpty(replica.running)) throw stillHasData(defaultSpace);

@@ -117,7 +117,7 @@ export class Coordinator implements Disposable {
     // The other space of the move could never end it.
     if (held.some(({ leads }) => leads?.moving?.includes(space)))
       throw new RangeError(
-        `the space "${space}" takes part in a move: finish that, or run \`mosaik data move --cancel\`. If the space is lost, run \`mosaik data refound ${space}\` first`,
+        `the space "${space}" takes part in a move: finish that, or run \`mosaik data move --cancel\`. If the space is lost, run \`mosaik data recreate ${space}\` first`,
       );
     const leads = replicasIn(reports, space).find((replica) => replica.leads)?.leads;
     if (!force && record.state !== "retired" && leads?.isEmpty !== true) {
@@ -135,8 +135,8 @@ export class Coordinator implements Disposable {
     await this.#freshRound();
   }
 
-  /** As `RefoundAction`, for a named space. @throws `RangeError` with the reason. */
-  async refound(space: string): Promise<void> {
+  /** As `RecreateAction`, for a named space. @throws `RangeError` with the reason. */
+  async recreate(space: string): Promise<void> {
     const { records, reports, silent } = await this.#freshRound();
     const record = records.spaces.find(({ name }) => name === space);
     if (record === undefined) throw new RangeError(`there is no space "${space}"`);

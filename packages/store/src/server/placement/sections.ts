@@ -48,7 +48,7 @@ export const RetireAction = defineAction("placement.retire", {
  * Lets a lost or retired space be founded again, without its data. It fails if a data node is seen to have data of it.
  * Send it to the data node that runs the planner, or for the default space to every data node.
  */
-export const RefoundAction = defineAction("placement.refound", {
+export const RecreateAction = defineAction("placement.recreate", {
   version: 1,
   input: v.object({ space: spaceSchema }),
   output: v.object({}),

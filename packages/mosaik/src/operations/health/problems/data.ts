@@ -91,7 +91,7 @@ function missing(snapshot: NetworkSnapshot, space: string): FoundProblem {
       ? `The space ${space} has no data node`
       : "No running data node has the shared data",
     evidence: `it exists, but no data node that answers has a copy of it${gone.length > 0 ? `; ${holders} disappeared` : ""}`,
-    remedy: `start ${holders} again; if all their disks are lost: mosaik data refound ${space}, and restore a backup${retire}`,
+    remedy: `start ${holders} again; if all their disks are lost: mosaik data recreate ${space}, and restore a backup${retire}`,
     causedBy: gone.map(({ peer }) => peer),
     graceMs: disagreeMs,
   });
@@ -124,7 +124,7 @@ function howToStart({ namesSpaces, placement }: NetworkSnapshot, space: string):
   if (!namesSpaces)
     return 'run `mosaik node --dir`, or pass `dir` or `data: "memory"` to createNode in one process';
   if (placement.records.some(({ name, state }) => name === space && state === "retired"))
-    return `it was retired: correct \`space\` in the application, or run \`mosaik data refound ${space}\``;
+    return `it was retired: correct \`space\` in the application, or run \`mosaik data recreate ${space}\``;
   if (placement.machines.some(({ spaces }) => spaces.includes(space)))
     return "data nodes list it but have not started it, and `mosaik data status` says why";
   return `run \`mosaik node --dir FOLDER --space ${space}\`, or correct \`space\` in the application`;

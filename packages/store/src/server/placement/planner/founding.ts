@@ -47,7 +47,7 @@ export function planFounding({ layout, reports, silent, records }: FoundingInput
     }
     if (isFounded) {
       blame(
-        `is missing: no data node that answers has its data. Start its data nodes. If they are lost, run \`mosaik data refound ${space}\` and restore a backup, or \`mosaik data retire ${space}\``,
+        `is missing: no data node that answers has its data. Start its data nodes. If they are lost, run \`mosaik data recreate ${space}\` and restore a backup, or \`mosaik data retire ${space}\``,
       );
     } else if (record?.state === "founding") {
       const absent = record.founders.filter(
@@ -55,7 +55,7 @@ export function planFounding({ layout, reports, silent, records }: FoundingInput
       );
       if (absent.length > 0)
         blame(
-          `has not started, because it waits for its founders ${absent.join(", ")}. Start them, or run \`mosaik data refound ${space}\``,
+          `has not started, because it waits for its founders ${absent.join(", ")}. Start them, or run \`mosaik data recreate ${space}\``,
         );
     } else if (listed.includes(space)) {
       const willing = layout.willing(space);

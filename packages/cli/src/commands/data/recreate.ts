@@ -1,4 +1,4 @@
-import { defaultSpace, RefoundAction } from "@mosaik/store/internal";
+import { defaultSpace, RecreateAction } from "@mosaik/store/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -12,7 +12,7 @@ import { type DataNodeAnswers, readDataNodes } from "./data-nodes.ts";
 import { askPlanner, recordOf } from "./planner.ts";
 
 /** Lets the data nodes found a lost or retired space again, without its data. */
-export async function refound(
+export async function recreate(
   environment: Environment,
   space: string,
   options: ActFlags,
@@ -27,14 +27,14 @@ export async function refound(
         ? `start the retired space '${space}' again, without its data?`
         : `are all disks that held the space '${space}' permanently lost? It will start again without data, and one that returns would cause a split brain`;
     await confirm(environment, options, question);
-    if (space === defaultSpace) await refoundDefault(environment, options, session);
+    if (space === defaultSpace) await recreateDefault(environment, options, session);
     else {
       await askPlanner(environment, options, session, {
-        send: (planner, signal) => planner.act(RefoundAction, { space }, { signal }),
+        send: (planner, signal) => planner.act(RecreateAction, { space }, { signal }),
         isDone: (placement) => recordOf(placement, space).generation > generation,
       });
     }
-    printer.one({ space, refounded: true }, () => [
+    printer.one({ space, recreated: true }, () => [
       [{ text: `the space '${space}' starts again without data, once it has its founders` }],
       [{ text: "wait until mosaik data status shows it as ready, and then restore a backup" }],
     ]);
@@ -58,7 +58,7 @@ function checkIsLost({ placement, silent }: DataNodeAnswers, space: string): voi
 }
 
 /** Without the default space there is no planner, and each data node has to be told to forget the old one. */
-async function refoundDefault(
+async function recreateDefault(
   environment: Environment,
   options: ActFlags,
   session: NodeSession<ClientNode>,
@@ -72,7 +72,7 @@ async function refoundDefault(
       clients.push(await inspectToWrite(environment, options, session, peer));
     const signal = session.deadline;
     const outcomes = await Promise.allSettled(
-      clients.map((client) => client.act(RefoundAction, { space: defaultSpace }, { signal })),
+      clients.map((client) => client.act(RecreateAction, { space: defaultSpace }, { signal })),
     );
     const failures = clients.flatMap(({ peer }, at) => {
       const outcome = outcomes[at];
