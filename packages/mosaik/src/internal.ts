@@ -43,7 +43,7 @@ export {
   formatDrain,
   formatHeld,
   type HeldReplica,
-  type Machine,
+  type ObservedMachine,
   type ObservedPlacement,
   placementOf,
 } from "./operations/snapshot/placement.ts";

@@ -454,7 +454,7 @@ export const placement = {
   /** How long a holder may be away before its spaces are copied elsewhere. It must outlast the reboot of a machine. */
   replaceAfterMs: 120_000,
   /** How long no data node must have come or gone before the load is spread, so that new machines count together. */
-  calmMs: 10_000,
+  stableMs: 10_000,
   /** The room that a space needs, as a multiple of its data. With less, a move would raise the warning about the quota. */
   headroom: 1.3,
   /** The load of an empty space, as a share of a quota. Spaces that are smaller than this are spread by their number. */

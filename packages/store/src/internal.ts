@@ -61,8 +61,8 @@ export { addRecords } from "./server/names/reconcile.ts";
 export { checkHeldSpaces, readNodeFile } from "./server/placement/node-file.ts";
 export type {
   Drain,
-  NodeReport,
   Obstacle,
+  PlacementNodeReport,
   ReplicaReport,
 } from "./server/placement/planner/reports.ts";
 export {

@@ -1,4 +1,4 @@
-import { formatDrain, formatHeld, type Machine } from "mosaik/internal";
+import { formatDrain, formatHeld, type ObservedMachine } from "mosaik/internal";
 import { placementIn } from "../../model/data.ts";
 import { CatchUpBar } from "../../parts/catch-up.tsx";
 import { type Column, DataTable, textColumn } from "../../parts/data-table.tsx";
@@ -45,7 +45,7 @@ export function Machines() {
   );
 }
 
-const columns: readonly Column<Machine>[] = [
+const columns: readonly Column<ObservedMachine>[] = [
   peerColumn("peer", "Data node"),
   {
     name: "holds",

@@ -1,6 +1,6 @@
 import { formatBytes } from "@mosaik/primitives/internal";
 import type { DataNodeReport, Drain } from "@mosaik/store/internal";
-import { formatDrain, formatHeld, formatMargin, type Machine } from "mosaik/internal";
+import { formatDrain, formatHeld, formatMargin, type ObservedMachine } from "mosaik/internal";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { showListing } from "../../network/listing.ts";
@@ -91,7 +91,7 @@ export async function dataStatus(
 /** The rows of the data nodes that no space lists. */
 function otherRows(
   held: readonly DataNodeRow[],
-  machines: readonly Machine[],
+  machines: readonly ObservedMachine[],
   silent: readonly string[],
 ): DataNodeRow[] {
   const empty = machines.filter(({ holds }) => holds.length === 0);
@@ -124,7 +124,7 @@ function judge(
 function rowsOf(
   reports: readonly InspectedDataNode[],
   { best, members, reports: memberships }: GroupView,
-  machines: readonly Machine[],
+  machines: readonly ObservedMachine[],
 ): DataNodeRow[] {
   const rows = new Map<string, DataNodeRow>();
   for (const member of members.filter(({ id }) => id in best.members)) {
@@ -153,7 +153,7 @@ function drainColumns(rows: readonly DataNodeRow[]): Column<DataNodeRow>[] {
   return [{ title: "DRAIN", of: ({ drain }) => (drain ? formatDrain(drain) : "") }];
 }
 
-const machineColumns: readonly Column<Machine>[] = [
+const machineColumns: readonly Column<ObservedMachine>[] = [
   { title: "DATA NODE", of: ({ peer }) => peerLabel(peer), style: () => "cyan" },
   {
     title: "USED",

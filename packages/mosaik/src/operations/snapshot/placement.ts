@@ -2,7 +2,7 @@ import {
   type Drain,
   defaultSpace,
   mergeRecords,
-  type NodeReport,
+  type PlacementNodeReport,
   type PlacementReport,
   type ReplicaReport,
   type SpaceRecord,
@@ -11,7 +11,7 @@ import {
 /** Where the spaces are, as the data nodes report it. `Peer` is the type of their ids. */
 export interface ObservedPlacement<Peer extends string = string> {
   /** The data nodes that have answered, including those that hold nothing. */
-  readonly machines: readonly Machine<Peer>[];
+  readonly machines: readonly ObservedMachine<Peer>[];
   /** The latest record of each space that any of them remembers. */
   readonly records: readonly SpaceRecord[];
   /** The data node that runs the planner, with its plan. There is none while the default space has no leader. */
@@ -19,7 +19,8 @@ export interface ObservedPlacement<Peer extends string = string> {
 }
 
 /** A data node with everything that it holds. */
-export interface Machine<Peer extends string = string> extends Omit<NodeReport, "holds"> {
+export interface ObservedMachine<Peer extends string = string>
+  extends Omit<PlacementNodeReport, "holds"> {
   readonly peer: Peer;
   readonly holds: readonly HeldReplica[];
   /** The bytes that its replicas count against its quota. */
@@ -28,7 +29,7 @@ export interface Machine<Peer extends string = string> extends Omit<NodeReport, 
   readonly drain: Drain | undefined;
 }
 
-/** A replica on a {@link Machine}. */
+/** A replica on an {@link ObservedMachine}. */
 export interface HeldReplica extends ReplicaReport {
   /** `arriving` for a copy that has not caught up, and `leaving` for files that their space no longer uses. */
   readonly transit: "arriving" | "leaving" | undefined;
@@ -76,7 +77,7 @@ function transitOf(
 }
 
 /** Lists what a data node holds: `default (leader), events (arriving)`. */
-export function formatHeld({ holds }: Pick<Machine, "holds">): string {
+export function formatHeld({ holds }: Pick<ObservedMachine, "holds">): string {
   const names = holds.map(({ space, transit, leads }) => {
     const note = transit ?? (leads && "leader");
     return note === undefined ? space : `${space} (${note})`;

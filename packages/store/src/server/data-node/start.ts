@@ -7,10 +7,15 @@ import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
 import { Coordinator, notThePlanner, stillHasData } from "../placement/coordinator.ts";
-import { blankFile, checkHeldSpaces, type NodeFile, readNodeFile } from "../placement/node-file.ts";
-import type { NodeReport, Order } from "../placement/planner/reports.ts";
+import {
+  blankFile,
+  checkHeldSpaces,
+  type DataNodeFile,
+  readNodeFile,
+} from "../placement/node-file.ts";
+import type { PlacementNodeReport, PlacementOrder } from "../placement/planner/reports.ts";
 import { Readiness } from "../placement/readiness.ts";
-import { isEmpty, Replicas } from "../placement/replicas.ts";
+import { isBlank, LocalReplicas } from "../placement/replicas.ts";
 import {
   DrainAction,
   PlacementSection,
@@ -53,7 +58,7 @@ export class RunningDataNode implements DataNode {
   readonly when: DataNode["when"];
   readonly #init: DataNodeInit;
   readonly #listed: readonly string[];
-  readonly #replicas: Replicas;
+  readonly #replicas: LocalReplicas;
   readonly #readiness: Readiness;
   readonly #isReady = new WatchSource(false);
   readonly #links = new Set<PlacementLink>();
@@ -70,13 +75,13 @@ export class RunningDataNode implements DataNode {
   #unplanned: Disposable | undefined;
   #state: "starting" | "open" | "closed" = "starting";
 
-  constructor(init: DataNodeInit, spaces: readonly string[], file: NodeFile) {
+  constructor(init: DataNodeInit, spaces: readonly string[], file: DataNodeFile) {
     const { context, discovery, options } = init;
     this.#init = init;
     this.#listed = spaces;
     this.#polledAtMs = context.clock.monotonic();
     const changed = (): void => this.#review();
-    const replicas = new Replicas(init, spaces, file, changed);
+    const replicas = new LocalReplicas(init, spaces, file, changed);
     this.#replicas = replicas;
     const mayBeNeeded = (space: string): boolean =>
       file.records.length === 0 && !this.#settled.includes(space);
@@ -210,7 +215,7 @@ export class RunningDataNode implements DataNode {
     this.#coordinator = undefined;
     if (term === undefined || member === undefined) return;
     const { replaceAfterMs = placement.replaceAfterMs } = options;
-    const answer = (poll: Poll): Promise<NodeReport> => this.#answer(poll);
+    const answer = (poll: Poll): Promise<PlacementNodeReport> => this.#answer(poll);
     const running = new Coordinator({ context, discovery, member, replaceAfterMs, answer });
     this.#coordinator = { running, term };
   }
@@ -260,7 +265,7 @@ export class RunningDataNode implements DataNode {
   async #recreateDefault(): Promise<void> {
     const replicas = this.#replicas;
     const replica = replicas.held.get(defaultSpace);
-    if (replica !== undefined && !isEmpty(replica.running)) throw stillHasData(defaultSpace);
+    if (replica !== undefined && !isBlank(replica.running)) throw stillHasData(defaultSpace);
     const before = replicas.records.find(({ name }) => name === defaultSpace);
     if (before?.state === "wanted") return;
     const generation = (before?.generation ?? 0) + 1;
@@ -286,7 +291,7 @@ export class RunningDataNode implements DataNode {
     if (this.#state === "closed") link.close();
   }
 
-  async #answer({ records, orders, settled, drain }: Poll): Promise<NodeReport> {
+  async #answer({ records, orders, settled, drain }: Poll): Promise<PlacementNodeReport> {
     this.#settled = settled;
     this.#polledAtMs = this.#init.context.clock.monotonic();
     this.#unplanned?.[Symbol.dispose]();
@@ -305,7 +310,7 @@ export class RunningDataNode implements DataNode {
   }
 
   /** Passes orders to the group of a space, if this data node leads it. */
-  #lead({ group }: RunningSpace, orders: readonly Order[]): void {
+  #lead({ group }: RunningSpace, orders: readonly PlacementOrder[]): void {
     const { role, term, members, settings } = group.status.value;
     if (role !== "leader" || settings === undefined || !this.#init.storage.durable) return;
     const placed: { admit?: string; dismiss?: string } = {};
@@ -331,7 +336,7 @@ export class RunningDataNode implements DataNode {
     group.place(placed);
   }
 
-  #report(): NodeReport {
+  #report(): PlacementNodeReport {
     const { context, discovery, options, storage } = this.#init;
     const { founders, replicas } = options;
     const holds = this.#replicas.describe();

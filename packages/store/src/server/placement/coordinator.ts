@@ -8,8 +8,8 @@ import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { type RecordsChange, recordIn } from "../../engine/spaces/records.ts";
 import type { KeyspaceMember } from "../data-node/member.ts";
-import { type Plan, Planner, type Round } from "./planner/planner.ts";
-import type { Drain, NodeReport } from "./planner/reports.ts";
+import { type PlacementPlan, Planner, type PollRound } from "./planner/planner.ts";
+import type { Drain, PlacementNodeReport } from "./planner/reports.ts";
 import type { PlacementReport } from "./sections.ts";
 import { type PlacementLink, type Poll, placementOffer, placementProtocol } from "./wire.ts";
 
@@ -21,13 +21,13 @@ export interface CoordinatorInit {
   readonly member: Pick<KeyspaceMember, "group" | "machine">;
   readonly replaceAfterMs: number;
   /** Answers a poll on this data node. */
-  readonly answer: (poll: Poll) => Promise<NodeReport>;
+  readonly answer: (poll: Poll) => Promise<PlacementNodeReport>;
 }
 
 /** A link to a data node, which has one poll under way at a time. */
-interface Channel {
+interface PollChannel {
   readonly link: PlacementLink;
-  answered: (report: NodeReport | undefined) => void;
+  answered: (report: PlacementNodeReport | undefined) => void;
 }
 
 /**
@@ -37,7 +37,7 @@ interface Channel {
 export class Coordinator implements Disposable {
   readonly #init: CoordinatorInit;
   readonly #planner: Planner;
-  readonly #channels = new Map<PeerId, Channel>();
+  readonly #channels = new Map<PeerId, PollChannel>();
   readonly #closing = new AbortController();
   readonly #catalog: Disposable;
   /** The obstacles by space. Each becomes a problem of this node once it has lasted. */
@@ -45,14 +45,14 @@ export class Coordinator implements Disposable {
     string,
     { readonly sinceMs: number; message?: string; problem?: Disposable }
   >();
-  #last: { readonly round: Round; readonly plan: Plan } | undefined;
+  #last: { readonly round: PollRound; readonly plan: PlacementPlan } | undefined;
   /** Why the data nodes that want to leave cannot. */
   readonly #refusals = new Map<string, Drain>();
   /** Since when each data node that wants to leave has been unable to. */
   #blockedSinceMs = new Map<string, number>();
   #timer: Timer | undefined;
   #isRunning = false;
-  #isWanted = false;
+  #isRoundRequested = false;
   /** Resolves when a round that has not begun yet has ended. */
   #next = Promise.withResolvers<void>();
 
@@ -79,16 +79,19 @@ export class Coordinator implements Disposable {
     const { busy, obstacles, drains } = this.#last.plan;
     return {
       busy: [...busy],
-      obstacles: obstacles.map(({ space, message }) => ({ space, message: this.#named(message) })),
+      obstacles: obstacles.map(({ space, message }) => ({
+        space,
+        message: this.#withNames(message),
+      })),
       drains: Object.fromEntries(
-        [...drains].map(([peer, drain]) => [peer, this.#explained(drain)]),
+        [...drains].map(([peer, drain]) => [peer, this.#drainWithNames(drain)]),
       ),
     };
   }
 
   /** Begins the next round without a pause. */
   wake(): void {
-    this.#isWanted = true;
+    this.#isRoundRequested = true;
     if (!this.#isRunning) this.#runIn(0);
   }
 
@@ -100,7 +103,7 @@ export class Coordinator implements Disposable {
       const reason = this.#planner.whyNotDrain(peer, await this.#freshRound());
       if (reason === undefined) break;
       if (clock.monotonic() >= endMs)
-        throw new RangeError(this.#named(`${peer} cannot be drained: ${reason}`));
+        throw new RangeError(this.#withNames(`${peer} cannot be drained: ${reason}`));
       await sleep(clock, placement.busyRoundMs, this.#closing.signal);
     }
     await this.#commit(isDrained ? { drain: [peer] } : { undrain: [peer] });
@@ -142,7 +145,7 @@ export class Coordinator implements Disposable {
     if (record === undefined) throw new RangeError(`there is no space "${space}"`);
     if (replicasIn(reports, space).some(({ isBlank }) => !isBlank)) throw stillHasData(space);
     if (silent.length > 0)
-      throw new RangeError(this.#named(`${silent[0]} does not answer, and may hold the space`));
+      throw new RangeError(this.#withNames(`${silent[0]} does not answer, and may hold the space`));
     const generation = record.generation + 1;
     await this.#commit({ spaces: [{ ...record, generation, state: "wanted", founders: [] }] });
     await this.#freshRound();
@@ -160,7 +163,7 @@ export class Coordinator implements Disposable {
     return dataNodesOffering(this.#init.context, this.#init.discovery, placementOffer).sort();
   }
 
-  async #freshRound(): Promise<Round> {
+  async #freshRound(): Promise<PollRound> {
     for (;;) {
       this.wake();
       await abortable(this.#next.promise, this.#closing.signal);
@@ -178,17 +181,19 @@ export class Coordinator implements Disposable {
     const ended = this.#next;
     this.#next = Promise.withResolvers();
     this.#isRunning = true;
-    this.#isWanted = false;
+    this.#isRoundRequested = false;
     try {
       await this.#round();
     } catch (error) {
       this.#init.context.log.debug("a round of the planner failed, and is repeated", { error });
       this.#last = undefined; // its orders are out of date
-      this.#isWanted = false;
+      this.#isRoundRequested = false;
     }
     this.#isRunning = false;
     const isBusy = this.#last === undefined || this.#last.plan.busy.size > 0;
-    this.#runIn(this.#isWanted ? 0 : isBusy ? placement.busyRoundMs : placement.idleRoundMs);
+    this.#runIn(
+      this.#isRoundRequested ? 0 : isBusy ? placement.busyRoundMs : placement.idleRoundMs,
+    );
     ended.resolve();
   }
 
@@ -201,7 +206,7 @@ export class Coordinator implements Disposable {
     for (const [peer, { link }] of this.#channels) if (!peers.includes(peer)) link.close();
     const answers = await Promise.all(peers.map((peer) => this.#ask(peer, this.#pollFor(peer))));
     this.#closing.signal.throwIfAborted();
-    const reports = new Map<string, NodeReport>();
+    const reports = new Map<string, PlacementNodeReport>();
     for (const [at, peer] of peers.entries()) if (answers[at]) reports.set(peer, answers[at]);
     const silent = peers.filter((peer) => !reports.has(peer));
     const { records } = member.machine.head;
@@ -209,7 +214,7 @@ export class Coordinator implements Disposable {
     const plan = this.#planner.plan(round);
     this.#last = { round, plan };
     this.#showObstacles(plan, round.nowMs);
-    const drain = this.#admitLeavers(round);
+    const drain = this.#nextToDrain(round);
     if (plan.spaces !== records.spaces || drain.length > 0)
       await this.#commit({
         spaces: plan.spaces.filter((one) => !records.spaces.includes(one)),
@@ -225,12 +230,12 @@ export class Coordinator implements Disposable {
           [...last.plan.drains],
         ],
       );
-    this.#isWanted ||=
+    this.#isRoundRequested ||=
       records !== member.machine.head.records || newsOf(before) !== newsOf(this.#last);
   }
 
   /** Returns a data node that wants to leave and can. The others wait, because they may count on each other's room. */
-  #admitLeavers(round: Round): string[] {
+  #nextToDrain(round: PollRound): string[] {
     const before = this.#blockedSinceMs;
     this.#blockedSinceMs = new Map();
     this.#refusals.clear();
@@ -255,11 +260,11 @@ export class Coordinator implements Disposable {
     const drain = this.#refusals.get(peer) ?? drains.get(peer);
     const isRefused = this.#refusals.has(peer);
     const outcome = drain &&
-      (isRefused || drain.state === "done") && { drain: this.#explained(drain) };
+      (isRefused || drain.state === "done") && { drain: this.#drainWithNames(drain) };
     return { records, orders: orders.get(peer) ?? [], settled, ...outcome };
   }
 
-  async #ask(peer: PeerId, poll: Poll): Promise<NodeReport | undefined> {
+  async #ask(peer: PeerId, poll: Poll): Promise<PlacementNodeReport | undefined> {
     const { context, answer } = this.#init;
     const deadline = new Deadline(context.clock, placement.answerMs, {
       signal: this.#closing.signal,
@@ -268,7 +273,7 @@ export class Coordinator implements Disposable {
     try {
       if (peer === context.peer) return await abortable(answer(poll), signal);
       const channel = this.#channels.get(peer) ?? (await this.#open(peer, signal));
-      const { promise, resolve } = Promise.withResolvers<NodeReport | undefined>();
+      const { promise, resolve } = Promise.withResolvers<PlacementNodeReport | undefined>();
       channel.answered = resolve;
       channel.link.send({ kind: "poll", poll });
       const report = await abortable(promise, signal);
@@ -284,9 +289,9 @@ export class Coordinator implements Disposable {
     }
   }
 
-  async #open(peer: PeerId, signal: AbortSignal): Promise<Channel> {
+  async #open(peer: PeerId, signal: AbortSignal): Promise<PollChannel> {
     const link = await this.#init.context.open(placementProtocol, peer, { signal });
-    const channel: Channel = { link, answered: () => {} };
+    const channel: PollChannel = { link, answered: () => {} };
     this.#channels.set(peer, channel);
     link.listen({
       message: (message) =>
@@ -303,7 +308,7 @@ export class Coordinator implements Disposable {
     await this.#init.member.group.propose({ kind: "records", spaces, drain, undrain });
   }
 
-  #showObstacles({ obstacles }: Plan, nowMs: number): void {
+  #showObstacles({ obstacles }: PlacementPlan, nowMs: number): void {
     const { log, diagnostics } = this.#init.context;
     for (const [space, { problem }] of this.#obstacles) {
       if (obstacles.some((one) => one.space === space)) continue;
@@ -314,20 +319,20 @@ export class Coordinator implements Disposable {
       const shown = this.#obstacles.get(space) ?? { sinceMs: nowMs };
       this.#obstacles.set(space, shown);
       if (nowMs - shown.sinceMs < placement.obstacleReportMs) continue;
-      if (shown.problem === undefined) log.warn(this.#named(message), { space });
+      if (shown.problem === undefined) log.warn(this.#withNames(message), { space });
       if (shown.message === message) continue;
       shown.problem?.[Symbol.dispose]();
       shown.message = message;
-      shown.problem = diagnostics.addProblem("data.placement", this.#named(message), { space });
+      shown.problem = diagnostics.addProblem("data.placement", this.#withNames(message), { space });
     }
   }
 
-  #named(text: string): string {
+  #withNames(text: string): string {
     return this.#init.context.names.inText(text);
   }
 
-  #explained(drain: Drain): Drain {
-    return drain.reason === undefined ? drain : { ...drain, reason: this.#named(drain.reason) };
+  #drainWithNames(drain: Drain): Drain {
+    return drain.reason === undefined ? drain : { ...drain, reason: this.#withNames(drain.reason) };
   }
 }
 
@@ -346,12 +351,12 @@ export function stillHasData(space: string): RangeError {
   );
 }
 
-function replicasIn(reports: Round["reports"], space: string) {
+function replicasIn(reports: PollRound["reports"], space: string) {
   return [...reports.values()].flatMap(({ holds }) => holds.filter((one) => one.space === space));
 }
 
 /** The orders without their numbers, which change with every write. */
-function stepsOf({ orders }: Plan): string[] {
+function stepsOf({ orders }: PlacementPlan): string[] {
   return [...orders].flatMap(([peer, steps]) =>
     steps.map(({ kind, space }) => peer + kind + space),
   );

@@ -18,13 +18,13 @@ const schema = v.object({
 });
 
 /** What a data node on disk remembers across restarts, beside the logs of its spaces. */
-export type NodeFile = v.InferOutput<typeof schema>;
+export type DataNodeFile = v.InferOutput<typeof schema>;
 
 /** The file of a new data node. */
-export const blankFile: NodeFile = { held: [], records: [], hasMetOtherSpace: false };
+export const blankFile: DataNodeFile = { held: [], records: [], hasMetOtherSpace: false };
 
 /** Reads the file of a data node. @throws `STORAGE_FAILED` if it cannot be read or is damaged. */
-export async function readNodeFile(storage: LogStorage): Promise<NodeFile> {
+export async function readNodeFile(storage: LogStorage): Promise<DataNodeFile> {
   const bytes = await inFolder(storage, async (folder) => {
     if (!(await folder.list()).includes(fileName)) return undefined;
     const file = await folder.open(fileName, "buffered");
@@ -44,7 +44,7 @@ export async function readNodeFile(storage: LogStorage): Promise<NodeFile> {
 }
 
 /** Replaces the file of a data node atomically and durably. @throws `STORAGE_FAILED` */
-export function writeNodeFile(storage: LogStorage, content: NodeFile): Promise<void> {
+export function writeNodeFile(storage: LogStorage, content: DataNodeFile): Promise<void> {
   return inFolder(storage, async (folder) => {
     const next = `${fileName}.new`;
     await folder.remove(next);
@@ -67,7 +67,7 @@ export function writeNodeFile(storage: LogStorage, content: NodeFile): Promise<v
  */
 export async function checkHeldSpaces(
   storage: LogStorage,
-  { held }: NodeFile,
+  { held }: DataNodeFile,
   spaces: readonly string[],
 ): Promise<void> {
   for (const { space, group, isBlank } of held) {

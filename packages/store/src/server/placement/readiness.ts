@@ -5,14 +5,14 @@ import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { nodesOffering, spaceOffer } from "../../client/offers.ts";
 import { placement } from "../../config.ts";
 import { statusOf } from "../data-node/other-keyspaces.ts";
-import type { Replica, Replicas } from "./replicas.ts";
+import type { LocalReplica, LocalReplicas } from "./replicas.ts";
 
 /** What {@link Readiness} needs of its data node. */
 export interface ReadinessInit {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
   readonly spaces: readonly string[];
-  readonly replicas: Pick<Replicas, "held" | "stateOf">;
+  readonly replicas: Pick<LocalReplicas, "held" | "stateOf">;
   /** True while the data node is new, and the space may be waiting for it to take the place of a lost one. */
   readonly mayBeNeeded: (space: string) => boolean;
   /** Called when a space has been reached. */
@@ -75,7 +75,7 @@ export class Readiness implements Disposable {
   }
 
   /** A member that is catching up also passes through configurations without it, but then it has a leader. */
-  #hasLeft(space: string, { running: { group } }: Replica): boolean {
+  #hasLeft(space: string, { running: { group } }: LocalReplica): boolean {
     const { members, leader } = group.overview.value;
     if (members.length === 0 || members.some(({ id }) => id === group.me)) return false;
     return leader === undefined || this.#reached.has(space);
@@ -108,6 +108,6 @@ export class Readiness implements Disposable {
   }
 }
 
-function isArriving({ isCopy, running }: Replica): boolean {
+function isArriving({ isCopy, running }: LocalReplica): boolean {
   return isCopy && !running.hasBeenReady;
 }

@@ -12,12 +12,12 @@ import {
 } from "../data-node/data-node.ts";
 import type { Founding } from "../data-node/data-node-api.ts";
 import type { Reporter } from "../diagnostics/reporter.ts";
-import { type NodeFile, writeNodeFile } from "./node-file.ts";
-import type { Order, ReplicaReport } from "./planner/reports.ts";
-import { type Claim, neededBytes, shareQuota } from "./planner/shares.ts";
+import { type DataNodeFile, writeNodeFile } from "./node-file.ts";
+import type { PlacementOrder, ReplicaReport } from "./planner/reports.ts";
+import { neededBytes, type StorageDemand, shareQuota } from "./planner/shares.ts";
 
 /** A space that this data node runs a member of. */
-export interface Replica {
+export interface LocalReplica {
   readonly running: RunningSpace;
   /** The generation of the space when the member was started. */
   readonly generation: number;
@@ -29,7 +29,7 @@ export interface Replica {
   reservedBytes: number | undefined;
 }
 
-type Release = Extract<Order, { kind: "release" }>;
+type ReleaseOrder = Extract<PlacementOrder, { kind: "release" }>;
 
 /**
  * The replicas on this data node, and its memory of the spaces that exist.
@@ -37,16 +37,16 @@ type Release = Extract<Order, { kind: "release" }>;
  * 1. On disk, it helps to found a named space only as one of its committed founders, and the default space only while
  *    it knows of none. In memory, it holds and founds every space that it lists.
  * 2. It deletes a replica only if that has nothing which the space lacks.
- * 3. Replicas are started and stopped one at a time, through {@link Replicas.change}.
+ * 3. Replicas are started and stopped one at a time, through {@link LocalReplicas.change}.
  */
-export class Replicas {
+export class LocalReplicas {
   readonly quotaBytes: number;
   /** The reporters of the replicas that are serving. */
   readonly reporters: Set<Reporter> = new Set();
   readonly #init: DataNodeInit;
   readonly #spaces: readonly string[];
   readonly #changed: () => void;
-  readonly #held = new Map<string, Replica>();
+  readonly #held = new Map<string, LocalReplica>();
   #records: readonly SpaceRecord[];
   #hasMetOtherSpace: boolean;
   /** The content of the file on disk, as JSON. */
@@ -59,7 +59,12 @@ export class Replicas {
   #isOpen = false;
 
   /** @param changed - called when a replica or a record may have changed. */
-  constructor(init: DataNodeInit, spaces: readonly string[], file: NodeFile, changed: () => void) {
+  constructor(
+    init: DataNodeInit,
+    spaces: readonly string[],
+    file: DataNodeFile,
+    changed: () => void,
+  ) {
     const { options, storage } = init;
     this.#init = init;
     this.#spaces = spaces;
@@ -71,7 +76,7 @@ export class Replicas {
     this.quotaBytes = options.quotaBytes ?? quotaBytesDefault[place];
   }
 
-  get held(): ReadonlyMap<string, Replica> {
+  get held(): ReadonlyMap<string, LocalReplica> {
     return this.#held;
   }
 
@@ -125,7 +130,7 @@ export class Replicas {
     if (!this.#isOpen) return;
     const state = this.#init.storage.durable ? "founded" : "in-memory";
     const begun = [...this.#held].filter(
-      ([space, { running }]) => !isBlank(running) && !this.#isRetired(space, running),
+      ([space, { running }]) => !hasEmptyLog(running) && !this.#isRetired(space, running),
     );
     const hasLearnt = this.learn(begun.map(([space]) => recordIn(this.#records, space, state)));
     if (hasLearnt) void this.change([]);
@@ -135,7 +140,7 @@ export class Replicas {
    * Acts on the records, carries out orders, and saves the file. While another change is under way, as on a disk that
    * hangs, the orders are dropped. The planner repeats them.
    */
-  change(orders: readonly Order[]): Promise<void> {
+  change(orders: readonly PlacementOrder[]): Promise<void> {
     if (!this.#isOpen || this.#change !== undefined) return Promise.resolve();
     this.#change = this.#carryOut(orders)
       .then(
@@ -153,14 +158,14 @@ export class Replicas {
     return [...this.#held].map(([space, replica]) => {
       const { running } = replica;
       const { instance, online, state, alarms, catchUp } = running.group.status.value;
-      const leads = leadershipOf(running);
+      const leads = leaderReportOf(running);
       return {
         space,
         instance,
-        isBlank: isEmpty(running),
+        isBlank: isBlank(running),
         isOnline: online,
         isSick: state !== "running" || alarms.some(({ kind }) => kind === "hung-disk"),
-        ...claimOf(replica),
+        ...demandOf(replica),
         shareBytes: running.capacity.bytes,
         ...(catchUp && { progress: { ...catchUp } }),
         ...(leads && { leads }),
@@ -194,7 +199,7 @@ export class Replicas {
     return record?.state === "founding" && record.founders.includes(this.#init.context.peer);
   }
 
-  async #carryOut(orders: readonly Order[]): Promise<void> {
+  async #carryOut(orders: readonly PlacementOrder[]): Promise<void> {
     if (!this.#init.storage.durable) return this.#leaveOutgrown();
     for (const order of orders) {
       if (order.kind === "hold") await this.#hold(order.space, order.neededBytes);
@@ -203,17 +208,17 @@ export class Replicas {
     // Records may arrive while the disk is busy with the earlier ones.
     for (let records: unknown; records !== this.#records; ) {
       records = this.#records;
-      for (const space of this.#spaces) await this.#follow(space);
+      for (const space of this.#spaces) await this.#applyRecord(space);
       await this.#save();
     }
   }
 
   /** Does what the record of a space asks of this data node. */
-  async #follow(space: string): Promise<void> {
+  async #applyRecord(space: string): Promise<void> {
     const record = this.#recordOf(space);
     const replica = this.#held.get(space);
     if (replica !== undefined && this.#isRetired(space, replica.running)) {
-      if (isEmpty(replica.running)) await this.#release({ kind: "release", space });
+      if (isBlank(replica.running)) await this.#release({ kind: "release", space });
       else await this.#archive(space, replica);
     } else if (replica && record && record.generation > replica.generation && isUnfounded(record)) {
       // A blank log may still be bound to the founders or the instance of the former generation.
@@ -226,32 +231,32 @@ export class Replicas {
     if (!this.#isOpen || !this.#spaces.includes(space) || this.stateOf(space) === "retired") return;
     const replica = this.#held.get(space) ?? (await this.#start(space, bytes));
     if (replica.reservedBytes !== undefined) replica.reservedBytes = bytes;
-    this.#share();
+    this.#divideQuota();
   }
 
-  async #release(order: Release): Promise<void> {
+  async #release(order: ReleaseOrder): Promise<void> {
     const { space } = order;
     const running = this.#held.get(space)?.running;
-    if (running === undefined || !isCovered(running, order)) return;
+    if (running === undefined || !isSafeToDelete(running, order)) return;
     await this.#stop(space);
     // The order may be old, and the leader may have taken this member back while it was closing.
-    if (!isCovered(running, order)) return void (await this.#start(space));
-    await this.#orRestart(space, this.#init.storage.destroy(running.group.id));
-    if (!isBlank(running))
+    if (!isSafeToDelete(running, order)) return void (await this.#start(space));
+    await this.#restartOnFailure(space, this.#init.storage.destroy(running.group.id));
+    if (!hasEmptyLog(running))
       this.#init.context.log.info(`the space "${space}" has moved away, so its files were deleted`);
   }
 
-  async #archive(name: string, { generation, running: { group } }: Replica): Promise<void> {
+  async #archive(name: string, { generation, running: { group } }: LocalReplica): Promise<void> {
     const { storage, context } = this.#init;
     await this.#stop(name);
     const label = generation === 0 ? "retired" : `retired-${generation + 1}`;
-    const archive = await this.#orRestart(name, storage.archive?.(group.id, label));
+    const archive = await this.#restartOnFailure(name, storage.archive?.(group.id, label));
     const message = `the space "${name}" was retired, so its files were moved aside`;
     context.log.info(message, { space: name, archive });
   }
 
   /** A folder that could not be removed must be held again, or nobody would try once more. */
-  async #orRestart<Value>(
+  async #restartOnFailure<Value>(
     space: string,
     removal: Promise<Value> | undefined,
   ): Promise<Value | undefined> {
@@ -279,7 +284,7 @@ export class Replicas {
     }
   }
 
-  async #start(space: string, reservedBytes?: number): Promise<Replica> {
+  async #start(space: string, reservedBytes?: number): Promise<LocalReplica> {
     const init = this.#init;
     const logFacts = space === defaultSpace ? undefined : { space };
     const exists = new WatchSource(!this.#mayFound(space));
@@ -296,7 +301,7 @@ export class Replicas {
       records: () => this.#records,
       changed: this.#changed,
     });
-    const replica: Replica = {
+    const replica: LocalReplica = {
       running,
       generation,
       exists,
@@ -305,12 +310,12 @@ export class Replicas {
     };
     this.#held.set(space, replica);
     exists.set(!this.#mayFound(space));
-    this.#share();
+    this.#divideQuota();
     // Only now is it known how much room the space needs.
     Promise.resolve(running.group.when.online()).then(
       () => {
         replica.reservedBytes = undefined;
-        this.#share();
+        this.#divideQuota();
       },
       () => {}, // it has closed first
     );
@@ -328,13 +333,13 @@ export class Replicas {
   async #stop(space: string): Promise<void> {
     await this.#held.get(space)?.running.close();
     this.#held.delete(space);
-    this.#share();
+    this.#divideQuota();
   }
 
   /** The shares follow the list of replicas and not their sizes, so deleting data never lowers a quota. */
-  #share(): void {
+  #divideQuota(): void {
     const replicas = [...this.#held.values()];
-    const shares = shareQuota(this.quotaBytes, replicas.map(claimOf));
+    const shares = shareQuota(this.quotaBytes, replicas.map(demandOf));
     for (const [at, { running }] of replicas.entries()) running.setShare(shares[at] ?? 0);
   }
 
@@ -343,7 +348,7 @@ export class Replicas {
       .map(([space, { running }]) => ({
         space,
         group: running.group.id,
-        isBlank: isEmpty(running),
+        isBlank: isBlank(running),
       }))
       .sort((a, b) => (a.space < b.space ? -1 : 1));
     const file = { held, records: this.#records, hasMetOtherSpace: this.#hasMetOtherSpace };
@@ -371,21 +376,21 @@ export class Replicas {
 }
 
 /** True if a member has stored no entry and no snapshot. */
-function isBlank({ group }: RunningSpace): boolean {
+function hasEmptyLog({ group }: RunningSpace): boolean {
   return group.status.value.lastIndex === 0;
 }
 
 /** True if the folder of a member surely has no data. One that has halted at its start may never have read its log. */
-export function isEmpty(running: RunningSpace): boolean {
-  return isBlank(running) && running.group.status.value.state !== "halted";
+export function isBlank(running: RunningSpace): boolean {
+  return hasEmptyLog(running) && running.group.status.value.state !== "halted";
 }
 
 /**
  * True if the space had everything in this log when it was complete without it. A member that was taken back since has
  * a later term or a later entry.
  */
-function isCovered(running: RunningSpace, { completeAt }: Release): boolean {
-  if (isBlank(running)) return isEmpty(running);
+function isSafeToDelete(running: RunningSpace, { completeAt }: ReleaseOrder): boolean {
+  if (hasEmptyLog(running)) return isBlank(running);
   const { instance, term, lastIndex } = running.group.status.value;
   if (completeAt?.instance !== instance) return false;
   return term < completeAt.term || (term === completeAt.term && lastIndex <= completeAt.position);
@@ -395,12 +400,12 @@ function isUnfounded({ state }: SpaceRecord): boolean {
   return state === "wanted" || state === "founding";
 }
 
-function claimOf({ running, reservedBytes = 0 }: Replica): Claim {
+function demandOf({ running, reservedBytes = 0 }: LocalReplica): StorageDemand {
   const { usedBytes, limitBytes } = running.machine.quota;
   return { usedBytes, neededBytes: Math.max(reservedBytes, neededBytes(usedBytes, limitBytes)) };
 }
 
-function leadershipOf({ group, machine, isServing }: RunningSpace): ReplicaReport["leads"] {
+function leaderReportOf({ group, machine, isServing }: RunningSpace): ReplicaReport["leads"] {
   const { role, term, lastIndex, members, settings, settled } = group.status.value;
   if (role !== "leader" || settings === undefined || !isServing) return undefined;
   const { move } = machine.head;

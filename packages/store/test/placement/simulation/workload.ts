@@ -10,7 +10,7 @@ import { drawPlan, type Plan, quotas, replaceAfterMs, type Step } from "./plan.t
 import { placementBugs } from "./planted-bugs.ts";
 
 /** A network in which nothing has changed for this long is at rest, in milliseconds. */
-const restMs = limits.calmMs + 3_000;
+const restMs = limits.stableMs + 3_000;
 /** The time in which a network must come to rest, and a machine must be emptied, in milliseconds. */
 const patienceMs = 180_000;
 /** The most faults that are aimed at copies in one seed, so that the copies end. */

@@ -6,13 +6,13 @@
  */
 
 import { defaultSpace } from "../../../engine/spaces/names.ts";
-import { type Layout, type LedSpace, lowest } from "./layout.ts";
+import { type ActiveSpace, type ClusterState, lowest } from "./cluster-state.ts";
 
 /** The holder that a space with one too many does best without. */
-export function leastSuited(layout: Layout, space: LedSpace): string | undefined {
+export function leastSuited(cluster: ClusterState, space: ActiveSpace): string | undefined {
   return lowest(space.holders, (peer) => [
-    -layout.crowding(peer, space.holders),
-    -layout.loadWith(peer, space),
+    -cluster.holdersInDomain(peer, space.holders),
+    -cluster.loadWith(peer, space),
     Number(peer === space.leader),
   ]);
 }
@@ -22,19 +22,20 @@ export function leastSuited(layout: Layout, space: LedSpace): string | undefined
  * too many, and loses the {@link leastSuited} one.
  */
 export function bestCopy(
-  layout: Layout,
-  spaces: readonly LedSpace[],
-  mayCopy: (space: LedSpace, peer: string) => boolean,
-): { readonly space: LedSpace; readonly peer: string } | undefined {
+  cluster: ClusterState,
+  spaces: readonly ActiveSpace[],
+  mayCopy: (space: ActiveSpace, peer: string) => boolean,
+): { readonly space: ActiveSpace; readonly peer: string } | undefined {
   const copies = spaces.flatMap((space) =>
-    layout.candidates(space).flatMap((peer) => {
-      if (!layout.isRoomy(peer, space) || !mayCopy(space, peer)) return [];
+    cluster.candidates(space).flatMap((peer) => {
+      if (!cluster.hasAmpleRoom(peer, space) || !mayCopy(space, peer)) return [];
       const holders = [...space.holders, peer];
-      const source = leastSuited(layout, { ...space, holders });
+      const source = leastSuited(cluster, { ...space, holders });
       if (source === undefined || source === peer) return [];
-      const spread = layout.crowding(source, holders) - layout.crowding(peer, holders);
-      const [from, to] = [layout.loadWith(source, space), layout.loadWith(peer, space)];
-      let margin = layout.weight(source, space) / 2;
+      const spread =
+        cluster.holdersInDomain(source, holders) - cluster.holdersInDomain(peer, holders);
+      const [from, to] = [cluster.loadWith(source, space), cluster.loadWith(peer, space)];
+      let margin = cluster.weight(source, space) / 2;
       PLANTED: if (globalThis.plantedBug === "balances-without-a-margin") margin = 0;
       return spread > 0 || from - to >= margin ? [{ space, peer, spread, from, to }] : [];
     }),
@@ -44,15 +45,15 @@ export function bestCopy(
 
 /** The best change of a leader among the given spaces, if some data node leads two more than another. */
 export function bestHandOver(
-  layout: Layout,
-  spaces: readonly LedSpace[],
-): { readonly space: LedSpace; readonly peer: string } | undefined {
+  cluster: ClusterState,
+  spaces: readonly ActiveSpace[],
+): { readonly space: ActiveSpace; readonly peer: string } | undefined {
   const handOvers = spaces
     // Its leader runs the planner, which would lose its timers.
     .filter(({ name }) => name !== defaultSpace)
     .flatMap((space) =>
-      successorsOf(layout, space).map((peer) => {
-        const gain = layout.leaderships(space.leader) - layout.leaderships(peer);
+      successorsOf(cluster, space).map((peer) => {
+        const gain = cluster.leaderships(space.leader) - cluster.leaderships(peer);
         return { space, peer, gain };
       }),
     );
@@ -63,10 +64,13 @@ export function bestHandOver(
 }
 
 /** The voters that could lead a space in place of its leader. */
-export function successorsOf(layout: Layout, { name, members, leader }: LedSpace): string[] {
+export function successorsOf(
+  cluster: ClusterState,
+  { name, members, leader }: ActiveSpace,
+): string[] {
   return members
     .filter(({ peer, voting, bonded }) => voting && bonded && peer !== leader)
     .map(({ peer }) => peer)
-    .filter((peer) => layout.nodes.get(peer)?.health === "ok" && !layout.isDrained(peer))
-    .filter((peer) => layout.replicaOf(peer, name)?.isOnline);
+    .filter((peer) => cluster.nodes.get(peer)?.health === "ok" && !cluster.isDrained(peer))
+    .filter((peer) => cluster.replicaOf(peer, name)?.isOnline);
 }

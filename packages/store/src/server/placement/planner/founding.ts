@@ -1,14 +1,14 @@
 import { placement } from "../../../config.ts";
 import { defaultSpace } from "../../../engine/spaces/names.ts";
 import { recordIn, type SpaceRecord } from "../../../engine/spaces/records.ts";
-import { type Layout, lowest } from "./layout.ts";
-import type { NodeReport, Obstacle } from "./reports.ts";
+import { type ClusterState, lowest } from "./cluster-state.ts";
+import type { Obstacle, PlacementNodeReport } from "./reports.ts";
 
 /** What {@link planFounding} decides from. */
 interface FoundingInput {
-  readonly layout: Layout;
+  readonly cluster: ClusterState;
   /** All reports, also those of data nodes in memory. */
-  readonly reports: ReadonlyMap<string, NodeReport>;
+  readonly reports: ReadonlyMap<string, PlacementNodeReport>;
   /** The data nodes in the catalog that have not answered. */
   readonly silent: readonly string[];
   /** What the default space and all data nodes that have answered remember. */
@@ -19,17 +19,17 @@ interface FoundingInput {
  * Chooses the founders of the named spaces that nobody remembers, and says why other spaces have not started. A choice
  * has no effect until the default space has committed it, and the first one that is committed stays.
  */
-export function planFounding({ layout, reports, silent, records }: FoundingInput): {
+export function planFounding({ cluster, reports, silent, records }: FoundingInput): {
   readonly founded: SpaceRecord[];
   readonly obstacles: Obstacle[];
 } {
   const founded: SpaceRecord[] = [];
   const obstacles: Obstacle[] = [];
-  const listed = [...layout.nodes.values()].flatMap(({ spaces }) => spaces);
+  const listed = [...cluster.nodes.values()].flatMap(({ spaces }) => spaces);
   const names = new Set([...listed, ...records.map(({ name }) => name)]);
   names.delete(defaultSpace);
   for (const space of [...names].sort()) {
-    const blame = (why: string): void =>
+    const addObstacle = (why: string): void =>
       void obstacles.push({ space, message: `the space "${space}" ${why}` });
     const record = records.find(({ name }) => name === space);
     const isHeld = [...reports.values()].some(({ holds }) =>
@@ -46,30 +46,32 @@ export function planFounding({ layout, reports, silent, records }: FoundingInput
       isFounded = false;
     }
     if (isFounded) {
-      blame(
+      addObstacle(
         `is missing: no data node that answers has its data. Start its data nodes. If they are lost, run \`mosaik data recreate ${space}\` and restore a backup, or \`mosaik data retire ${space}\``,
       );
     } else if (record?.state === "founding") {
       const absent = record.founders.filter(
-        (peer) => !layout.nodes.get(peer)?.spaces.includes(space),
+        (peer) => !cluster.nodes.get(peer)?.spaces.includes(space),
       );
       if (absent.length > 0)
-        blame(
+        addObstacle(
           `has not started, because it waits for its founders ${absent.join(", ")}. Start them, or run \`mosaik data recreate ${space}\``,
         );
     } else if (listed.includes(space)) {
-      const willing = layout.willing(space);
-      const count = foundersOf(space, layout);
-      if (willing.length < count)
-        blame(
-          `has not started, because it needs ${count} founders, and ${willing.length} data nodes may hold it. Start more with that \`space\``,
+      const eligible = cluster.eligible(space);
+      const count = founderCountOf(space, cluster);
+      if (eligible.length < count)
+        addObstacle(
+          `has not started, because it needs ${count} founders, and ${eligible.length} data nodes may hold it. Start more with that \`space\``,
         );
       // After a restore of the default space, only a silent data node may remember that the space exists.
       else if (silent.length > 0)
-        blame(`has not started, because ${silent.join(", ")} must first say whether it exists`);
+        addObstacle(
+          `has not started, because ${silent.join(", ")} must first say whether it exists`,
+        );
       else {
-        const pending = [...records, ...founded].filter(({ name }) => !layout.spaces.has(name));
-        const founders = chooseFounders(layout, willing, count, pending);
+        const pending = [...records, ...founded].filter(({ name }) => !cluster.spaces.has(name));
+        const founders = chooseFounders(cluster, eligible, count, pending);
         founded.push(recordIn(records, space, "founding", founders));
       }
     }
@@ -78,7 +80,7 @@ export function planFounding({ layout, reports, silent, records }: FoundingInput
 }
 
 /** The data nodes that list a space may disagree, and the most careful one decides. */
-function foundersOf(space: string, { nodes }: Layout): number {
+function founderCountOf(space: string, { nodes }: ClusterState): number {
   const counts = [...nodes.values()]
     .filter(({ spaces }) => spaces.includes(space))
     .map(({ founders, replicas = placement.replicas }) => Math.min(founders, replicas));
@@ -87,18 +89,18 @@ function foundersOf(space: string, { nodes }: Layout): number {
 
 /** @param pending - the spaces without a leader, whose founders do not show in the layout yet. */
 function chooseFounders(
-  layout: Layout,
-  willing: readonly string[],
+  cluster: ClusterState,
+  eligible: readonly string[],
   count: number,
   pending: readonly SpaceRecord[],
 ): string[] {
   const loadOf = (peer: string): number =>
-    layout.loadBeside(peer, "") +
+    cluster.loadWithout(peer, "") +
     placement.spaceWeight * pending.filter(({ founders }) => founders.includes(peer)).length;
   const founders: string[] = [];
   while (founders.length < count) {
-    const others = willing.filter((peer) => !founders.includes(peer));
-    const next = lowest(others, (peer) => [layout.crowding(peer, founders), loadOf(peer)]);
+    const others = eligible.filter((peer) => !founders.includes(peer));
+    const next = lowest(others, (peer) => [cluster.holdersInDomain(peer, founders), loadOf(peer)]);
     if (next === undefined) break;
     founders.push(next);
   }

@@ -27,7 +27,7 @@ export const recordsSchema = list(
   }),
 );
 
-const leadership = v.object({
+const leaderReport = v.object({
   term: count,
   /** The end of its log. */
   position: count,
@@ -67,10 +67,10 @@ const replica = v.object({
     }),
   ),
   /** Present if it leads the space. */
-  leads: v.optional(leadership),
+  leads: v.optional(leaderReport),
 });
 
-/** The schema of a {@link NodeReport}. */
+/** The schema of a {@link PlacementNodeReport}. */
 export const nodeReportSchema = v.object({
   /** The spaces that it may hold. */
   spaces: v.pipe(v.array(spaceSchema), v.maxLength(servedSpacesMax), v.readonly()),
@@ -94,13 +94,13 @@ export const nodeReportSchema = v.object({
 });
 
 /** What a data node says about itself. */
-export type NodeReport = v.InferOutput<typeof nodeReportSchema>;
-/** One of the replicas in a {@link NodeReport}. */
+export type PlacementNodeReport = v.InferOutput<typeof nodeReportSchema>;
+/** One of the replicas in a {@link PlacementNodeReport}. */
 export type ReplicaReport = v.InferOutput<typeof replica>;
 /** What only the leader of a space can say about it. */
-export type Leadership = v.InferOutput<typeof leadership>;
+export type LeaderReport = v.InferOutput<typeof leaderReport>;
 
-/** The schema of an {@link Order}. */
+/** The schema of an {@link PlacementOrder}. */
 export const orderSchema = v.variant("kind", [
   /** Reserve room for the space, and wait for its leader to send a copy. */
   v.object({ kind: v.literal("hold"), space: spaceSchema, neededBytes: count }),
@@ -125,7 +125,7 @@ export const orderSchema = v.variant("kind", [
 ]);
 
 /** One step of the planner. It may arrive late or twice, so its data node checks whatever could lose data. */
-export type Order = v.InferOutput<typeof orderSchema>;
+export type PlacementOrder = v.InferOutput<typeof orderSchema>;
 
 /** The schema of a {@link Drain}. */
 export const drainSchema = v.object({

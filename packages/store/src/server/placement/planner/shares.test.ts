@@ -12,9 +12,9 @@ test("shares are equal, except that a space keeps what it needs", () => {
 });
 
 test("a lowered quota takes the headroom first, and then applies to the data", () => {
-  const claims = [600, 200].map((usedBytes) => ({ usedBytes, neededBytes: 1.3 * usedBytes }));
-  expect(shareQuota(900, claims)).toEqual([600, 300]);
-  expect(shareQuota(400, claims)).toEqual([300, 100]);
+  const demands = [600, 200].map((usedBytes) => ({ usedBytes, neededBytes: 1.3 * usedBytes }));
+  expect(shareQuota(900, demands)).toEqual([600, 300]);
+  expect(shareQuota(400, demands)).toEqual([300, 100]);
 });
 
 test("a full space needs no more than its quota, so an equal machine can take it", () => {
@@ -25,11 +25,11 @@ test("the shares fit into the quota, and cover the data if that fits", () => {
   const sizes = fc.array(fc.nat(1_000_000), { minLength: 1, maxLength: 16 });
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 8_000_000 }), sizes, (quotaBytes, used) => {
-      const claims = used.map((usedBytes) => ({
+      const demands = used.map((usedBytes) => ({
         usedBytes,
         neededBytes: neededBytes(usedBytes, Infinity),
       }));
-      const shares = shareQuota(quotaBytes, claims);
+      const shares = shareQuota(quotaBytes, demands);
       const sum = (numbers: number[]) => numbers.reduce((a, b) => a + b, 0);
       expect(sum(shares)).toBeLessThanOrEqual(quotaBytes);
       if (sum(used) <= quotaBytes)

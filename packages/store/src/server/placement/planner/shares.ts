@@ -6,7 +6,7 @@ export function neededBytes(usedBytes: number, quotaBytes: number): number {
 }
 
 /** What a space claims of the quota of a data node, in bytes. */
-export interface Claim {
+export interface StorageDemand {
   readonly usedBytes: number;
   readonly neededBytes: number;
 }
@@ -15,12 +15,12 @@ export interface Claim {
  * Divides the quota of a data node among its spaces, and returns their shares in the same order. The shares are equal,
  * except that a space which needs more keeps what it needs (max-min fairness with a floor).
  */
-export function shareQuota(quotaBytes: number, claims: readonly Claim[]): number[] {
+export function shareQuota(quotaBytes: number, demands: readonly StorageDemand[]): number[] {
   const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
-  let floors = claims.map((claim) => claim.neededBytes);
+  let floors = demands.map((demand) => demand.neededBytes);
   if (sum(floors) > quotaBytes) {
     // No copy is placed where it does not fit, so an operator has lowered the quota. The headroom goes first.
-    const used = claims.map((claim) => claim.usedBytes);
+    const used = demands.map((demand) => demand.usedBytes);
     floors = used.map((bytes) => Math.floor(bytes * Math.min(1, quotaBytes / (sum(used) || 1))));
   }
   let [restBytes, count] = [quotaBytes, floors.length];

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { placement } from "../../../config.ts";
 import { Planner } from "./planner.ts";
-import type { NodeReport, ReplicaReport } from "./reports.ts";
+import type { PlacementNodeReport, ReplicaReport } from "./reports.ts";
 
-function holder(differs: Partial<ReplicaReport>): NodeReport {
+function holder(differs: Partial<ReplicaReport>): PlacementNodeReport {
   const sizes = { usedBytes: 1, neededBytes: 1, shareBytes: 1_000 };
   const state = { isBlank: false, isOnline: true, isSick: false };
   return {
@@ -28,7 +28,7 @@ test("a copy that does not begin is an obstacle, and every other target is tried
   const planAt = (nowMs: number) =>
     planner.plan({ reports, silent: [], records: { spaces: [], drained: [] }, nowMs });
   expect(planAt(0).obstacles).toEqual([]);
-  expect(planAt(placement.calmMs).obstacles).toMatchObject([
+  expect(planAt(placement.stableMs).obstacles).toMatchObject([
     { message: expect.stringContaining("to b does not begin") },
   ]);
   const targets = [1, 2].flatMap((wait) => [

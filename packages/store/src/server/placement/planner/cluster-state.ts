@@ -1,8 +1,10 @@
 import { placement } from "../../../config.ts";
-import type { Leadership, NodeReport, ReplicaReport } from "./reports.ts";
+import type { LeaderReport, PlacementNodeReport, ReplicaReport } from "./reports.ts";
 
 /** A space on disk, as its leader reports it. */
-export interface LedSpace extends Leadership, Pick<ReplicaReport, "usedBytes" | "neededBytes"> {
+export interface ActiveSpace
+  extends LeaderReport,
+    Pick<ReplicaReport, "usedBytes" | "neededBytes"> {
   readonly name: string;
   readonly instance: string;
   readonly leader: string;
@@ -11,17 +13,17 @@ export interface LedSpace extends Leadership, Pick<ReplicaReport, "usedBytes" | 
 }
 
 /** Where the replicas are according to one round of reports, and how well a data node would suit another. */
-export class Layout {
+export class ClusterState {
   /** The data nodes on disk that have answered, in the order of their peer ids. */
-  readonly nodes: ReadonlyMap<string, NodeReport>;
+  readonly nodes: ReadonlyMap<string, PlacementNodeReport>;
   /** The spaces that have a leader, by name. A space with two instances (split brain) is left out, and so left alone. */
-  readonly spaces: ReadonlyMap<string, LedSpace>;
+  readonly spaces: ReadonlyMap<string, ActiveSpace>;
   readonly #drained: ReadonlySet<string>;
   /** The copies that have been planned and have not begun, as the name of each space with its target. */
   readonly #planned: ReadonlyMap<string, { readonly peer: string }>;
 
   constructor(
-    reports: ReadonlyMap<string, NodeReport>,
+    reports: ReadonlyMap<string, PlacementNodeReport>,
     drained: ReadonlySet<string>,
     planned: ReadonlyMap<string, { readonly peer: string }>,
   ) {
@@ -29,7 +31,7 @@ export class Layout {
     this.nodes = new Map(onDisk.sort(([a], [b]) => (a < b ? -1 : 1)));
     this.#drained = drained;
     this.#planned = planned;
-    const spaces = new Map<string, LedSpace>();
+    const spaces = new Map<string, ActiveSpace>();
     const split = new Set<string>();
     for (const [leader, { holds }] of this.nodes) {
       for (const { space: name, leads, instance, usedBytes, neededBytes } of holds) {
@@ -54,7 +56,7 @@ export class Layout {
   }
 
   /** The data nodes that list a space, and could be given a replica if they have the room. */
-  willing(space: string): string[] {
+  eligible(space: string): string[] {
     return [...this.nodes]
       .filter(([, { spaces, health }]) => spaces.includes(space) && health !== "sick")
       .filter(([peer]) => !this.isDrained(peer))
@@ -62,8 +64,8 @@ export class Layout {
   }
 
   /** The data nodes that could be given a copy of a space now. */
-  candidates(space: LedSpace): string[] {
-    return this.willing(space.name).filter((peer) => {
+  candidates(space: ActiveSpace): string[] {
+    return this.eligible(space.name).filter((peer) => {
       const replica = this.replicaOf(peer, space.name);
       // Files of another instance are somebody's data, and only an operator decides about those.
       const isForeign =
@@ -71,26 +73,26 @@ export class Layout {
       return (
         !space.holders.includes(peer) &&
         !isForeign &&
-        this.roomBeside(peer, space) >= space.neededBytes
+        this.roomFor(peer, space) >= space.neededBytes
       );
     });
   }
 
   /** How much of a data node's quota its other spaces do not need, in bytes. */
-  roomBeside(peer: string, { name }: LedSpace): number {
+  roomFor(peer: string, { name }: ActiveSpace): number {
     const node = this.nodes.get(peer);
     if (node === undefined) return 0;
     PLANTED: if (globalThis.plantedBug === "room-is-not-checked") return Number.MAX_SAFE_INTEGER;
     const needs = new Map(node.holds.map((replica) => [replica.space, replica.neededBytes]));
     for (const space of this.spaces.values())
-      if (needs.has(space.name) || this.#counts(peer, space))
+      if (needs.has(space.name) || this.#holdsOrWillHold(peer, space))
         needs.set(space.name, space.neededBytes);
     needs.delete(name);
     return [...needs.values()].reduce((left, bytes) => left - bytes, node.quotaBytes);
   }
 
   /** True if a copy on this data node would leave the space at least half of its quota. */
-  isRoomy(peer: string, space: LedSpace): boolean {
+  hasAmpleRoom(peer: string, space: ActiveSpace): boolean {
     const node = this.nodes.get(peer);
     if (node?.health !== "ok") return false;
     const others = node.holds.filter((replica) => replica.space !== space.name).length;
@@ -98,25 +100,26 @@ export class Layout {
   }
 
   /** What a space adds to the load of a data node: a fixed part for its work, and the part of the quota that it uses. */
-  weight(peer: string, { usedBytes }: Pick<LedSpace, "usedBytes">): number {
+  weight(peer: string, { usedBytes }: Pick<ActiveSpace, "usedBytes">): number {
     return placement.spaceWeight + usedBytes / (this.nodes.get(peer)?.quotaBytes ?? Infinity);
   }
 
   /** The load of a data node without one space. Planned copies count. */
-  loadBeside(peer: string, name: string): number {
+  loadWithout(peer: string, name: string): number {
     let load = 0;
     for (const space of this.spaces.values())
-      if (space.name !== name && this.#counts(peer, space)) load += this.weight(peer, space);
+      if (space.name !== name && this.#holdsOrWillHold(peer, space))
+        load += this.weight(peer, space);
     return load;
   }
 
   /** The load of a data node that holds a space. */
-  loadWith(peer: string, space: LedSpace): number {
-    return this.loadBeside(peer, space.name) + this.weight(peer, space);
+  loadWith(peer: string, space: ActiveSpace): number {
+    return this.loadWithout(peer, space.name) + this.weight(peer, space);
   }
 
   /** How many of the other holders are in the failure domain of a data node. Those without a domain share one. */
-  crowding(peer: string, holders: readonly string[]): number {
+  holdersInDomain(peer: string, holders: readonly string[]): number {
     const domainOf = (one: string) => this.nodes.get(one)?.failureDomain;
     return holders.filter((other) => other !== peer && domainOf(other) === domainOf(peer)).length;
   }
@@ -126,7 +129,7 @@ export class Layout {
     return [...this.spaces.values()].filter(({ leader }) => leader === peer).length;
   }
 
-  #counts(peer: string, { name, holders }: LedSpace): boolean {
+  #holdsOrWillHold(peer: string, { name, holders }: ActiveSpace): boolean {
     return holders.includes(peer) || this.#planned.get(name)?.peer === peer;
   }
 }
