@@ -1,6 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import { MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
-import { abortable, Deadline, sleep } from "@mosaik/primitives/internal";
+import { abortable, Deadline, isSameValue, sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placement } from "../../config.ts";
@@ -59,10 +59,10 @@ export class Coordinator implements Disposable {
   constructor(init: CoordinatorInit) {
     this.#init = init;
     this.#planner = new Planner(init.replaceAfterMs);
-    let before = "";
+    let before: readonly PeerId[] = [];
     this.#catalog = init.discovery.catalog.subscribe(() => {
-      const peers = String(this.#dataNodes());
-      if (peers !== before) this.wake();
+      const peers = this.#dataNodes();
+      if (!isSameValue(peers, before)) this.wake();
       before = peers;
     });
     this.wake();
@@ -220,18 +220,11 @@ export class Coordinator implements Disposable {
         spaces: plan.spaces.filter((one) => !records.spaces.includes(one)),
         drain,
       });
-    // The data nodes hear of news at once. Orders that merely stand are repeated after a pause.
-    const newsOf = (last: typeof before): string =>
-      JSON.stringify(
-        last && [
-          [...last.round.reports.keys()],
-          stepsOf(last.plan),
-          last.plan.settled,
-          [...last.plan.drains],
-        ],
-      );
+    // A changed plan is sent at once. If the plan has not changed, its orders are sent again in the next regular round.
     this.#isRoundRequested ||=
-      records !== member.machine.head.records || newsOf(before) !== newsOf(this.#last);
+      records !== member.machine.head.records ||
+      before === undefined ||
+      !isSameValue(summaryOf(before.round, before.plan), summaryOf(round, plan));
   }
 
   /** Returns a data node that wants to leave and can. The others wait, because they may count on each other's room. */
@@ -355,9 +348,10 @@ function replicasIn(reports: PollRound["reports"], space: string) {
   return [...reports.values()].flatMap(({ holds }) => holds.filter((one) => one.space === space));
 }
 
-/** The orders without their numbers, which change with every write. */
-function stepsOf({ orders }: PlacementPlan): string[] {
-  return [...orders].flatMap(([peer, steps]) =>
-    steps.map(({ kind, space }) => peer + kind + space),
+/** What counts as a change between two rounds. It omits the sizes and positions in orders, which every write changes. */
+function summaryOf({ reports }: PollRound, { orders, settled, drains }: PlacementPlan) {
+  const steps = [...orders].flatMap(([peer, list]) =>
+    list.map(({ kind, space }) => ({ peer, kind, space })),
   );
+  return { answered: [...reports.keys()], steps, settled, drains };
 }

@@ -1,5 +1,5 @@
 import { WatchSource } from "@mosaik/primitives";
-import { formatBytes } from "@mosaik/primitives/internal";
+import { formatBytes, isSameValue } from "@mosaik/primitives/internal";
 import { withFacts } from "@mosaik/transport/internal";
 import { placement, quotaBytesDefault } from "../../config.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
@@ -49,8 +49,8 @@ export class LocalReplicas {
   readonly #held = new Map<string, LocalReplica>();
   #records: readonly SpaceRecord[];
   #hasMetOtherSpace: boolean;
-  /** The content of the file on disk, as JSON. */
-  #saved: string;
+  /** The content of the file on disk. */
+  #saved: DataNodeFile;
   #change: Promise<void> | undefined;
   #failure: { readonly text: string; readonly problem: Disposable } | undefined;
   #failedAtMs = Number.NEGATIVE_INFINITY;
@@ -71,7 +71,7 @@ export class LocalReplicas {
     this.#changed = changed;
     this.#records = file.records;
     this.#hasMetOtherSpace = file.hasMetOtherSpace;
-    this.#saved = JSON.stringify(file);
+    this.#saved = file;
     const place = storage.durable && options.engine ? "disk" : "memory";
     this.quotaBytes = options.quotaBytes ?? quotaBytesDefault[place];
   }
@@ -352,10 +352,9 @@ export class LocalReplicas {
       }))
       .sort((a, b) => (a.space < b.space ? -1 : 1));
     const file = { held, records: this.#records, hasMetOtherSpace: this.#hasMetOtherSpace };
-    const text = JSON.stringify(file);
-    if (text === this.#saved) return;
+    if (isSameValue(file, this.#saved)) return;
     await writeNodeFile(this.#init.storage, file);
-    this.#saved = text;
+    this.#saved = file;
   }
 
   #showFailure(error: unknown): void {

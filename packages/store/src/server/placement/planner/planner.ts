@@ -1,4 +1,4 @@
-import { formatBytes } from "@mosaik/primitives/internal";
+import { formatBytes, isSameValue } from "@mosaik/primitives/internal";
 import { placement } from "../../../config.ts";
 import { defaultSpace } from "../../../engine/spaces/names.ts";
 import {
@@ -40,6 +40,13 @@ export interface PlacementPlan {
   readonly drains: Map<string, Drain>;
 }
 
+/** The target of a copy, and the progress that it has reported. */
+interface CopyProgress {
+  readonly peer: string;
+  readonly phase: string | undefined;
+  readonly done: number | undefined;
+}
+
 /**
  * Decides where the replicas of the spaces on disk go.
  *
@@ -53,18 +60,18 @@ export interface PlacementPlan {
  */
 export class Planner {
   readonly #replaceAfterMs: number;
-  /** Since when each holder has been of no use to its space, by `SPACE PEER`. */
-  #absentSinceMs = new Map<string, number>();
+  /** Since when each holder has been unreachable or sick, by space and then by peer id. */
+  readonly #absentSinceMs = new Map<string, ReadonlyMap<string, number>>();
   /** Since when each space that has replicas has had no leader. */
   #leaderlessSinceMs = new Map<string, number>();
   /** The copies that were ordered and have not begun, by space. */
   readonly #planned = new Map<string, { readonly peer: string; readonly sinceMs: number }>();
-  /** The copies that never began, as `SPACE PEER`. */
-  readonly #failedTargets = new Set<string>();
-  /** How far the copy of each space has got, and since when. */
-  readonly #progress = new Map<string, { readonly step: string; readonly sinceMs: number }>();
-  /** The data nodes with their health, and since when that has been so. */
-  #stable = { nodes: "", sinceMs: 0 };
+  /** The peer ids of the targets to which a copy never began, by space. Other targets are tried first. */
+  readonly #failedTargets = new Map<string, ReadonlySet<string>>();
+  /** How far the copy of each space has got, and since when it has been there. */
+  readonly #progress = new Map<string, { readonly step: CopyProgress; readonly sinceMs: number }>();
+  /** The health of each data node, and since when no data node has come, gone or changed its health. */
+  #stable = { health: new Map<string, PlacementNodeReport["health"]>(), sinceMs: 0 };
 
   constructor(replaceAfterMs: number) {
     this.#replaceAfterMs = replaceAfterMs;
@@ -123,15 +130,12 @@ export class Planner {
   }
 
   #updateTimers(cluster: ClusterState, nowMs: number): void {
-    const before = this.#absentSinceMs;
-    // A change of leader must not start the wait for a dead holder again.
-    const isLeaderless = ([key]: [string, number]) => !cluster.spaces.has(key.split(" ")[0] ?? "");
-    this.#absentSinceMs = new Map([...before].filter(isLeaderless));
+    // A space without a leader keeps its timers, so that an election does not restart the wait for a dead holder.
     for (const space of cluster.spaces.values()) {
-      for (const peer of space.holders.filter((one) => !isPresent(one, space, cluster))) {
-        const key = `${space.name} ${peer}`;
-        this.#absentSinceMs.set(key, before.get(key) ?? nowMs);
-      }
+      const before = this.#absentSinceMs.get(space.name);
+      const absent = space.holders.filter((peer) => !isPresent(peer, space, cluster));
+      const timers = new Map(absent.map((peer) => [peer, before?.get(peer) ?? nowMs]));
+      this.#absentSinceMs.set(space.name, timers);
     }
     const leaderless = [...cluster.nodes.values()]
       .flatMap(({ holds }) => holds)
@@ -142,14 +146,18 @@ export class Planner {
     for (const [name, { peer, sinceMs }] of this.#planned) {
       const space = cluster.spaces.get(name);
       const isOverdue = nowMs - sinceMs >= this.#replaceAfterMs;
-      if (isOverdue) this.#failedTargets.add(`${name} ${peer}`);
+      if (isOverdue) this.#failedTargets.set(name, new Set(this.#failedTargets.get(name)).add(peer));
       const isOpen = space === undefined || cluster.candidates(space).includes(peer);
       if (isOverdue || !isOpen) this.#planned.delete(name);
     }
-    const nodes = String([...cluster.nodes].map(([peer, { health }]) => peer + health));
-    if (nodes === this.#stable.nodes) return;
-    this.#stable = { nodes, sinceMs: nowMs };
+    const health = new Map([...cluster.nodes].map(([peer, node]) => [peer, node.health]));
+    if (isSameValue(health, this.#stable.health)) return;
+    this.#stable = { health, sinceMs: nowMs };
     this.#failedTargets.clear();
+  }
+
+  #isFailedTarget(peer: string, space: string): boolean {
+    return this.#failedTargets.get(space)?.has(peer) === true;
   }
 
   /** Takes the next step that a space needs. */
@@ -159,7 +167,7 @@ export class Planner {
     if (replicas !== space.replicas)
       return order(plan, leader, { kind: "resize", space: name, replicas });
     const absentMs = (peer: string): number =>
-      nowMs - (this.#absentSinceMs.get(`${name} ${peer}`) ?? nowMs);
+      nowMs - (this.#absentSinceMs.get(name)?.get(peer) ?? nowMs);
     let isDead = (peer: string): boolean => absentMs(peer) >= this.#replaceAfterMs;
     PLANTED: if (globalThis.plantedBug === "restarting-holder-is-replaced")
       isDead = (peer) => !isPresent(peer, space, cluster);
@@ -208,7 +216,7 @@ export class Planner {
       return;
     }
     const target = lowest(candidates, (peer) => [
-      Number(this.#failedTargets.has(`${space.name} ${peer}`)),
+      Number(this.#isFailedTarget(peer, space.name)),
       cluster.holdersInDomain(peer, staying),
       Number(!cluster.hasAmpleRoom(peer, space)),
       Number(this.#isReceiving(peer, cluster, nowMs)),
@@ -232,7 +240,7 @@ export class Planner {
     const { name, neededBytes } = space;
     const { sinceMs = nowMs } = this.#planned.get(name) ?? {};
     this.#planned.set(name, { peer, sinceMs });
-    if (nowMs - sinceMs >= placement.stableMs || this.#failedTargets.has(`${name} ${peer}`)) {
+    if (nowMs - sinceMs >= placement.stableMs || this.#isFailedTarget(peer, name)) {
       const message = `the copy of the space "${name}" to ${peer} does not begin: check that ${space.leader} can connect to that data node, or drain it`;
       plan.obstacles.push({ space: name, message });
     }
@@ -251,9 +259,10 @@ export class Planner {
   ): void {
     plan.busy.add(space);
     const { phase, done } = cluster.replicaOf(peer, space)?.progress ?? {};
-    const step = `${peer} ${phase} ${done}`;
+    const step = { peer, phase, done };
     const before = this.#progress.get(space);
-    if (before?.step !== step) this.#progress.set(space, { step, sinceMs: nowMs });
+    if (before === undefined || !isSameValue(before.step, step))
+      this.#progress.set(space, { step, sinceMs: nowMs });
     else if (nowMs - before.sinceMs >= placement.copyStallMs) {
       const message = `the copy of the space "${space}" to ${peer} makes no progress: check the disk and the connections of that data node, or drain it`;
       plan.obstacles.push({ space, message });
@@ -287,7 +296,8 @@ export class Planner {
     nowMs: number,
   ): void {
     const isExpected = (sinceMs: number): boolean => nowMs - sinceMs < this.#replaceAfterMs;
-    if ([...this.#absentSinceMs.values()].some(isExpected)) return;
+    const absences = [...this.#absentSinceMs.values()].flatMap((timers) => [...timers.values()]);
+    if (absences.some(isExpected)) return;
     const whole = active.filter(
       ({ isComplete, holders, replicas }) =>
         isComplete &&
@@ -297,7 +307,7 @@ export class Planner {
     const copy = bestCopy(
       cluster,
       whole,
-      ({ name }, peer) => !this.#failedTargets.has(`${name} ${peer}`),
+      ({ name }, peer) => !this.#isFailedTarget(peer, name),
     );
     const handOver = copy === undefined ? bestHandOver(cluster, whole) : undefined;
     if (nowMs - this.#stable.sinceMs < placement.stableMs)
