@@ -1,5 +1,5 @@
 import type { Discovery } from "@mosaik/discovery";
-import { MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
+import { InvariantError, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { abortable, Deadline, isSameValue, sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
@@ -51,6 +51,8 @@ export class Coordinator implements Disposable {
   /** Since when each data node that wants to leave has been unable to. */
   #blockedSinceMs = new Map<string, number>();
   #timer: Timer | undefined;
+  /** The broken invariants that have been logged. A failed round is repeated several times a second. */
+  readonly #loggedBugs = new Set<string>();
   #isRunning = false;
   #isRoundRequested = false;
   /** Resolves when a round that has not begun yet has ended. */
@@ -185,7 +187,7 @@ export class Coordinator implements Disposable {
     try {
       await this.#round();
     } catch (error) {
-      this.#init.context.log.debug("a round of the planner failed, and is repeated", { error });
+      this.#logFailure(error);
       this.#last = undefined; // its orders are out of date
       this.#isRoundRequested = false;
     }
@@ -195,6 +197,14 @@ export class Coordinator implements Disposable {
       this.#isRoundRequested ? 0 : isBusy ? placement.busyRoundMs : placement.idleRoundMs,
     );
     ended.resolve();
+  }
+
+  #logFailure(error: unknown): void {
+    const { log } = this.#init.context;
+    if (error instanceof InvariantError && !this.#loggedBugs.has(error.message)) {
+      this.#loggedBugs.add(error.message);
+      log.error("the planner made an unsafe plan, which was dropped; please report this", { error });
+    } else log.debug("a round of the planner failed, and is repeated", { error });
   }
 
   async #round(): Promise<void> {

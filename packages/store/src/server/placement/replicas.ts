@@ -1,5 +1,5 @@
 import { WatchSource } from "@mosaik/primitives";
-import { formatBytes, isSameValue } from "@mosaik/primitives/internal";
+import { formatBytes, invariant, isSameValue } from "@mosaik/primitives/internal";
 import { withFacts } from "@mosaik/transport/internal";
 import { placement, quotaBytesDefault } from "../../config.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
@@ -241,6 +241,13 @@ export class LocalReplicas {
     await this.#stop(space);
     // The order may be old, and the leader may have taken this member back while it was closing.
     if (!isSafeToDelete(running, order)) return void (await this.#start(space));
+    await this.#deleteFiles(running, order);
+  }
+
+  async #deleteFiles(running: RunningSpace, order: ReleaseOrder): Promise<void> {
+    const { space } = order;
+    invariant(!this.#held.has(space), "a replica is stopped before its files are deleted");
+    invariant(isSafeToDelete(running, order), "a deleted replica has nothing that its space lacks");
     await this.#restartOnFailure(space, this.#init.storage.destroy(running.group.id));
     if (!hasEmptyLog(running))
       this.#init.context.log.info(`the space "${space}" has moved away, so its files were deleted`);
@@ -285,6 +292,7 @@ export class LocalReplicas {
   }
 
   async #start(space: string, reservedBytes?: number): Promise<LocalReplica> {
+    invariant(!this.#held.has(space), "a data node runs one replica of a space at a time");
     const init = this.#init;
     const logFacts = space === defaultSpace ? undefined : { space };
     const exists = new WatchSource(!this.#mayFound(space));

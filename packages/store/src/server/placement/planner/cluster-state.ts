@@ -134,6 +134,24 @@ export class ClusterState {
   }
 }
 
+/** True if a data node is a voter of a space. */
+export function votes(peer: string, { members }: ActiveSpace): boolean {
+  return members.some((member) => member.peer === peer && member.voting);
+}
+
+/** The leader's view counts, because the planner may be unable to reach a data node that serves its space well. */
+export function isPresent(peer: string, { name, members }: ActiveSpace, cluster: ClusterState): boolean {
+  const isBonded = members.some((member) => member.peer === peer && member.bonded);
+  return isBonded && cluster.replicaOf(peer, name)?.isSick !== true;
+}
+
+/** True if a data node is a learner that is still receiving its copy of a space. */
+export function isCatchingUp(peer: string, space: ActiveSpace, cluster: ClusterState): boolean {
+  const isLearner = space.members.some((member) => member.peer === peer && !member.voting);
+  const replica = cluster.replicaOf(peer, space.name);
+  return isLearner && isPresent(peer, space, cluster) && replica?.isOnline !== true;
+}
+
 /** Returns the first item with the lowest scores. Later scores only break ties. */
 export function lowest<Item>(
   items: readonly Item[],

@@ -5,7 +5,7 @@ import { type ClusterState, lowest } from "./cluster-state.ts";
 import type { Obstacle, PlacementNodeReport } from "./reports.ts";
 
 /** What {@link planFounding} decides from. */
-interface FoundingInput {
+export interface FoundingInput {
   readonly cluster: ClusterState;
   /** All reports, also those of data nodes in memory. */
   readonly reports: ReadonlyMap<string, PlacementNodeReport>;

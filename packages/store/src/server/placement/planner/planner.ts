@@ -8,9 +8,10 @@ import {
   type SpaceRecord,
 } from "../../../engine/spaces/records.ts";
 import { bestCopy, bestHandOver, leastSuited, successorsOf } from "./balance.ts";
-import { type ActiveSpace, ClusterState, lowest } from "./cluster-state.ts";
+import { type ActiveSpace, ClusterState, isCatchingUp, isPresent, lowest, votes } from "./cluster-state.ts";
 import { planFounding } from "./founding.ts";
 import type { Drain, Obstacle, PlacementNodeReport, PlacementOrder } from "./reports.ts";
+import { assertMayFound, assertOrderIsSafe } from "./rules.ts";
 
 /** The result of asking all data nodes once. */
 export interface PollRound {
@@ -57,6 +58,9 @@ interface CopyProgress {
  * 4. A holder that does not answer keeps its place for `replaceAfterMs`.
  * 5. It spreads the load one step at a time, and only while no space needs anything and no data node comes or goes.
  * 6. It orders a replica deleted only when its space is complete without it.
+ * 7. It chooses founders for a space only if every data node has answered, and none has or remembers that space.
+ *
+ * Breaking rule 2, 6 or 7 could lose data, so {@link Planner.plan} asserts them before it returns a plan.
  */
 export class Planner {
   readonly #replaceAfterMs: number;
@@ -77,12 +81,14 @@ export class Planner {
     this.#replaceAfterMs = replaceAfterMs;
   }
 
+  /** Returns the next step for each space. @throws `InvariantError` instead of returning an unsafe plan. */
   plan(round: PollRound): PlacementPlan {
     const { reports, silent, records, nowMs } = round;
     const cluster = new ClusterState(reports, new Set(records.drained), this.#planned);
     const remembered = [...reports.values()].flatMap((report) => report.records);
     const known = mergeRecords(records.spaces, remembered);
     const { founded, obstacles } = planFounding({ cluster, reports, silent, records: known });
+    for (const { name } of founded) assertMayFound(name, { reports, silent, records: known });
     const spaces = mergeRecords(known, founded);
     const starting = spaces.filter(
       ({ name, state }) => state === "founding" && !obstacles.some(({ space }) => space === name),
@@ -114,6 +120,8 @@ export class Planner {
       if (hasAllHolders && !busy.has(space.name)) plan.settled.push(space.name);
     }
     for (const peer of records.drained) plan.drains.set(peer, drainOf(peer, round, cluster, plan));
+    for (const [peer, orders] of plan.orders)
+      for (const step of orders) assertOrderIsSafe(peer, step, cluster);
     return plan;
   }
 
@@ -345,22 +353,6 @@ export class Planner {
 function order({ orders, busy }: PlacementPlan, peer: string, step: PlacementOrder): void {
   orders.set(peer, [...(orders.get(peer) ?? []), step]);
   busy.add(step.space);
-}
-
-function votes(peer: string, { members }: ActiveSpace): boolean {
-  return members.some((member) => member.peer === peer && member.voting);
-}
-
-/** The leader's view counts, because the planner may be unable to reach a data node that serves its space well. */
-function isPresent(peer: string, { name, members }: ActiveSpace, cluster: ClusterState): boolean {
-  const isBonded = members.some((member) => member.peer === peer && member.bonded);
-  return isBonded && cluster.replicaOf(peer, name)?.isSick !== true;
-}
-
-function isCatchingUp(peer: string, space: ActiveSpace, cluster: ClusterState): boolean {
-  const isLearner = space.members.some((member) => member.peer === peer && !member.voting);
-  const replica = cluster.replicaOf(peer, space.name);
-  return isLearner && isPresent(peer, space, cluster) && replica?.isOnline !== true;
 }
 
 /** True for a holder without a vote whose share is too small for the data. The quota protects only the voters. */
