@@ -64,7 +64,7 @@ export class RunningDataNode implements DataNode {
   readonly #links = new Set<PlacementLink>();
   readonly #resources: Disposable[];
   #coordinator: { readonly running: Coordinator; readonly term: number } | undefined;
-  /** As in the last poll. */
+  /** The spaces that have a leader and all their holders, according to the planner's last poll. */
   #settled: readonly string[] = [];
   /** The data nodes that are being dialled to confirm that the default space exists. */
   readonly #asked = new Set<string>();
@@ -226,8 +226,9 @@ export class RunningDataNode implements DataNode {
   }
 
   /**
-   * A new data node may meet only nodes without a copy, while all holders of the default space are down. The catalog
-   * also lists nodes that have crashed, perhaps this one before its folder was emptied, so one of them must answer.
+   * Learns from other data nodes that the default space exists, so that a new data node does not found it again while
+   * all its holders are down. An offer in the catalog counts only if its node answers, because the catalog also lists
+   * crashed nodes, perhaps even this node from before its folder was emptied.
    */
   async #lookForDefaultSpace(): Promise<void> {
     const { context, discovery, storage } = this.#init;
@@ -244,7 +245,7 @@ export class RunningDataNode implements DataNode {
         });
         try {
           (await context.open(placementProtocol, peer, { signal: deadline.signal })).close();
-          // The first generation, so that it does not undo an operator's request to found the space again.
+          // The record has generation 0, so that it never overrides an operator's request to recreate the space.
           const record = {
             name: defaultSpace,
             generation: 0,
@@ -404,7 +405,7 @@ export class RunningDataNode implements DataNode {
   }
 }
 
-/** The alarms with which a data node is given no work that is not needed. */
+/** The alarms that make a data node `strained`, so that load balancing gives it no further work. */
 const strains: readonly string[] = ["low-space", "slow-disk", "starved"];
 
 async function done(work: Promise<void>): Promise<Record<never, never>> {

@@ -17,7 +17,7 @@ import { type PlacementLink, type Poll, placementOffer, placementProtocol } from
 export interface CoordinatorInit {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
-  /** The replica of the default space, which leads it. */
+  /** This data node's replica of the default space, which must be the leader. */
   readonly member: Pick<KeyspaceMember, "group" | "machine">;
   readonly replaceAfterMs: number;
   /** Answers a poll on this data node. */
@@ -55,7 +55,7 @@ export class Coordinator implements Disposable {
   readonly #loggedBugs = new Set<string>();
   #isRunning = false;
   #isRoundRequested = false;
-  /** Resolves when a round that has not begun yet has ended. */
+  /** Resolves at the end of the next round that begins. */
   #next = Promise.withResolvers<void>();
 
   constructor(init: CoordinatorInit) {
@@ -97,10 +97,10 @@ export class Coordinator implements Disposable {
     if (!this.#isRunning) this.#runIn(0);
   }
 
-  /** As `DrainAction`. @throws `RangeError` with the reason. */
+  /** Carries out a `DrainAction`. @throws `RangeError` with the reason for a refusal. */
   async drain(peer: string, isDrained: boolean): Promise<void> {
     const { clock } = this.#init.context;
-    // As for `leave()`, only an obstacle that lasts is a reason to refuse.
+    // An obstacle may be brief, such as an election, so the drain is refused only if it stays blocked for a while.
     for (const endMs = clock.monotonic() + placement.answerMs; isDrained; ) {
       const reason = this.#planner.whyNotDrain(peer, await this.#freshRound());
       if (reason === undefined) break;
@@ -112,14 +112,14 @@ export class Coordinator implements Disposable {
     await this.#freshRound();
   }
 
-  /** As `RetireAction`. @throws `RangeError` with the reason. */
+  /** Carries out a `RetireAction`. @throws `RangeError` with the reason for a refusal. */
   async retire(space: string, force: boolean): Promise<void> {
     if (space === defaultSpace) throw new RangeError("the default space cannot be retired");
     const { records, reports } = await this.#freshRound();
     const record = records.spaces.find(({ name }) => name === space);
     if (record === undefined) throw new RangeError(`there is no space "${space}"`);
     const held = [...reports.values()].flatMap(({ holds }) => holds);
-    // The other space of the move could never end it.
+    // A move needs both of its spaces to finish, so the other space would be stuck in it forever.
     if (held.some(({ leads }) => leads?.moving?.includes(space)))
       throw new RangeError(
         `the space "${space}" takes part in a move: finish that, or run \`mosaik data move --cancel\`. If the space is lost, run \`mosaik data recreate ${space}\` first`,
@@ -140,7 +140,7 @@ export class Coordinator implements Disposable {
     await this.#freshRound();
   }
 
-  /** As `RecreateAction`, for a named space. @throws `RangeError` with the reason. */
+  /** Carries out a `RecreateAction` for a named space. @throws `RangeError` with the reason for a refusal. */
   async recreate(space: string): Promise<void> {
     const { records, reports, silent } = await this.#freshRound();
     const record = records.spaces.find(({ name }) => name === space);
@@ -237,7 +237,10 @@ export class Coordinator implements Disposable {
       !isSameValue(summaryOf(before.round, before.plan), summaryOf(round, plan));
   }
 
-  /** Returns a data node that wants to leave and can. The others wait, because they may count on each other's room. */
+  /**
+   * Returns at most one data node that has called `leave()` and can be drained. The others wait for a later round,
+   * because two data nodes might each be able to leave only if the other one stays.
+   */
   #nextToDrain(round: PollRound): string[] {
     const before = this.#blockedSinceMs;
     this.#blockedSinceMs = new Map();
@@ -246,7 +249,7 @@ export class Coordinator implements Disposable {
       if (!wantsToLeave || round.records.drained.includes(peer)) continue;
       const reason = this.#planner.whyNotDrain(peer, round);
       if (reason === undefined) return [peer];
-      // A space may be changing its leader, or the successor may have started a moment ago.
+      // The refusal is delayed, because a space may be electing a leader, or a replacement may have only just started.
       const sinceMs = before.get(peer) ?? round.nowMs;
       this.#blockedSinceMs.set(peer, sinceMs);
       if (round.nowMs - sinceMs >= placement.answerMs)
@@ -339,7 +342,7 @@ export class Coordinator implements Disposable {
   }
 }
 
-/** The error of an action that another data node may accept. A `RangeError` would tell its sender that it was refused. */
+/** The error for an action that must be sent to the current planner. A `RangeError` would mean a final refusal. */
 export function notThePlanner(): MosaikError {
   return new MosaikError(
     "UNAVAILABLE",
@@ -347,7 +350,7 @@ export function notThePlanner(): MosaikError {
   );
 }
 
-/** The refusal to found a space again. */
+/** The refusal to recreate a space whose data still exists. */
 export function stillHasData(space: string): RangeError {
   return new RangeError(
     `a data node still has data of the space "${space}", so nothing was changed: to go on with that data, use \`mosaik data recover\``,

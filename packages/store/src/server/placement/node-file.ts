@@ -11,7 +11,7 @@ const fileName = "spaces.json";
 const schema = v.object({
   /** Its replicas, with the ids of their groups, which name their folders. A blank one has stored nothing yet. */
   held: v.array(v.object({ space: spaceSchema, group: v.string(), isBlank: v.boolean() })),
-  /** The spaces that exist, so that this data node never helps to found a twin. */
+  /** The spaces that exist, so that this data node never helps to found a second instance of a space. */
   records: recordsSchema,
   /** True if it has stood in for every space, and has seen a data node of another space since. */
   hasMetOtherSpace: v.boolean(),
@@ -61,7 +61,8 @@ export function writeNodeFile(storage: LogStorage, content: DataNodeFile): Promi
 }
 
 /**
- * A misspelt or forgotten name would otherwise leave a space one data node short.
+ * Checks that a data node lists every space whose data it has. A misspelt or forgotten name would otherwise leave that
+ * space one replica short.
  *
  * @throws `INVALID_CONFIG` if the storage has data of a space that is not among `spaces`.
  */

@@ -20,11 +20,12 @@ export interface ReadinessInit {
 }
 
 /**
- * Decides whether a data node is ready. It answers for the replicas that it holds. Of any other space it is a client,
- * and ready once it has reached that space. So neither a copy that arrives nor one that leaves fails a probe.
+ * Decides whether a data node passes its readiness probe. Each replica that it holds must be ready. For any other space
+ * it is a client, and only has to have reached that space. A replica that is being copied to or removed from this data
+ * node counts as not held, so moving replicas never fails a probe.
  *
- * A new data node also waits until the space has all its holders. It may have replaced one that lost its disk, and an
- * orchestrator that saw it ready would take down the next one.
+ * A new data node also waits until the space has all its holders. It may be replacing a data node that lost its disk,
+ * and an orchestrator that saw it ready would stop the next data node too early.
  */
 export class Readiness implements Disposable {
   readonly #init: ReadinessInit;
@@ -74,7 +75,10 @@ export class Readiness implements Disposable {
     return replica === undefined || isArriving(replica) || this.#hasLeft(space, replica);
   }
 
-  /** A member that is catching up also passes through configurations without it, but then it has a leader. */
+  /**
+   * True if this replica has been removed from its group. A new member also replays old configurations that do not list
+   * it, but it has a leader while it does so.
+   */
   #hasLeft(space: string, { running: { group } }: LocalReplica): boolean {
     const { members, leader } = group.overview.value;
     if (members.length === 0 || members.some(({ id }) => id === group.me)) return false;

@@ -21,9 +21,9 @@ export interface LocalReplica {
   readonly running: RunningSpace;
   /** The generation of the space when the member was started. */
   readonly generation: number;
-  /** Whether the member must keep out of a bootstrap. */
+  /** True if the space may exist elsewhere, so that this member must not help to bootstrap its group. */
   readonly exists: WatchSource<boolean>;
-  /** True if the planner has ordered it during this run. */
+  /** True if an order of the planner started the replica, and false if it was found on disk or is a founder. */
   readonly isCopy: boolean;
   /** The room that the planner has reserved for a copy, in bytes, until that has caught up. */
   reservedBytes: number | undefined;
@@ -98,7 +98,8 @@ export class LocalReplicas {
     const { groups, key, storage } = this.#init;
     const outcomes = await Promise.allSettled(
       this.#spaces.map(async (space) => {
-        // The folders decide. The file may be behind them, or an operator may have removed it.
+        // A replica is started if its folder exists. The file `spaces.json` may be out of date, or may have been
+        // removed.
         const hasFolder = await storage.has?.(groups.idOf(key, keyspaceMachine(space).signature));
         if (hasFolder || this.#mayFound(space)) await this.#start(space);
       }),
@@ -262,7 +263,7 @@ export class LocalReplicas {
     context.log.info(message, { space: name, archive });
   }
 
-  /** A folder that could not be removed must be held again, or nobody would try once more. */
+  /** Restarts a replica whose folder could not be removed. Only running replicas are reported, and so removed again. */
   async #restartOnFailure<Value>(
     space: string,
     removal: Promise<Value> | undefined,
@@ -275,7 +276,7 @@ export class LocalReplicas {
     }
   }
 
-  /** No planner keeps a data node in memory from joining a space that is too large for it. */
+  /** Stops the non-voting replicas in memory whose spaces exceed their share. The planner does this only on disk. */
   async #leaveOutgrown(): Promise<void> {
     for (const [space, { running }] of this.#held) {
       const { usedBytes, limitBytes } = running.machine.quota;
@@ -319,7 +320,7 @@ export class LocalReplicas {
     this.#held.set(space, replica);
     exists.set(!this.#mayFound(space));
     this.#divideQuota();
-    // Only now is it known how much room the space needs.
+    // Once the replica has caught up, its real size replaces the planner's reservation.
     Promise.resolve(running.group.when.online()).then(
       () => {
         replica.reservedBytes = undefined;
@@ -344,7 +345,9 @@ export class LocalReplicas {
     this.#divideQuota();
   }
 
-  /** The shares follow the list of replicas and not their sizes, so deleting data never lowers a quota. */
+  /**
+   * Divides the quota when a replica comes or goes. A change of size does not, so deleting data never lowers a quota.
+   */
   #divideQuota(): void {
     const replicas = [...this.#held.values()];
     const shares = shareQuota(this.quotaBytes, replicas.map(demandOf));
@@ -368,7 +371,8 @@ export class LocalReplicas {
   #showFailure(error: unknown): void {
     const nowMs = this.#init.context.clock.monotonic();
     if (error !== undefined) this.#failedAtMs = nowMs;
-    // The planner gives a failed data node no orders, so its next change succeeds without proving anything.
+    // The planner sends no copies to a failed data node, so its next change succeeds without using the disk. The
+    // failure is therefore kept for a while.
     else if (this.#isOpen && nowMs - this.#failedAtMs < placement.failedMs) return;
     const text = error === undefined ? undefined : String(error);
     if (text === this.#failure?.text) return;
@@ -387,14 +391,17 @@ function hasEmptyLog({ group }: RunningSpace): boolean {
   return group.status.value.lastIndex === 0;
 }
 
-/** True if the folder of a member surely has no data. One that has halted at its start may never have read its log. */
+/**
+ * True if a replica certainly has no data. A member that halted at its start reports an empty log, but may never have
+ * read the log in its folder.
+ */
 export function isBlank(running: RunningSpace): boolean {
   return hasEmptyLog(running) && running.group.status.value.state !== "halted";
 }
 
 /**
- * True if the space had everything in this log when it was complete without it. A member that was taken back since has
- * a later term or a later entry.
+ * True if the replica has no data, or if its log ends no later than where the space was complete without it. A member
+ * that has rejoined the space since then has a later term or a later entry.
  */
 function isSafeToDelete(running: RunningSpace, { completeAt }: ReleaseOrder): boolean {
   if (hasEmptyLog(running)) return isBlank(running);

@@ -1,6 +1,6 @@
 /**
- * The changes that no space needs, and that only spread the load. Each makes the network more even by a margin, so a
- * settled network stays still although the sizes of its spaces vary.
+ * Load balancing. A replica or a leadership moves only if that improves the balance by a margin (hysteresis), so that
+ * small changes in the sizes of spaces do not move replicas back and forth.
  *
  * @module
  */
@@ -8,7 +8,7 @@
 import { defaultSpace } from "../../../engine/spaces/names.ts";
 import { type ActiveSpace, type ClusterState, lowest } from "./cluster-state.ts";
 
-/** The holder that a space with one too many does best without. */
+/** The holder to remove from a space that has too many: first by shared failure domains, and then by load. */
 export function leastSuited(cluster: ClusterState, space: ActiveSpace): string | undefined {
   return lowest(space.holders, (peer) => [
     -cluster.holdersInDomain(peer, space.holders),
@@ -18,8 +18,8 @@ export function leastSuited(cluster: ClusterState, space: ActiveSpace): string |
 }
 
 /**
- * The best further copy among the given spaces, if there is a good one. Once it has caught up, its space has one holder
- * too many, and loses the {@link leastSuited} one.
+ * The copy that would improve the balance most, if any does. Once the copy has caught up, its space has one holder too
+ * many, and loses the {@link leastSuited} holder.
  */
 export function bestCopy(
   cluster: ClusterState,
@@ -43,13 +43,13 @@ export function bestCopy(
   return lowest(copies, ({ spread, from, to }) => [-spread, -from, to]);
 }
 
-/** The best change of a leader among the given spaces, if some data node leads two more than another. */
+/** The best leadership transfer, if some data node leads at least two spaces more than another data node. */
 export function bestHandOver(
   cluster: ClusterState,
   spaces: readonly ActiveSpace[],
 ): { readonly space: ActiveSpace; readonly peer: string } | undefined {
   const handOvers = spaces
-    // Its leader runs the planner, which would lose its timers.
+    // The leader of the default space runs the planner, which would lose its timers in a transfer.
     .filter(({ name }) => name !== defaultSpace)
     .flatMap((space) =>
       successorsOf(cluster, space).map((peer) => {

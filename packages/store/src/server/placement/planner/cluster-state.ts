@@ -1,22 +1,28 @@
 import { placement } from "../../../config.ts";
 import type { LeaderReport, PlacementNodeReport, ReplicaReport } from "./reports.ts";
 
-/** A space on disk, as its leader reports it. */
+/** A space on disk that has a leader, as that leader reports it. */
 export interface ActiveSpace
   extends LeaderReport,
     Pick<ReplicaReport, "usedBytes" | "neededBytes"> {
   readonly name: string;
   readonly instance: string;
   readonly leader: string;
-  /** The peer ids of its members. A data node that has lost its log is listed twice in `members`, and once here. */
+  /**
+   * The peer ids of its members, both voters and learners. A data node that has lost its log is listed twice in
+   * `members`, and once here.
+   */
   readonly holders: readonly string[];
 }
 
-/** Where the replicas are according to one round of reports, and how well a data node would suit another. */
+/** Where the replicas are according to one round of reports, and how much room and load each data node has. */
 export class ClusterState {
   /** The data nodes on disk that have answered, in the order of their peer ids. */
   readonly nodes: ReadonlyMap<string, PlacementNodeReport>;
-  /** The spaces that have a leader, by name. A space with two instances (split brain) is left out, and so left alone. */
+  /**
+   * The spaces that have a leader, by name. A space with two instances (split brain) is omitted, so the planner never
+   * changes it.
+   */
   readonly spaces: ReadonlyMap<string, ActiveSpace>;
   readonly #drained: ReadonlySet<string>;
   /** The copies that have been planned and have not begun, as the name of each space with its target. */
@@ -67,7 +73,7 @@ export class ClusterState {
   candidates(space: ActiveSpace): string[] {
     return this.eligible(space.name).filter((peer) => {
       const replica = this.replicaOf(peer, space.name);
-      // Files of another instance are somebody's data, and only an operator decides about those.
+      // A replica of another instance has data that exists nowhere in this instance, so only an operator may remove it.
       const isForeign =
         replica !== undefined && !replica.isBlank && replica.instance !== space.instance;
       return (
@@ -118,7 +124,10 @@ export class ClusterState {
     return this.loadWithout(peer, space.name) + this.weight(peer, space);
   }
 
-  /** How many of the other holders are in the failure domain of a data node. Those without a domain share one. */
+  /**
+   * How many other holders are in the failure domain of a data node. All data nodes without a domain count as one
+   * domain.
+   */
   holdersInDomain(peer: string, holders: readonly string[]): number {
     const domainOf = (one: string) => this.nodes.get(one)?.failureDomain;
     return holders.filter((other) => other !== peer && domainOf(other) === domainOf(peer)).length;
@@ -139,7 +148,10 @@ export function votes(peer: string, { members }: ActiveSpace): boolean {
   return members.some((member) => member.peer === peer && member.voting);
 }
 
-/** The leader's view counts, because the planner may be unable to reach a data node that serves its space well. */
+/**
+ * True if a holder is connected to the leader of its space, and is not sick. The leader's view counts, because the
+ * planner may be unable to reach a data node that serves its space well.
+ */
 export function isPresent(peer: string, { name, members }: ActiveSpace, cluster: ClusterState): boolean {
   const isBonded = members.some((member) => member.peer === peer && member.bonded);
   return isBonded && cluster.replicaOf(peer, name)?.isSick !== true;

@@ -79,7 +79,7 @@ export function planFounding({ cluster, reports, silent, records }: FoundingInpu
   return { founded, obstacles };
 }
 
-/** The data nodes that list a space may disagree, and the most careful one decides. */
+/** How many founders a space needs. If the data nodes that list it disagree, the highest number counts. */
 function founderCountOf(space: string, { nodes }: ClusterState): number {
   const counts = [...nodes.values()]
     .filter(({ spaces }) => spaces.includes(space))
@@ -87,7 +87,11 @@ function founderCountOf(space: string, { nodes }: ClusterState): number {
   return Math.max(1, ...counts);
 }
 
-/** @param pending - the spaces without a leader, whose founders do not show in the layout yet. */
+/**
+ * Chooses founders in different failure domains if possible, and then by load.
+ *
+ * @param pending - the spaces without a leader, whose load on their founders is not in `cluster` yet.
+ */
 function chooseFounders(
   cluster: ClusterState,
   eligible: readonly string[],

@@ -35,7 +35,7 @@ export interface PlacementPlan {
   readonly busy: Set<string>;
   /** The spaces that have a leader and all their holders, and are not busy. */
   readonly settled: string[];
-  /** True if time alone will lead to further orders. */
+  /** True if the planner will give further orders once a timer has run out, even if nothing else changes. */
   isWaiting: boolean;
   readonly obstacles: Obstacle[];
   readonly drains: Map<string, Drain>;
@@ -215,7 +215,8 @@ export class Planner {
   ): void {
     const candidates = cluster.candidates(space);
     if (candidates.length === 0) {
-      // A network that simply has few data nodes, or has lost one, is described by the checks of its groups.
+      // The health checks of the groups already report too few data nodes. The planner reports only what they cannot
+      // see: a blocked drain, or a data node that lists the space and cannot take it.
       const isWorthReporting =
         space.holders.some((peer) => cluster.isDrained(peer)) ||
         cluster.eligible(space.name).some((peer) => !space.holders.includes(peer));
@@ -228,7 +229,7 @@ export class Planner {
       cluster.holdersInDomain(peer, staying),
       Number(!cluster.hasAmpleRoom(peer, space)),
       Number(this.#isReceiving(peer, cluster, nowMs)),
-      // It may still have most of the log.
+      // A former holder is preferred, because it may still have most of the log.
       Number(cluster.replicaOf(peer, space.name)?.isBlank !== false),
       cluster.loadWith(peer, space),
     ]);
@@ -237,7 +238,7 @@ export class Planner {
     else this.#copy(space, target, cluster, plan, nowMs);
   }
 
-  /** The leader is told only after the target has reserved the room. */
+  /** Orders a copy to a target. The leader is told to admit the target only after the target has reserved the room. */
   #copy(
     space: ActiveSpace,
     peer: string,
@@ -257,7 +258,7 @@ export class Planner {
       order(plan, space.leader, { kind: "admit", space: name, peer });
   }
 
-  /** A copy raises no alarm while it gets on, so one that stands still has to be reported here. */
+  /** The health checks ignore a replica that is being copied, so the planner must report a stalled copy. */
   #awaitCopy(
     space: string,
     peer: string,
@@ -278,7 +279,7 @@ export class Planner {
   }
 
   #dismiss(peer: string, space: ActiveSpace, cluster: ClusterState, plan: PlacementPlan): void {
-    // A dismissal ends with the term of its leader, so the leadership moves first where it can.
+    // A leader forgets a dismissal when its term ends. So a leader that has to go first transfers its leadership.
     const others = peer === space.leader ? successorsOf(cluster, space) : [];
     const successor = lowest(others, (other) => [cluster.leaderships(other)]);
     const kind = successor === undefined ? "dismiss" : "hand-over";
@@ -287,7 +288,8 @@ export class Planner {
 
   #isReceiving(peer: string, cluster: ClusterState, nowMs: number): boolean {
     PLANTED: if (globalThis.plantedBug === "many-copies-to-one-target") return false;
-    // Only its leader knows of a copy, and that may just be silent. A space that stays without one must not stop repairs.
+    // Only the leader of a space reports its learners. While that leader is silent, any offline replica may be a copy
+    // in progress. This assumption expires, because a space that stays leaderless must not block other repairs.
     const mayBeArriving = ([space, sinceMs]: [string, number]): boolean =>
       nowMs - sinceMs < placement.stableMs && cluster.replicaOf(peer, space)?.isOnline === false;
     return (
@@ -327,7 +329,9 @@ export class Planner {
     }
   }
 
-  /** Deletes the replicas on data nodes that are no members of a space, and are not about to become members. */
+  /**
+   * Orders the deletion of the replicas whose data nodes are not members of the space, and are not about to join it.
+   */
   #release(space: ActiveSpace, cluster: ClusterState, plan: PlacementPlan): void {
     const { name, instance, term, position } = space;
     for (const peer of cluster.nodes.keys()) {
@@ -369,7 +373,8 @@ function desiredReplicas(space: ActiveSpace, cluster: ClusterState): number {
     ([peer, { spaces }]) => spaces.includes(name) && !cluster.isDrained(peer),
   );
   const haveAllAnswered = staying.every((peer) => cluster.nodes.has(peer));
-  // A data node without the option has a say too, or one new machine could leave a space with a single copy.
+  // A data node without the option `replicas` asks for the default number. Otherwise one new machine with `replicas: 1`
+  // could reduce a space to a single copy.
   const usual = defaultReplicas(space, staying, cluster);
   const wanted = Math.max(0, ...listing.map(([, node]) => node.replicas ?? usual));
   return wanted > current || (wanted > 0 && haveAllAnswered) ? wanted : current;
@@ -409,7 +414,11 @@ function whyNoTarget(space: ActiveSpace, cluster: ClusterState): string {
   return `${start}, and there is none that may hold it: start one, or lower \`replicas\``;
 }
 
-/** @param cluster - one in which the data node is drained. */
+/**
+ * Says why the replicas of a data node cannot move to other data nodes, if there is a reason.
+ *
+ * @param cluster - a state in which that data node counts as drained.
+ */
 function whyDrainIsBlocked(
   peer: string,
   { records }: PollRound,

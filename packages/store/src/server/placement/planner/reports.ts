@@ -29,9 +29,12 @@ export const recordsSchema = list(
 
 const leaderReport = v.object({
   term: count,
-  /** The end of its log. */
+  /** The index of the last entry in the leader's log. */
   position: count,
-  /** The Raft configuration, which is the only truth about where the space lives. */
+  /**
+   * The Raft configuration, which is the only record of where the space lives. A `bonded` member is connected to the
+   * leader.
+   */
   members: list(v.object({ peer: text, voting: v.boolean(), bonded: v.boolean() })),
   /** How many voters the space should have. */
   replicas: count,
@@ -58,7 +61,7 @@ const replica = v.object({
   neededBytes: count,
   /** Its share of the data node's quota. */
   shareBytes: count,
-  /** As `GroupStatus.catchUp`. */
+  /** How far the replica has caught up, from `GroupStatus.catchUp`. */
   progress: v.optional(
     v.object({
       phase: v.picklist(["waiting", "download", "restore", "log"]),
@@ -77,14 +80,17 @@ export const nodeReportSchema = v.object({
   /** A data node in memory holds every space that it lists, and takes no orders. */
   isDurable: v.boolean(),
   quotaBytes: count,
-  /** The number of its option `founders`. */
+  /** How many founders its option `founders` asks for. */
   founders: count,
   /** True if that option is a number, so that any data nodes may found the default space. */
   countsFounders: v.optional(v.boolean()),
   /** Its option `replicas`. */
   replicas: v.optional(count),
   failureDomain: v.optional(text),
-  /** A `strained` data node is given a copy only if a space lacks one, and a `sick` one is given none. */
+  /**
+   * A `strained` data node is slow or short of disk space, and is given a copy only if a space lacks a replica. A
+   * `sick` data node has a sick replica or has failed to change its replicas, and is given no copy.
+   */
   health: v.picklist(["ok", "strained", "sick"]),
   /** True while a call of `leave()` waits. */
   wantsToLeave: v.boolean(),
@@ -105,8 +111,8 @@ export const orderSchema = v.variant("kind", [
   /** Reserve room for the space, and wait for its leader to send a copy. */
   v.object({ kind: v.literal("hold"), space: spaceSchema, neededBytes: count }),
   /**
-   * Delete the replica. Unless it is blank, that takes the position at which the space was seen to be complete
-   * without it.
+   * Delete the replica. Unless the replica is blank, the order needs `completeAt`: the position in the leader's log at
+   * which the space had all its voters without this replica.
    */
   v.object({
     kind: v.literal("release"),
@@ -141,5 +147,5 @@ export type Drain = v.InferOutput<typeof drainSchema>;
 /** The schema of an {@link Obstacle}. */
 export const obstacleSchema = v.object({ space: spaceSchema, message: text });
 
-/** Why a space is not as it should be, with the remedy. */
+/** Why the planner cannot start a space or give it all its replicas, with the remedy. */
 export type Obstacle = v.InferOutput<typeof obstacleSchema>;

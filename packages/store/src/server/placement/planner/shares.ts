@@ -5,7 +5,7 @@ export function neededBytes(usedBytes: number, quotaBytes: number): number {
   return Math.min(quotaBytes, Math.ceil(usedBytes * placement.headroom));
 }
 
-/** What a space claims of the quota of a data node, in bytes. */
+/** How much of the quota of a data node a space uses, and how much it needs with headroom, in bytes. */
 export interface StorageDemand {
   readonly usedBytes: number;
   readonly neededBytes: number;
@@ -19,7 +19,8 @@ export function shareQuota(quotaBytes: number, demands: readonly StorageDemand[]
   const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
   let floors = demands.map((demand) => demand.neededBytes);
   if (sum(floors) > quotaBytes) {
-    // No copy is placed where it does not fit, so an operator has lowered the quota. The headroom goes first.
+    // The planner never overfills a data node, so an operator has lowered the quota. The spaces lose their headroom
+    // first, and then shrink in proportion to their data.
     const used = demands.map((demand) => demand.usedBytes);
     floors = used.map((bytes) => Math.floor(bytes * Math.min(1, quotaBytes / (sum(used) || 1))));
   }
