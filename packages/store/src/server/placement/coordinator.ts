@@ -203,7 +203,9 @@ export class Coordinator implements Disposable {
     const { log } = this.#init.context;
     if (error instanceof InvariantError && !this.#loggedBugs.has(error.message)) {
       this.#loggedBugs.add(error.message);
-      log.error("the planner made an unsafe plan, which was dropped; please report this", { error });
+      log.error("the planner broke an invariant, so its plan was dropped; please report this", {
+        error,
+      });
     } else log.debug("a round of the planner failed, and is repeated", { error });
   }
 

@@ -152,7 +152,11 @@ export function votes(peer: string, { members }: ActiveSpace): boolean {
  * True if a holder is connected to the leader of its space, and is not sick. The leader's view counts, because the
  * planner may be unable to reach a data node that serves its space well.
  */
-export function isPresent(peer: string, { name, members }: ActiveSpace, cluster: ClusterState): boolean {
+export function isPresent(
+  peer: string,
+  { name, members }: ActiveSpace,
+  cluster: ClusterState,
+): boolean {
   const isBonded = members.some((member) => member.peer === peer && member.bonded);
   return isBonded && cluster.replicaOf(peer, name)?.isSick !== true;
 }

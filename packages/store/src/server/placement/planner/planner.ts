@@ -8,7 +8,14 @@ import {
   type SpaceRecord,
 } from "../../../engine/spaces/records.ts";
 import { bestCopy, bestHandOver, leastSuited, successorsOf } from "./balance.ts";
-import { type ActiveSpace, ClusterState, isCatchingUp, isPresent, lowest, votes } from "./cluster-state.ts";
+import {
+  type ActiveSpace,
+  ClusterState,
+  isCatchingUp,
+  isPresent,
+  lowest,
+  votes,
+} from "./cluster-state.ts";
 import { planFounding } from "./founding.ts";
 import type { Drain, Obstacle, PlacementNodeReport, PlacementOrder } from "./reports.ts";
 import { assertMayFound, assertOrderIsSafe } from "./rules.ts";
@@ -161,7 +168,8 @@ export class Planner {
     for (const [name, { peer, sinceMs }] of this.#planned) {
       const space = cluster.spaces.get(name);
       const isOverdue = nowMs - sinceMs >= this.#replaceAfterMs;
-      if (isOverdue) this.#failedTargets.set(name, new Set(this.#failedTargets.get(name)).add(peer));
+      if (isOverdue)
+        this.#failedTargets.set(name, new Set(this.#failedTargets.get(name)).add(peer));
       const isOpen = space === undefined || cluster.candidates(space).includes(peer);
       if (isOverdue || !isOpen) this.#planned.delete(name);
     }
@@ -321,11 +329,7 @@ export class Planner {
         holders.length === replicas &&
         holders.every((peer) => cluster.nodes.has(peer)),
     );
-    const copy = bestCopy(
-      cluster,
-      whole,
-      ({ name }, peer) => !this.#isFailedTarget(peer, name),
-    );
+    const copy = bestCopy(cluster, whole, ({ name }, peer) => !this.#isFailedTarget(peer, name));
     const handOver = copy === undefined ? bestHandOver(cluster, whole) : undefined;
     if (nowMs - this.#stable.sinceMs < placement.stableMs)
       plan.isWaiting ||= copy !== undefined || handOver !== undefined;

@@ -11,7 +11,11 @@ import type { FoundingInput } from "./founding.ts";
 import type { PlacementOrder } from "./reports.ts";
 
 /** Asserts rules 2 and 6 for an order to the data node `peer`. */
-export function assertOrderIsSafe(peer: string, order: PlacementOrder, cluster: ClusterState): void {
+export function assertOrderIsSafe(
+  peer: string,
+  order: PlacementOrder,
+  cluster: ClusterState,
+): void {
   const space = cluster.spaces.get(order.space);
   invariant(space !== undefined, "only a space with a leader is changed");
   if (order.kind === "dismiss" && votes(order.peer, space)) {
