@@ -15,14 +15,11 @@ function play(steps: readonly Step[]) {
 const grow = (count: number): Step => ({ kind: "grow", machines: Array(count).fill("large") });
 
 // More seeds: pnpm sim placement --seeds 200. The planted bugs run the seeds without faults.
-test.each([9, 11])(
-  "placement keeps its rules under faults in seed %i",
-  async (seed) => {
-    const outcome = await simulate([placement], seed);
-    expect(outcome).toMatchObject({ violations: [], errors: [] });
-    expect(outcome.counts["faultsInCopies"]).toBeGreaterThan(0);
-  },
-);
+test.each([9, 11])("placement keeps its rules under faults in seed %i", async (seed) => {
+  const outcome = await simulate([placement], seed);
+  expect(outcome).toMatchObject({ violations: [], errors: [] });
+  expect(outcome.counts["faultsInCopies"]).toBeGreaterThan(0);
+});
 
 test("twelve spaces spread from three machines to six and drain back, and no call fails", async () => {
   const [measure, drain] = [{ kind: "measure" }, { kind: "drain", by: "action" }] as const;
