@@ -35,8 +35,7 @@ export function bestCopy(
       const spread =
         cluster.holdersInDomain(source, holders) - cluster.holdersInDomain(peer, holders);
       const [from, to] = [cluster.loadWith(source, space), cluster.loadWith(peer, space)];
-      let margin = cluster.weight(source, space) / 2;
-      PLANTED: if (globalThis.plantedBug === "balances-without-a-margin") margin = 0;
+      const margin = cluster.weight(source, space) / 2;
       return spread > 0 || from - to >= margin ? [{ space, peer, spread, from, to }] : [];
     }),
   );

@@ -191,9 +191,7 @@ export class Planner {
       return order(plan, leader, { kind: "resize", space: name, replicas });
     const absentMs = (peer: string): number =>
       nowMs - (this.#absentSinceMs.get(name)?.get(peer) ?? nowMs);
-    let isDead = (peer: string): boolean => absentMs(peer) >= this.#replaceAfterMs;
-    PLANTED: if (globalThis.plantedBug === "restarting-holder-is-replaced")
-      isDead = (peer) => !isPresent(peer, space, cluster);
+    const isDead = (peer: string): boolean => absentMs(peer) >= this.#replaceAfterMs;
     const isUnwanted = (peer: string): boolean =>
       cluster.isDrained(peer) || isOutgrown(peer, space, cluster);
     const staying = holders.filter((peer) => !isUnwanted(peer) && !isDead(peer));
@@ -302,7 +300,6 @@ export class Planner {
   }
 
   #isReceiving(peer: string, cluster: ClusterState, nowMs: number): boolean {
-    PLANTED: if (globalThis.plantedBug === "many-copies-to-one-target") return false;
     // Only the leader of a space reports its learners. While that leader is silent, any offline replica may be a copy
     // in progress. This assumption expires, because a space that stays leaderless must not block other repairs.
     const mayBeArriving = ([space, sinceMs]: [string, number]): boolean =>
@@ -352,10 +349,8 @@ export class Planner {
         this.#planned.get(name)?.peer === peer ||
         (space.holders.length < space.replicas && cluster.candidates(space).includes(peer));
       if (isWanted) continue;
-      let { isComplete } = space;
-      PLANTED: if (globalThis.plantedBug === "files-are-deleted-early") isComplete = true;
       if (replica.isBlank) order(plan, peer, { kind: "release", space: name });
-      else if (isComplete && replica.instance === instance)
+      else if (space.isComplete && replica.instance === instance)
         order(plan, peer, {
           kind: "release",
           space: name,
