@@ -63,15 +63,15 @@ export { addRecords } from "./server/names/reconcile.ts";
 export { checkHeldSpaces, readNodeFile } from "./server/placement/node-file.ts";
 export type {
   Drain,
-  NodeReport,
   Obstacle,
+  PlacementNodeReport,
   ReplicaReport,
 } from "./server/placement/planner/reports.ts";
 export {
   DrainAction,
   type PlacementReport,
   PlacementSection,
-  RefoundAction,
+  RecreateAction,
   RetireAction,
 } from "./server/placement/sections.ts";
 export { placementOffer } from "./server/placement/wire.ts";

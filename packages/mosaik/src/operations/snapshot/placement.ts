@@ -2,7 +2,7 @@ import {
   type Drain,
   defaultSpace,
   mergeRecords,
-  type NodeReport,
+  type PlacementNodeReport,
   type PlacementReport,
   type ReplicaReport,
   type SpaceRecord,
@@ -19,7 +19,8 @@ export interface ObservedPlacement<Peer extends string = string> {
 }
 
 /** A data node with everything that it holds. */
-export interface ObservedMachine<Peer extends string = string> extends Omit<NodeReport, "holds"> {
+export interface ObservedMachine<Peer extends string = string>
+  extends Omit<PlacementNodeReport, "holds"> {
   readonly peer: Peer;
   readonly holds: readonly HeldReplica[];
   /** The bytes that its replicas count against its quota. */
@@ -28,7 +29,7 @@ export interface ObservedMachine<Peer extends string = string> extends Omit<Node
   readonly drain: Drain | undefined;
 }
 
-/** A replica on a {@link ObservedMachine}. */
+/** A replica on an {@link ObservedMachine}. */
 export interface HeldReplica extends ReplicaReport {
   /** `arriving` for a copy that has not caught up, and `leaving` for files that their space no longer uses. */
   readonly transit: "arriving" | "leaving" | undefined;

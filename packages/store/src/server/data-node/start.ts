@@ -8,14 +8,19 @@ import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
 import { Coordinator, notThePlanner, stillHasData } from "../placement/coordinator.ts";
-import { blankFile, checkHeldSpaces, type NodeFile, readNodeFile } from "../placement/node-file.ts";
-import type { NodeReport, Order } from "../placement/planner/reports.ts";
+import {
+  blankFile,
+  checkHeldSpaces,
+  type DataNodeFile,
+  readNodeFile,
+} from "../placement/node-file.ts";
+import type { PlacementNodeReport, PlacementOrder } from "../placement/planner/reports.ts";
 import { Readiness } from "../placement/readiness.ts";
-import { isEmpty, Replicas } from "../placement/replicas.ts";
+import { isBlank, LocalReplicas } from "../placement/replicas.ts";
 import {
   DrainAction,
   PlacementSection,
-  RefoundAction,
+  RecreateAction,
   RetireAction,
 } from "../placement/sections.ts";
 import {
@@ -55,13 +60,13 @@ export class RunningDataNode implements DataNode {
   readonly when: DataNode["when"];
   readonly #init: DataNodeInit;
   readonly #listed: readonly string[];
-  readonly #replicas: Replicas;
+  readonly #replicas: LocalReplicas;
   readonly #readiness: Readiness;
   readonly #isReady = new WatchSource(false);
   readonly #links = new Set<PlacementLink>();
   readonly #resources: Disposable[];
   #coordinator: { readonly running: Coordinator; readonly term: number } | undefined;
-  /** As in the last poll. */
+  /** The spaces that have a leader and all their holders, according to the planner's last poll. */
   #settled: readonly string[] = [];
   /** The data nodes that are being dialled to confirm that the default space exists. */
   readonly #asked = new Set<string>();
@@ -72,14 +77,14 @@ export class RunningDataNode implements DataNode {
   readonly #problems: ProblemReporter;
   #state: "starting" | "open" | "closed" = "starting";
 
-  constructor(init: DataNodeInit, spaces: readonly string[], file: NodeFile) {
+  constructor(init: DataNodeInit, spaces: readonly string[], file: DataNodeFile) {
     const { context, discovery, options } = init;
     this.#init = init;
     this.#problems = context.diagnostics.problems();
     this.#listed = spaces;
     this.#polledAtMs = context.clock.monotonic();
     const changed = (): void => this.#review();
-    const replicas = new Replicas(init, spaces, file, changed);
+    const replicas = new LocalReplicas(init, spaces, file, changed);
     this.#replicas = replicas;
     const mayBeNeeded = (space: string): boolean =>
       file.records.length === 0 && !this.#settled.includes(space);
@@ -116,8 +121,8 @@ export class RunningDataNode implements DataNode {
       diagnostics.addAction(RetireAction, ({ space, force }) =>
         done(this.#planner().retire(space, force)),
       ),
-      diagnostics.addAction(RefoundAction, ({ space }) =>
-        done(space === defaultSpace ? this.#refoundDefault() : this.#planner().refound(space)),
+      diagnostics.addAction(RecreateAction, ({ space }) =>
+        done(space === defaultSpace ? this.#recreateDefault() : this.#planner().recreate(space)),
       ),
     );
     if (this.#init.storage.durable)
@@ -213,7 +218,7 @@ export class RunningDataNode implements DataNode {
     this.#coordinator = undefined;
     if (term === undefined || member === undefined) return;
     const { replaceAfterMs = placement.replaceAfterMs } = options;
-    const answer = (poll: Poll): Promise<NodeReport> => this.#answer(poll);
+    const answer = (poll: Poll): Promise<PlacementNodeReport> => this.#answer(poll);
     const running = new Coordinator({ context, discovery, member, replaceAfterMs, answer });
     this.#coordinator = { running, term };
   }
@@ -224,8 +229,9 @@ export class RunningDataNode implements DataNode {
   }
 
   /**
-   * A new data node may meet only nodes without a copy, while all holders of the default space are down. The catalog
-   * also lists nodes that have crashed, perhaps this one before its folder was emptied, so one of them must answer.
+   * Learns from other data nodes that the default space exists, so that a new data node does not found it again while
+   * all its holders are down. An offer in the catalog counts only if its node answers, because the catalog also lists
+   * crashed nodes, perhaps even this node from before its folder was emptied.
    */
   async #lookForDefaultSpace(): Promise<void> {
     const { context, discovery, storage } = this.#init;
@@ -241,7 +247,7 @@ export class RunningDataNode implements DataNode {
         });
         try {
           (await context.open(placementProtocol, peer, { signal: deadline.signal })).close();
-          // The first generation, so that it does not undo an operator's request to found the space again.
+          // The record has generation 0, so that it never overrides an operator's request to recreate the space.
           const record = {
             name: defaultSpace,
             generation: 0,
@@ -259,10 +265,10 @@ export class RunningDataNode implements DataNode {
     await Promise.all(asking);
   }
 
-  async #refoundDefault(): Promise<void> {
+  async #recreateDefault(): Promise<void> {
     const replicas = this.#replicas;
     const replica = replicas.held.get(defaultSpace);
-    if (replica !== undefined && !isEmpty(replica.running)) throw stillHasData(defaultSpace);
+    if (replica !== undefined && !isBlank(replica.running)) throw stillHasData(defaultSpace);
     const before = replicas.records.find(({ name }) => name === defaultSpace);
     if (before?.state === "wanted") return;
     const generation = (before?.generation ?? 0) + 1;
@@ -288,7 +294,7 @@ export class RunningDataNode implements DataNode {
     if (this.#state === "closed") link.close();
   }
 
-  async #answer({ records, orders, settled, drain }: Poll): Promise<NodeReport> {
+  async #answer({ records, orders, settled, drain }: Poll): Promise<PlacementNodeReport> {
     this.#settled = settled;
     this.#polledAtMs = this.#init.context.clock.monotonic();
     this.#problems.clear(PlacementBlocked);
@@ -306,7 +312,7 @@ export class RunningDataNode implements DataNode {
   }
 
   /** Passes orders to the group of a space, if this data node leads it. */
-  #lead({ group }: RunningSpace, orders: readonly Order[]): void {
+  #lead({ group }: RunningSpace, orders: readonly PlacementOrder[]): void {
     const { role, term, members, settings } = group.status.value;
     if (role !== "leader" || settings === undefined || !this.#init.storage.durable) return;
     const placed: { admit?: string; dismiss?: string } = {};
@@ -332,7 +338,7 @@ export class RunningDataNode implements DataNode {
     group.place(placed);
   }
 
-  #report(): NodeReport {
+  #report(): PlacementNodeReport {
     const { context, discovery, options, storage } = this.#init;
     const { founders, replicas } = options;
     const holds = this.#replicas.describe();
@@ -399,7 +405,7 @@ export class RunningDataNode implements DataNode {
   }
 }
 
-/** The alarms with which a data node is given no work that is not needed. */
+/** The alarms that make a data node `strained`, so that load balancing gives it no further work. */
 const strains: readonly string[] = ["low-space", "slow-disk", "starved"];
 
 async function done(work: Promise<void>): Promise<Record<never, never>> {

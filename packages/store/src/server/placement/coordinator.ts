@@ -1,6 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
-import { MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
-import { abortable, Deadline, sleep } from "@mosaik/primitives/internal";
+import { InvariantError, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
+import { abortable, Deadline, isSameValue, sleep } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placement } from "../../config.ts";
@@ -9,8 +9,8 @@ import { defaultSpace } from "../../engine/spaces/names.ts";
 import { type RecordsChange, recordIn } from "../../engine/spaces/records.ts";
 import type { KeyspaceMember } from "../data-node/member.ts";
 import { PlacementBlocked } from "../problems.ts";
-import { type Plan, Planner, type Round } from "./planner/planner.ts";
-import type { Drain, NodeReport } from "./planner/reports.ts";
+import { type PlacementPlan, Planner, type PollRound } from "./planner/planner.ts";
+import type { Drain, PlacementNodeReport } from "./planner/reports.ts";
 import type { PlacementReport } from "./sections.ts";
 import { type PlacementLink, type Poll, placementOffer, placementProtocol } from "./wire.ts";
 
@@ -18,17 +18,17 @@ import { type PlacementLink, type Poll, placementOffer, placementProtocol } from
 export interface CoordinatorInit {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
-  /** The replica of the default space, which leads it. */
+  /** This data node's replica of the default space, which must be the leader. */
   readonly member: Pick<KeyspaceMember, "group" | "machine">;
   readonly replaceAfterMs: number;
   /** Answers a poll on this data node. */
-  readonly answer: (poll: Poll) => Promise<NodeReport>;
+  readonly answer: (poll: Poll) => Promise<PlacementNodeReport>;
 }
 
 /** A link to a data node, which has one poll under way at a time. */
-interface Channel {
+interface PollChannel {
   readonly link: PlacementLink;
-  answered: (report: NodeReport | undefined) => void;
+  answered: (report: PlacementNodeReport | undefined) => void;
 }
 
 /**
@@ -38,31 +38,33 @@ interface Channel {
 export class Coordinator implements Disposable {
   readonly #init: CoordinatorInit;
   readonly #planner: Planner;
-  readonly #channels = new Map<PeerId, Channel>();
+  readonly #channels = new Map<PeerId, PollChannel>();
   readonly #closing = new AbortController();
   readonly #catalog: Disposable;
   /** Since when each space has had an obstacle. It becomes a problem of this node once it has lasted. */
   #obstacleSinceMs = new Map<string, number>();
   readonly #problems: ProblemReporter;
-  #last: { readonly round: Round; readonly plan: Plan } | undefined;
+  #last: { readonly round: PollRound; readonly plan: PlacementPlan } | undefined;
   /** Why the data nodes that want to leave cannot. */
   readonly #refusals = new Map<string, Drain>();
   /** Since when each data node that wants to leave has been unable to. */
   #blockedSinceMs = new Map<string, number>();
   #timer: Timer | undefined;
+  /** The broken invariants that have been logged. A failed round is repeated several times a second. */
+  readonly #loggedBugs = new Set<string>();
   #isRunning = false;
-  #isWanted = false;
-  /** Resolves when a round that has not begun yet has ended. */
+  #isRoundRequested = false;
+  /** Resolves at the end of the next round that begins. */
   #next = Promise.withResolvers<void>();
 
   constructor(init: CoordinatorInit) {
     this.#init = init;
     this.#problems = init.context.diagnostics.problems();
     this.#planner = new Planner(init.replaceAfterMs);
-    let before = "";
+    let before: readonly PeerId[] = [];
     this.#catalog = init.discovery.catalog.subscribe(() => {
-      const peers = String(this.#dataNodes());
-      if (peers !== before) this.wake();
+      const peers = this.#dataNodes();
+      if (!isSameValue(peers, before)) this.wake();
       before = peers;
     });
     this.wake();
@@ -79,45 +81,48 @@ export class Coordinator implements Disposable {
     const { busy, obstacles, drains } = this.#last.plan;
     return {
       busy: [...busy],
-      obstacles: obstacles.map(({ space, message }) => ({ space, message: this.#named(message) })),
+      obstacles: obstacles.map(({ space, message }) => ({
+        space,
+        message: this.#withNames(message),
+      })),
       drains: Object.fromEntries(
-        [...drains].map(([peer, drain]) => [peer, this.#explained(drain)]),
+        [...drains].map(([peer, drain]) => [peer, this.#drainWithNames(drain)]),
       ),
     };
   }
 
   /** Begins the next round without a pause. */
   wake(): void {
-    this.#isWanted = true;
+    this.#isRoundRequested = true;
     if (!this.#isRunning) this.#runIn(0);
   }
 
-  /** As `DrainAction`. @throws `RangeError` with the reason. */
+  /** Carries out a `DrainAction`. @throws `RangeError` with the reason for a refusal. */
   async drain(peer: string, isDrained: boolean): Promise<void> {
     const { clock } = this.#init.context;
-    // As for `leave()`, only an obstacle that lasts is a reason to refuse.
+    // An obstacle may be brief, such as an election, so the drain is refused only if it stays blocked for a while.
     for (const endMs = clock.monotonic() + placement.answerMs; isDrained; ) {
       const reason = this.#planner.whyNotDrain(peer, await this.#freshRound());
       if (reason === undefined) break;
       if (clock.monotonic() >= endMs)
-        throw new RangeError(this.#named(`${peer} cannot be drained: ${reason}`));
+        throw new RangeError(this.#withNames(`${peer} cannot be drained: ${reason}`));
       await sleep(clock, placement.busyRoundMs, this.#closing.signal);
     }
     await this.#commit(isDrained ? { drain: [peer] } : { undrain: [peer] });
     await this.#freshRound();
   }
 
-  /** As `RetireAction`. @throws `RangeError` with the reason. */
+  /** Carries out a `RetireAction`. @throws `RangeError` with the reason for a refusal. */
   async retire(space: string, force: boolean): Promise<void> {
     if (space === defaultSpace) throw new RangeError("the default space cannot be retired");
     const { records, reports } = await this.#freshRound();
     const record = records.spaces.find(({ name }) => name === space);
     if (record === undefined) throw new RangeError(`there is no space "${space}"`);
     const held = [...reports.values()].flatMap(({ holds }) => holds);
-    // The other space of the move could never end it.
+    // A move needs both of its spaces to finish, so the other space would be stuck in it forever.
     if (held.some(({ leads }) => leads?.moving?.includes(space)))
       throw new RangeError(
-        `the space "${space}" takes part in a move: finish that, or run \`mosaik data move --cancel\`. If the space is lost, run \`mosaik data refound ${space}\` first`,
+        `the space "${space}" takes part in a move: finish that, or run \`mosaik data move --cancel\`. If the space is lost, run \`mosaik data recreate ${space}\` first`,
       );
     const leads = replicasIn(reports, space).find((replica) => replica.leads)?.leads;
     if (!force && record.state !== "retired" && leads?.isEmpty !== true) {
@@ -135,14 +140,14 @@ export class Coordinator implements Disposable {
     await this.#freshRound();
   }
 
-  /** As `RefoundAction`, for a named space. @throws `RangeError` with the reason. */
-  async refound(space: string): Promise<void> {
+  /** Carries out a `RecreateAction` for a named space. @throws `RangeError` with the reason for a refusal. */
+  async recreate(space: string): Promise<void> {
     const { records, reports, silent } = await this.#freshRound();
     const record = records.spaces.find(({ name }) => name === space);
     if (record === undefined) throw new RangeError(`there is no space "${space}"`);
     if (replicasIn(reports, space).some(({ isBlank }) => !isBlank)) throw stillHasData(space);
     if (silent.length > 0)
-      throw new RangeError(this.#named(`${silent[0]} does not answer, and may hold the space`));
+      throw new RangeError(this.#withNames(`${silent[0]} does not answer, and may hold the space`));
     const generation = record.generation + 1;
     await this.#commit({ spaces: [{ ...record, generation, state: "wanted", founders: [] }] });
     await this.#freshRound();
@@ -160,7 +165,7 @@ export class Coordinator implements Disposable {
     return dataNodesOffering(this.#init.context, this.#init.discovery, placementOffer).sort();
   }
 
-  async #freshRound(): Promise<Round> {
+  async #freshRound(): Promise<PollRound> {
     for (;;) {
       this.wake();
       await abortable(this.#next.promise, this.#closing.signal);
@@ -178,18 +183,30 @@ export class Coordinator implements Disposable {
     const ended = this.#next;
     this.#next = Promise.withResolvers();
     this.#isRunning = true;
-    this.#isWanted = false;
+    this.#isRoundRequested = false;
     try {
       await this.#round();
     } catch (error) {
-      this.#init.context.log.debug("a round of the planner failed, and is repeated", { error });
+      this.#logFailure(error);
       this.#last = undefined; // its orders are out of date
-      this.#isWanted = false;
+      this.#isRoundRequested = false;
     }
     this.#isRunning = false;
     const isBusy = this.#last === undefined || this.#last.plan.busy.size > 0;
-    this.#runIn(this.#isWanted ? 0 : isBusy ? placement.busyRoundMs : placement.idleRoundMs);
+    this.#runIn(
+      this.#isRoundRequested ? 0 : isBusy ? placement.busyRoundMs : placement.idleRoundMs,
+    );
     ended.resolve();
+  }
+
+  #logFailure(error: unknown): void {
+    const { log } = this.#init.context;
+    if (error instanceof InvariantError && !this.#loggedBugs.has(error.message)) {
+      this.#loggedBugs.add(error.message);
+      log.error("the planner broke an invariant, so its plan was dropped; please report this", {
+        error,
+      });
+    } else log.debug("a round of the planner failed, and is repeated", { error });
   }
 
   async #round(): Promise<void> {
@@ -201,7 +218,7 @@ export class Coordinator implements Disposable {
     for (const [peer, { link }] of this.#channels) if (!peers.includes(peer)) link.close();
     const answers = await Promise.all(peers.map((peer) => this.#ask(peer, this.#pollFor(peer))));
     this.#closing.signal.throwIfAborted();
-    const reports = new Map<string, NodeReport>();
+    const reports = new Map<string, PlacementNodeReport>();
     for (const [at, peer] of peers.entries()) if (answers[at]) reports.set(peer, answers[at]);
     const silent = peers.filter((peer) => !reports.has(peer));
     const { records } = member.machine.head;
@@ -209,28 +226,24 @@ export class Coordinator implements Disposable {
     const plan = this.#planner.plan(round);
     this.#last = { round, plan };
     this.#showObstacles(plan, round.nowMs);
-    const drain = this.#admitLeavers(round);
+    const drain = this.#nextToDrain(round);
     if (plan.spaces !== records.spaces || drain.length > 0)
       await this.#commit({
         spaces: plan.spaces.filter((one) => !records.spaces.includes(one)),
         drain,
       });
-    // The data nodes hear of news at once. Orders that merely stand are repeated after a pause.
-    const newsOf = (last: typeof before): string =>
-      JSON.stringify(
-        last && [
-          [...last.round.reports.keys()],
-          stepsOf(last.plan),
-          last.plan.settled,
-          [...last.plan.drains],
-        ],
-      );
-    this.#isWanted ||=
-      records !== member.machine.head.records || newsOf(before) !== newsOf(this.#last);
+    // A changed plan is sent at once. If the plan has not changed, its orders are sent again in the next regular round.
+    this.#isRoundRequested ||=
+      records !== member.machine.head.records ||
+      before === undefined ||
+      !isSameValue(summaryOf(before.round, before.plan), summaryOf(round, plan));
   }
 
-  /** Returns a data node that wants to leave and can. The others wait, because they may count on each other's room. */
-  #admitLeavers(round: Round): string[] {
+  /**
+   * Returns at most one data node that has called `leave()` and can be drained. The others wait for a later round,
+   * because two data nodes might each be able to leave only if the other one stays.
+   */
+  #nextToDrain(round: PollRound): string[] {
     const before = this.#blockedSinceMs;
     this.#blockedSinceMs = new Map();
     this.#refusals.clear();
@@ -238,7 +251,7 @@ export class Coordinator implements Disposable {
       if (!wantsToLeave || round.records.drained.includes(peer)) continue;
       const reason = this.#planner.whyNotDrain(peer, round);
       if (reason === undefined) return [peer];
-      // A space may be changing its leader, or the successor may have started a moment ago.
+      // The refusal is delayed, because a space may be electing a leader, or a replacement may have only just started.
       const sinceMs = before.get(peer) ?? round.nowMs;
       this.#blockedSinceMs.set(peer, sinceMs);
       if (round.nowMs - sinceMs >= placement.answerMs)
@@ -255,11 +268,11 @@ export class Coordinator implements Disposable {
     const drain = this.#refusals.get(peer) ?? drains.get(peer);
     const isRefused = this.#refusals.has(peer);
     const outcome = drain &&
-      (isRefused || drain.state === "done") && { drain: this.#explained(drain) };
+      (isRefused || drain.state === "done") && { drain: this.#drainWithNames(drain) };
     return { records, orders: orders.get(peer) ?? [], settled, ...outcome };
   }
 
-  async #ask(peer: PeerId, poll: Poll): Promise<NodeReport | undefined> {
+  async #ask(peer: PeerId, poll: Poll): Promise<PlacementNodeReport | undefined> {
     const { context, answer } = this.#init;
     const deadline = new Deadline(context.clock, placement.answerMs, {
       signal: this.#closing.signal,
@@ -268,7 +281,7 @@ export class Coordinator implements Disposable {
     try {
       if (peer === context.peer) return await abortable(answer(poll), signal);
       const channel = this.#channels.get(peer) ?? (await this.#open(peer, signal));
-      const { promise, resolve } = Promise.withResolvers<NodeReport | undefined>();
+      const { promise, resolve } = Promise.withResolvers<PlacementNodeReport | undefined>();
       channel.answered = resolve;
       channel.link.send({ kind: "poll", poll });
       const report = await abortable(promise, signal);
@@ -284,9 +297,9 @@ export class Coordinator implements Disposable {
     }
   }
 
-  async #open(peer: PeerId, signal: AbortSignal): Promise<Channel> {
+  async #open(peer: PeerId, signal: AbortSignal): Promise<PollChannel> {
     const link = await this.#init.context.open(placementProtocol, peer, { signal });
-    const channel: Channel = { link, answered: () => {} };
+    const channel: PollChannel = { link, answered: () => {} };
     this.#channels.set(peer, channel);
     link.listen({
       message: (message) =>
@@ -303,7 +316,7 @@ export class Coordinator implements Disposable {
     await this.#init.member.group.propose({ kind: "records", spaces, drain, undrain });
   }
 
-  #showObstacles({ obstacles }: Plan, nowMs: number): void {
+  #showObstacles({ obstacles }: PlacementPlan, nowMs: number): void {
     const before = this.#obstacleSinceMs;
     this.#obstacleSinceMs = new Map();
     this.#problems.replace(() => {
@@ -311,21 +324,21 @@ export class Coordinator implements Disposable {
         const sinceMs = before.get(space) ?? nowMs;
         this.#obstacleSinceMs.set(space, sinceMs);
         if (nowMs - sinceMs >= placement.obstacleReportMs)
-          this.#problems.set(PlacementBlocked, { space }, this.#named(message));
+          this.#problems.set(PlacementBlocked, { space }, this.#withNames(message));
       }
     });
   }
 
-  #named(text: string): string {
+  #withNames(text: string): string {
     return this.#init.context.names.inText(text);
   }
 
-  #explained(drain: Drain): Drain {
-    return drain.reason === undefined ? drain : { ...drain, reason: this.#named(drain.reason) };
+  #drainWithNames(drain: Drain): Drain {
+    return drain.reason === undefined ? drain : { ...drain, reason: this.#withNames(drain.reason) };
   }
 }
 
-/** The error of an action that another data node may accept. A `RangeError` would tell its sender that it was refused. */
+/** The error for an action that must be sent to the current planner. A `RangeError` would mean a final refusal. */
 export function notThePlanner(): MosaikError {
   return new MosaikError(
     "UNAVAILABLE",
@@ -333,20 +346,21 @@ export function notThePlanner(): MosaikError {
   );
 }
 
-/** The refusal to found a space again. */
+/** The refusal to recreate a space whose data still exists. */
 export function stillHasData(space: string): RangeError {
   return new RangeError(
     `a data node still has data of the space "${space}", so nothing was changed: to go on with that data, use \`mosaik data recover\``,
   );
 }
 
-function replicasIn(reports: Round["reports"], space: string) {
+function replicasIn(reports: PollRound["reports"], space: string) {
   return [...reports.values()].flatMap(({ holds }) => holds.filter((one) => one.space === space));
 }
 
-/** The orders without their numbers, which change with every write. */
-function stepsOf({ orders }: Plan): string[] {
-  return [...orders].flatMap(([peer, steps]) =>
-    steps.map(({ kind, space }) => peer + kind + space),
+/** What counts as a change between two rounds. It omits the sizes and positions in orders, which every write changes. */
+function summaryOf({ reports }: PollRound, { orders, settled, drains }: PlacementPlan) {
+  const steps = [...orders].flatMap(([peer, list]) =>
+    list.map(({ kind, space }) => ({ peer, kind, space })),
   );
+  return { answered: [...reports.keys()], steps, settled, drains };
 }

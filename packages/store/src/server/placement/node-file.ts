@@ -11,20 +11,20 @@ const fileName = "spaces.json";
 const schema = v.object({
   /** Its replicas, with the ids of their groups, which name their folders. A blank one has stored nothing yet. */
   held: v.array(v.object({ space: spaceSchema, group: v.string(), isBlank: v.boolean() })),
-  /** The spaces that exist, so that this data node never helps to found a twin. */
+  /** The spaces that exist, so that this data node never helps to found a second instance of a space. */
   records: recordsSchema,
   /** True if it has stood in for every space, and has seen a data node of another space since. */
   hasMetOtherSpace: v.boolean(),
 });
 
 /** What a data node on disk remembers across restarts, beside the logs of its spaces. */
-export type NodeFile = v.InferOutput<typeof schema>;
+export type DataNodeFile = v.InferOutput<typeof schema>;
 
 /** The file of a new data node. */
-export const blankFile: NodeFile = { held: [], records: [], hasMetOtherSpace: false };
+export const blankFile: DataNodeFile = { held: [], records: [], hasMetOtherSpace: false };
 
 /** Reads the file of a data node. @throws `STORAGE_FAILED` if it cannot be read or is damaged. */
-export async function readNodeFile(storage: LogStorage): Promise<NodeFile> {
+export async function readNodeFile(storage: LogStorage): Promise<DataNodeFile> {
   const bytes = await inFolder(storage, async (folder) => {
     if (!(await folder.list()).includes(fileName)) return undefined;
     const file = await folder.open(fileName, "buffered");
@@ -44,7 +44,7 @@ export async function readNodeFile(storage: LogStorage): Promise<NodeFile> {
 }
 
 /** Replaces the file of a data node atomically and durably. @throws `STORAGE_FAILED` */
-export function writeNodeFile(storage: LogStorage, content: NodeFile): Promise<void> {
+export function writeNodeFile(storage: LogStorage, content: DataNodeFile): Promise<void> {
   return inFolder(storage, async (folder) => {
     const next = `${fileName}.new`;
     await folder.remove(next);
@@ -61,13 +61,14 @@ export function writeNodeFile(storage: LogStorage, content: NodeFile): Promise<v
 }
 
 /**
- * A misspelt or forgotten name would otherwise leave a space one data node short.
+ * Checks that a data node lists every space whose data it has. A misspelt or forgotten name would otherwise leave that
+ * space one replica short.
  *
  * @throws `INVALID_CONFIG` if the storage has data of a space that is not among `spaces`.
  */
 export async function checkHeldSpaces(
   storage: LogStorage,
-  { held }: NodeFile,
+  { held }: DataNodeFile,
   spaces: readonly string[],
 ): Promise<void> {
   for (const { space, group, isBlank } of held) {

@@ -5,14 +5,14 @@ import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { nodesOffering, spaceOffer } from "../../client/offers.ts";
 import { placement } from "../../config.ts";
 import { statusOf } from "../data-node/other-keyspaces.ts";
-import type { Replica, Replicas } from "./replicas.ts";
+import type { LocalReplica, LocalReplicas } from "./replicas.ts";
 
 /** What {@link Readiness} needs of its data node. */
 export interface ReadinessInit {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
   readonly spaces: readonly string[];
-  readonly replicas: Pick<Replicas, "held" | "stateOf">;
+  readonly replicas: Pick<LocalReplicas, "held" | "stateOf">;
   /** True while the data node is new, and the space may be waiting for it to take the place of a lost one. */
   readonly mayBeNeeded: (space: string) => boolean;
   /** Called when a space has been reached. */
@@ -20,11 +20,12 @@ export interface ReadinessInit {
 }
 
 /**
- * Decides whether a data node is ready. It answers for the replicas that it holds. Of any other space it is a client,
- * and ready once it has reached that space. So neither a copy that arrives nor one that leaves fails a probe.
+ * Decides whether a data node passes its readiness probe. Each replica that it holds must be ready. For any other space
+ * it is a client, and only has to have reached that space. A replica that is being copied to or removed from this data
+ * node counts as not held, so moving replicas never fails a probe.
  *
- * A new data node also waits until the space has all its holders. It may have replaced one that lost its disk, and an
- * orchestrator that saw it ready would take down the next one.
+ * A new data node also waits until the space has all its holders. It may be replacing a data node that lost its disk,
+ * and an orchestrator that saw it ready would stop the next data node too early.
  */
 export class Readiness implements Disposable {
   readonly #init: ReadinessInit;
@@ -74,8 +75,11 @@ export class Readiness implements Disposable {
     return replica === undefined || isArriving(replica) || this.#hasLeft(space, replica);
   }
 
-  /** A member that is catching up also passes through configurations without it, but then it has a leader. */
-  #hasLeft(space: string, { running: { group } }: Replica): boolean {
+  /**
+   * True if this replica has been removed from its group. A new member also replays old configurations that do not list
+   * it, but it has a leader while it does so.
+   */
+  #hasLeft(space: string, { running: { group } }: LocalReplica): boolean {
     const { members, leader } = group.overview.value;
     if (members.length === 0 || members.some(({ id }) => id === group.me)) return false;
     return leader === undefined || this.#reached.has(space);
@@ -108,6 +112,6 @@ export class Readiness implements Disposable {
   }
 }
 
-function isArriving({ isCopy, running }: Replica): boolean {
+function isArriving({ isCopy, running }: LocalReplica): boolean {
   return isCopy && !running.hasBeenReady;
 }

@@ -1,5 +1,5 @@
 import { WatchSource } from "@mosaik/primitives";
-import { formatBytes } from "@mosaik/primitives/internal";
+import { formatBytes, invariant, isSameValue } from "@mosaik/primitives/internal";
 import type { ProblemReporter } from "@mosaik/transport";
 import { withFacts } from "@mosaik/transport/internal";
 import { placement, quotaBytesDefault } from "../../config.ts";
@@ -14,24 +14,24 @@ import {
 import type { Founding } from "../data-node/data-node-api.ts";
 import type { Reporter } from "../diagnostics/reporter.ts";
 import { PlacementBlocked, ReplicasFailing } from "../problems.ts";
-import { type NodeFile, writeNodeFile } from "./node-file.ts";
-import type { Order, ReplicaReport } from "./planner/reports.ts";
-import { type Claim, neededBytes, shareQuota } from "./planner/shares.ts";
+import { type DataNodeFile, writeNodeFile } from "./node-file.ts";
+import type { PlacementOrder, ReplicaReport } from "./planner/reports.ts";
+import { neededBytes, type StorageDemand, shareQuota } from "./planner/shares.ts";
 
 /** A space that this data node runs a member of. */
-export interface Replica {
+export interface LocalReplica {
   readonly running: RunningSpace;
   /** The generation of the space when the member was started. */
   readonly generation: number;
-  /** Whether the member must keep out of a bootstrap. */
+  /** True if the space may exist elsewhere, so that this member must not help to bootstrap its group. */
   readonly exists: WatchSource<boolean>;
-  /** True if the planner has ordered it during this run. */
+  /** True if an order of the planner started the replica, and false if it was found on disk or is a founder. */
   readonly isCopy: boolean;
   /** The room that the planner has reserved for a copy, in bytes, until that has caught up. */
   reservedBytes: number | undefined;
 }
 
-type Release = Extract<Order, { kind: "release" }>;
+type ReleaseOrder = Extract<PlacementOrder, { kind: "release" }>;
 
 /**
  * The replicas on this data node, and its memory of the spaces that exist.
@@ -39,20 +39,20 @@ type Release = Extract<Order, { kind: "release" }>;
  * 1. On disk, it helps to found a named space only as one of its committed founders, and the default space only while
  *    it knows of none. In memory, it holds and founds every space that it lists.
  * 2. It deletes a replica only if that has nothing which the space lacks.
- * 3. Replicas are started and stopped one at a time, through {@link Replicas.change}.
+ * 3. Replicas are started and stopped one at a time, through {@link LocalReplicas.change}.
  */
-export class Replicas {
+export class LocalReplicas {
   readonly quotaBytes: number;
   /** The reporters of the replicas that are serving. */
   readonly reporters: Set<Reporter> = new Set();
   readonly #init: DataNodeInit;
   readonly #spaces: readonly string[];
   readonly #changed: () => void;
-  readonly #held = new Map<string, Replica>();
+  readonly #held = new Map<string, LocalReplica>();
   #records: readonly SpaceRecord[];
   #hasMetOtherSpace: boolean;
-  /** The content of the file on disk, as JSON. */
-  #saved: string;
+  /** The content of the file on disk. */
+  #saved: DataNodeFile;
   #change: Promise<void> | undefined;
   readonly #problems: ProblemReporter;
   #failedAtMs = Number.NEGATIVE_INFINITY;
@@ -60,7 +60,12 @@ export class Replicas {
   #isOpen = false;
 
   /** @param changed - called when a replica or a record may have changed. */
-  constructor(init: DataNodeInit, spaces: readonly string[], file: NodeFile, changed: () => void) {
+  constructor(
+    init: DataNodeInit,
+    spaces: readonly string[],
+    file: DataNodeFile,
+    changed: () => void,
+  ) {
     const { options, storage } = init;
     this.#init = init;
     this.#problems = init.context.diagnostics.problems();
@@ -68,12 +73,12 @@ export class Replicas {
     this.#changed = changed;
     this.#records = file.records;
     this.#hasMetOtherSpace = file.hasMetOtherSpace;
-    this.#saved = JSON.stringify(file);
+    this.#saved = file;
     const place = storage.durable && options.engine ? "disk" : "memory";
     this.quotaBytes = options.quotaBytes ?? quotaBytesDefault[place];
   }
 
-  get held(): ReadonlyMap<string, Replica> {
+  get held(): ReadonlyMap<string, LocalReplica> {
     return this.#held;
   }
 
@@ -95,7 +100,8 @@ export class Replicas {
     const { groups, key, storage } = this.#init;
     const outcomes = await Promise.allSettled(
       this.#spaces.map(async (space) => {
-        // The folders decide. The file may be behind them, or an operator may have removed it.
+        // A replica is started if its folder exists. The file `spaces.json` may be out of date, or may have been
+        // removed.
         const hasFolder = await storage.has?.(groups.idOf(key, keyspaceMachine(space).signature));
         if (hasFolder || this.#mayFound(space)) await this.#start(space);
       }),
@@ -127,7 +133,7 @@ export class Replicas {
     if (!this.#isOpen) return;
     const state = this.#init.storage.durable ? "founded" : "in-memory";
     const begun = [...this.#held].filter(
-      ([space, { running }]) => !isBlank(running) && !this.#isRetired(space, running),
+      ([space, { running }]) => !hasEmptyLog(running) && !this.#isRetired(space, running),
     );
     const hasLearnt = this.learn(begun.map(([space]) => recordIn(this.#records, space, state)));
     if (hasLearnt) void this.change([]);
@@ -137,7 +143,7 @@ export class Replicas {
    * Acts on the records, carries out orders, and saves the file. While another change is under way, as on a disk that
    * hangs, the orders are dropped. The planner repeats them.
    */
-  change(orders: readonly Order[]): Promise<void> {
+  change(orders: readonly PlacementOrder[]): Promise<void> {
     if (!this.#isOpen || this.#change !== undefined) return Promise.resolve();
     this.#change = this.#carryOut(orders)
       .then(
@@ -155,14 +161,14 @@ export class Replicas {
     return [...this.#held].map(([space, replica]) => {
       const { running } = replica;
       const { instance, online, state, alarms, catchUp } = running.group.status.value;
-      const leads = leadershipOf(running);
+      const leads = leaderReportOf(running);
       return {
         space,
         instance,
-        isBlank: isEmpty(running),
+        isBlank: isBlank(running),
         isOnline: online,
         isSick: state !== "running" || alarms.some(({ kind }) => kind === "hung-disk"),
-        ...claimOf(replica),
+        ...demandOf(replica),
         shareBytes: running.capacity.bytes,
         ...(catchUp && { progress: { ...catchUp } }),
         ...(leads && { leads }),
@@ -195,7 +201,7 @@ export class Replicas {
     return record?.state === "founding" && record.founders.includes(this.#init.context.peer);
   }
 
-  async #carryOut(orders: readonly Order[]): Promise<void> {
+  async #carryOut(orders: readonly PlacementOrder[]): Promise<void> {
     if (!this.#init.storage.durable) return this.#leaveOutgrown();
     for (const order of orders) {
       if (order.kind === "hold") await this.#hold(order.space, order.neededBytes);
@@ -204,17 +210,17 @@ export class Replicas {
     // Records may arrive while the disk is busy with the earlier ones.
     for (let records: unknown; records !== this.#records; ) {
       records = this.#records;
-      for (const space of this.#spaces) await this.#follow(space);
+      for (const space of this.#spaces) await this.#applyRecord(space);
       await this.#save();
     }
   }
 
   /** Does what the record of a space asks of this data node. */
-  async #follow(space: string): Promise<void> {
+  async #applyRecord(space: string): Promise<void> {
     const record = this.#recordOf(space);
     const replica = this.#held.get(space);
     if (replica !== undefined && this.#isRetired(space, replica.running)) {
-      if (isEmpty(replica.running)) await this.#release({ kind: "release", space });
+      if (isBlank(replica.running)) await this.#release({ kind: "release", space });
       else await this.#archive(space, replica);
     } else if (replica && record && record.generation > replica.generation && isUnfounded(record)) {
       // A blank log may still be bound to the founders or the instance of the former generation.
@@ -227,32 +233,39 @@ export class Replicas {
     if (!this.#isOpen || !this.#spaces.includes(space) || this.stateOf(space) === "retired") return;
     const replica = this.#held.get(space) ?? (await this.#start(space, bytes));
     if (replica.reservedBytes !== undefined) replica.reservedBytes = bytes;
-    this.#share();
+    this.#divideQuota();
   }
 
-  async #release(order: Release): Promise<void> {
+  async #release(order: ReleaseOrder): Promise<void> {
     const { space } = order;
     const running = this.#held.get(space)?.running;
-    if (running === undefined || !isCovered(running, order)) return;
+    if (running === undefined || !isSafeToDelete(running, order)) return;
     await this.#stop(space);
     // The order may be old, and the leader may have taken this member back while it was closing.
-    if (!isCovered(running, order)) return void (await this.#start(space));
-    await this.#orRestart(space, this.#init.storage.destroy(running.group.id));
-    if (!isBlank(running))
+    if (!isSafeToDelete(running, order)) return void (await this.#start(space));
+    await this.#deleteFiles(running, order);
+  }
+
+  async #deleteFiles(running: RunningSpace, order: ReleaseOrder): Promise<void> {
+    const { space } = order;
+    invariant(!this.#held.has(space), "a replica is stopped before its files are deleted");
+    invariant(isSafeToDelete(running, order), "a deleted replica has nothing that its space lacks");
+    await this.#restartOnFailure(space, this.#init.storage.destroy(running.group.id));
+    if (!hasEmptyLog(running))
       this.#init.context.log.info(`the space "${space}" has moved away, so its files were deleted`);
   }
 
-  async #archive(name: string, { generation, running: { group } }: Replica): Promise<void> {
+  async #archive(name: string, { generation, running: { group } }: LocalReplica): Promise<void> {
     const { storage, context } = this.#init;
     await this.#stop(name);
     const label = generation === 0 ? "retired" : `retired-${generation + 1}`;
-    const archive = await this.#orRestart(name, storage.archive?.(group.id, label));
+    const archive = await this.#restartOnFailure(name, storage.archive?.(group.id, label));
     const message = `the space "${name}" was retired, so its files were moved aside`;
     context.log.info(message, { space: name, archive });
   }
 
-  /** A folder that could not be removed must be held again, or nobody would try once more. */
-  async #orRestart<Value>(
+  /** Restarts a replica whose folder could not be removed. Only running replicas are reported, and so removed again. */
+  async #restartOnFailure<Value>(
     space: string,
     removal: Promise<Value> | undefined,
   ): Promise<Value | undefined> {
@@ -264,7 +277,7 @@ export class Replicas {
     }
   }
 
-  /** No planner keeps a data node in memory from joining a space that is too large for it. */
+  /** Stops the non-voting replicas in memory whose spaces exceed their share. The planner does this only on disk. */
   async #leaveOutgrown(): Promise<void> {
     for (const [space, { running }] of this.#held) {
       const { usedBytes, limitBytes } = running.machine.quota;
@@ -277,7 +290,8 @@ export class Replicas {
     }
   }
 
-  async #start(space: string, reservedBytes?: number): Promise<Replica> {
+  async #start(space: string, reservedBytes?: number): Promise<LocalReplica> {
+    invariant(!this.#held.has(space), "a data node runs one replica of a space at a time");
     const init = this.#init;
     const logFacts = space === defaultSpace ? undefined : { space };
     const exists = new WatchSource(!this.#mayFound(space));
@@ -294,7 +308,7 @@ export class Replicas {
       records: () => this.#records,
       changed: this.#changed,
     });
-    const replica: Replica = {
+    const replica: LocalReplica = {
       running,
       generation,
       exists,
@@ -303,12 +317,12 @@ export class Replicas {
     };
     this.#held.set(space, replica);
     exists.set(!this.#mayFound(space));
-    this.#share();
-    // Only now is it known how much room the space needs.
+    this.#divideQuota();
+    // Once the replica has caught up, its real size replaces the planner's reservation.
     Promise.resolve(running.group.when.online()).then(
       () => {
         replica.reservedBytes = undefined;
-        this.#share();
+        this.#divideQuota();
       },
       () => {}, // it has closed first
     );
@@ -326,13 +340,15 @@ export class Replicas {
   async #stop(space: string): Promise<void> {
     await this.#held.get(space)?.running.close();
     this.#held.delete(space);
-    this.#share();
+    this.#divideQuota();
   }
 
-  /** The shares follow the list of replicas and not their sizes, so deleting data never lowers a quota. */
-  #share(): void {
+  /**
+   * Divides the quota when a replica comes or goes. A change of size does not, so deleting data never lowers a quota.
+   */
+  #divideQuota(): void {
     const replicas = [...this.#held.values()];
-    const shares = shareQuota(this.quotaBytes, replicas.map(claimOf));
+    const shares = shareQuota(this.quotaBytes, replicas.map(demandOf));
     for (const [at, { running }] of replicas.entries()) running.setShare(shares[at] ?? 0);
   }
 
@@ -341,20 +357,20 @@ export class Replicas {
       .map(([space, { running }]) => ({
         space,
         group: running.group.id,
-        isBlank: isEmpty(running),
+        isBlank: isBlank(running),
       }))
       .sort((a, b) => (a.space < b.space ? -1 : 1));
     const file = { held, records: this.#records, hasMetOtherSpace: this.#hasMetOtherSpace };
-    const text = JSON.stringify(file);
-    if (text === this.#saved) return;
+    if (isSameValue(file, this.#saved)) return;
     await writeNodeFile(this.#init.storage, file);
-    this.#saved = text;
+    this.#saved = file;
   }
 
   #showFailure(error: unknown): void {
     const nowMs = this.#init.context.clock.monotonic();
     if (error === undefined) {
-      // The planner gives a failed data node no orders, so its next change succeeds without proving anything.
+      // The planner sends no copies to a failed data node, so its next change succeeds without using the disk. The
+    // failure is therefore kept for a while.
       if (nowMs - this.#failedAtMs >= placement.failedMs) this.#problems.clear(ReplicasFailing);
     } else if (this.#isOpen) {
       this.#failedAtMs = nowMs;
@@ -365,21 +381,24 @@ export class Replicas {
 }
 
 /** True if a member has stored no entry and no snapshot. */
-function isBlank({ group }: RunningSpace): boolean {
+function hasEmptyLog({ group }: RunningSpace): boolean {
   return group.status.value.lastIndex === 0;
 }
 
-/** True if the folder of a member surely has no data. One that has halted at its start may never have read its log. */
-export function isEmpty(running: RunningSpace): boolean {
-  return isBlank(running) && running.group.status.value.state !== "halted";
+/**
+ * True if a replica certainly has no data. A member that halted at its start reports an empty log, but may never have
+ * read the log in its folder.
+ */
+export function isBlank(running: RunningSpace): boolean {
+  return hasEmptyLog(running) && running.group.status.value.state !== "halted";
 }
 
 /**
- * True if the space had everything in this log when it was complete without it. A member that was taken back since has
- * a later term or a later entry.
+ * True if the replica has no data, or if its log ends no later than where the space was complete without it. A member
+ * that has rejoined the space since then has a later term or a later entry.
  */
-function isCovered(running: RunningSpace, { completeAt }: Release): boolean {
-  if (isBlank(running)) return isEmpty(running);
+function isSafeToDelete(running: RunningSpace, { completeAt }: ReleaseOrder): boolean {
+  if (hasEmptyLog(running)) return isBlank(running);
   const { instance, term, lastIndex } = running.group.status.value;
   if (completeAt?.instance !== instance) return false;
   return term < completeAt.term || (term === completeAt.term && lastIndex <= completeAt.position);
@@ -389,12 +408,12 @@ function isUnfounded({ state }: SpaceRecord): boolean {
   return state === "wanted" || state === "founding";
 }
 
-function claimOf({ running, reservedBytes = 0 }: Replica): Claim {
+function demandOf({ running, reservedBytes = 0 }: LocalReplica): StorageDemand {
   const { usedBytes, limitBytes } = running.machine.quota;
   return { usedBytes, neededBytes: Math.max(reservedBytes, neededBytes(usedBytes, limitBytes)) };
 }
 
-function leadershipOf({ group, machine, isServing }: RunningSpace): ReplicaReport["leads"] {
+function leaderReportOf({ group, machine, isServing }: RunningSpace): ReplicaReport["leads"] {
   const { role, term, lastIndex, members, settings, settled } = group.status.value;
   if (role !== "leader" || settings === undefined || !isServing) return undefined;
   const { move } = machine.head;

@@ -1,57 +1,58 @@
 /**
- * The changes that no space needs, and that only spread the load. Each makes the network more even by a margin, so a
- * settled network stays still although the sizes of its spaces vary.
+ * Load balancing. A replica or a leadership moves only if that improves the balance by a margin (hysteresis), so that
+ * small changes in the sizes of spaces do not move replicas back and forth.
  *
  * @module
  */
 
 import { defaultSpace } from "../../../engine/spaces/names.ts";
-import { type Layout, type LedSpace, lowest } from "./layout.ts";
+import { type ActiveSpace, type ClusterState, lowest } from "./cluster-state.ts";
 
-/** The holder that a space with one too many does best without. */
-export function leastSuited(layout: Layout, space: LedSpace): string | undefined {
+/** The holder to remove from a space that has too many: first by shared failure domains, and then by load. */
+export function leastSuited(cluster: ClusterState, space: ActiveSpace): string | undefined {
   return lowest(space.holders, (peer) => [
-    -layout.crowding(peer, space.holders),
-    -layout.loadWith(peer, space),
+    -cluster.holdersInDomain(peer, space.holders),
+    -cluster.loadWith(peer, space),
     Number(peer === space.leader),
   ]);
 }
 
 /**
- * The best further copy among the given spaces, if there is a good one. Once it has caught up, its space has one holder
- * too many, and loses the {@link leastSuited} one.
+ * The copy that would improve the balance most, if any does. Once the copy has caught up, its space has one holder too
+ * many, and loses the {@link leastSuited} holder.
  */
 export function bestCopy(
-  layout: Layout,
-  spaces: readonly LedSpace[],
-  mayCopy: (space: LedSpace, peer: string) => boolean,
-): { readonly space: LedSpace; readonly peer: string } | undefined {
+  cluster: ClusterState,
+  spaces: readonly ActiveSpace[],
+  mayCopy: (space: ActiveSpace, peer: string) => boolean,
+): { readonly space: ActiveSpace; readonly peer: string } | undefined {
   const copies = spaces.flatMap((space) =>
-    layout.candidates(space).flatMap((peer) => {
-      if (!layout.isRoomy(peer, space) || !mayCopy(space, peer)) return [];
+    cluster.candidates(space).flatMap((peer) => {
+      if (!cluster.hasAmpleRoom(peer, space) || !mayCopy(space, peer)) return [];
       const holders = [...space.holders, peer];
-      const source = leastSuited(layout, { ...space, holders });
+      const source = leastSuited(cluster, { ...space, holders });
       if (source === undefined || source === peer) return [];
-      const spread = layout.crowding(source, holders) - layout.crowding(peer, holders);
-      const [from, to] = [layout.loadWith(source, space), layout.loadWith(peer, space)];
-      const margin = layout.weight(source, space) / 2;
+      const spread =
+        cluster.holdersInDomain(source, holders) - cluster.holdersInDomain(peer, holders);
+      const [from, to] = [cluster.loadWith(source, space), cluster.loadWith(peer, space)];
+      const margin = cluster.weight(source, space) / 2;
       return spread > 0 || from - to >= margin ? [{ space, peer, spread, from, to }] : [];
     }),
   );
   return lowest(copies, ({ spread, from, to }) => [-spread, -from, to]);
 }
 
-/** The best change of a leader among the given spaces, if some data node leads two more than another. */
+/** The best leadership transfer, if some data node leads at least two spaces more than another data node. */
 export function bestHandOver(
-  layout: Layout,
-  spaces: readonly LedSpace[],
-): { readonly space: LedSpace; readonly peer: string } | undefined {
+  cluster: ClusterState,
+  spaces: readonly ActiveSpace[],
+): { readonly space: ActiveSpace; readonly peer: string } | undefined {
   const handOvers = spaces
-    // Its leader runs the planner, which would lose its timers.
+    // The leader of the default space runs the planner, which would lose its timers in a transfer.
     .filter(({ name }) => name !== defaultSpace)
     .flatMap((space) =>
-      successorsOf(layout, space).map((peer) => {
-        const gain = layout.leaderships(space.leader) - layout.leaderships(peer);
+      successorsOf(cluster, space).map((peer) => {
+        const gain = cluster.leaderships(space.leader) - cluster.leaderships(peer);
         return { space, peer, gain };
       }),
     );
@@ -62,10 +63,13 @@ export function bestHandOver(
 }
 
 /** The voters that could lead a space in place of its leader. */
-export function successorsOf(layout: Layout, { name, members, leader }: LedSpace): string[] {
+export function successorsOf(
+  cluster: ClusterState,
+  { name, members, leader }: ActiveSpace,
+): string[] {
   return members
     .filter(({ peer, voting, bonded }) => voting && bonded && peer !== leader)
     .map(({ peer }) => peer)
-    .filter((peer) => layout.nodes.get(peer)?.health === "ok" && !layout.isDrained(peer))
-    .filter((peer) => layout.replicaOf(peer, name)?.isOnline);
+    .filter((peer) => cluster.nodes.get(peer)?.health === "ok" && !cluster.isDrained(peer))
+    .filter((peer) => cluster.replicaOf(peer, name)?.isOnline);
 }

@@ -5,8 +5,8 @@ export function neededBytes(usedBytes: number, quotaBytes: number): number {
   return Math.min(quotaBytes, Math.ceil(usedBytes * placement.headroom));
 }
 
-/** What a space claims of the quota of a data node, in bytes. */
-export interface Claim {
+/** How much of the quota of a data node a space uses, and how much it needs with headroom, in bytes. */
+export interface StorageDemand {
   readonly usedBytes: number;
   readonly neededBytes: number;
 }
@@ -15,12 +15,13 @@ export interface Claim {
  * Divides the quota of a data node among its spaces, and returns their shares in the same order. The shares are equal,
  * except that a space which needs more keeps what it needs (max-min fairness with a floor).
  */
-export function shareQuota(quotaBytes: number, claims: readonly Claim[]): number[] {
+export function shareQuota(quotaBytes: number, demands: readonly StorageDemand[]): number[] {
   const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
-  let floors = claims.map((claim) => claim.neededBytes);
+  let floors = demands.map((demand) => demand.neededBytes);
   if (sum(floors) > quotaBytes) {
-    // No copy is placed where it does not fit, so an operator has lowered the quota. The headroom goes first.
-    const used = claims.map((claim) => claim.usedBytes);
+    // The planner never overfills a data node, so an operator has lowered the quota. The spaces lose their headroom
+    // first, and then shrink in proportion to their data.
+    const used = demands.map((demand) => demand.usedBytes);
     floors = used.map((bytes) => Math.floor(bytes * Math.min(1, quotaBytes / (sum(used) || 1))));
   }
   let [restBytes, count] = [quotaBytes, floors.length];
