@@ -1,7 +1,6 @@
 // What the faults of a seed mean for the workloads of queues and workflows.
 import { isMosaikError } from "@mosaik/primitives";
 import type { FaultRecord, Machine, Simulation } from "@mosaik/simulator";
-import type { KeyspaceMember } from "../../../src/server/data-node/member.ts";
 
 /** The errors with which a call may fail while there are faults. */
 export const expectedCodes: readonly string[] = ["UNAVAILABLE", "NO_QUORUM", "UNKNOWN_OUTCOME"];
@@ -38,23 +37,4 @@ export function affects({ victim }: FaultRecord, workers: readonly Machine[]): b
 
 export function hasDataNodeRestarted(sim: Simulation): boolean {
   return sim.dataNodes.some(({ processes }) => processes.length > 1);
-}
-
-/**
- * Whether a watch that has seen everything up to a version may get a resync. A data node that has loaded a checkpoint or
- * a snapshot knows only the changes since then, and the watch may have turned to that data node.
- *
- * The models still need every change of a job. If such a resync hides one, which is rare, their other checks fail.
- */
-export function mayResync(sim: Simulation, seenVersion: number): boolean {
-  sim.trace(`a watch gets a resync after version ${seenVersion}`);
-  // The data node that sent the resync may have stopped since.
-  return sim.dataNodes
-    .flatMap(({ processes }) => processes)
-    .flatMap(({ node }) => [...(node.dataNode?.spaces.values() ?? [])])
-    .some((served) => {
-      // The public type of a data node hides its state machine.
-      const { machine } = served as unknown as KeyspaceMember;
-      return !machine.store.log.covers(Math.max(seenVersion, machine.head.epoch));
-    });
 }

@@ -12,3 +12,31 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
     expect(counts["runs"]).toBeGreaterThan(0);
   },
 );
+
+it("the model of a queue sees every change, even if its watch gets a resync", async () => {
+  const withResync: typeof queue = {
+    ...queue,
+    plan: (dice, seed) => ({ ...queue.plan(dice, seed), behaviours: ["slow"], deploy: "none" }),
+    conditions: () => ({ dataNodes: 1, snapshotEntries: 10 }),
+    create: (sim, plan, dice) => {
+      const run = queue.create(sim, plan, dice);
+      // Jobs end while the application hears nothing, and the data node then forgets its recent changes.
+      const hideChanges = async (): Promise<void> => {
+        const victim = sim.machines.find(({ isSpared }) => isSpared);
+        void sim.inflict("deafen", { victim, ms: 5_000 });
+        await sim.sleep(3_000);
+        await sim.inflict("kill-data-node", { ms: 100 });
+      };
+      return {
+        start: () => run.start(),
+        act: async () =>
+          void (await Promise.all([run.act?.(), sim.sleep(1_000).then(hideChanges)])),
+        settle: () => run.settle(),
+        check: () => run.check(),
+      };
+    },
+  };
+  const { violations, errors, counts } = await simulate([withResync], 3);
+  expect([...errors, ...violations]).toEqual([]);
+  expect(counts["missedChanges"]).toBeGreaterThan(0);
+});

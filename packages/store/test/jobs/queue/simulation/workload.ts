@@ -4,12 +4,8 @@ import type { FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simula
 import { jobStates, queueLimits } from "../../../../src/internal.ts";
 import type { JobOptions, JobState, Queue } from "../../../../src/work/jobs/index.ts";
 import { collect } from "../../setup.ts";
-import {
-  affects,
-  expectedCodes,
-  hasDataNodeRestarted,
-  mayResync,
-} from "../../simulation/expectations.ts";
+import { watchCompletely } from "../../simulation/complete-watch.ts";
+import { affects, expectedCodes, hasDataNodeRestarted } from "../../simulation/expectations.ts";
 import {
   type Addition,
   isDeadlineFailure,
@@ -215,11 +211,8 @@ class Story implements WorkloadRun {
 
   async #observe(queue: Queue<Task, Outcome>): Promise<void> {
     const { sim, journal } = this.#stage;
-    let seenVersion = 0;
-    for await (const event of queue.watch()) {
-      if (event.kind === "resync" && !mayResync(sim, seenVersion))
-        journal.violations.push("the watch has missed changes");
-      seenVersion = event.version;
+    for await (const event of watchCompletely(sim, this.#node, queue)) {
+      if (event.kind === "resync") journal.violations.push("the watch has missed changes");
       for (const change of event.kind === "changed" ? event.changes : []) {
         if (change.kind === "set") journal.see(change.job.id, change.job, event.version, sim.now);
         if (change.kind === "removed") journal.see(change.id, undefined, event.version, sim.now);

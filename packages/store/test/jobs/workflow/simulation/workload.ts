@@ -13,7 +13,8 @@ import type { KeyspaceMachine } from "../../../../src/engine/machine.ts";
 import type { Queue } from "../../../../src/work/jobs/index.ts";
 import { queueKeys } from "../../../../src/work/jobs/queue/operations/queue-keys.ts";
 import { collect } from "../../setup.ts";
-import { affects, insist, mayResync, wasAccepted } from "../../simulation/expectations.ts";
+import { watchCompletely } from "../../simulation/complete-watch.ts";
+import { affects, insist, wasAccepted } from "../../simulation/expectations.ts";
 import { Followed, Follower, workOnFollowed } from "./followed.ts";
 import {
   defineWorkflows,
@@ -320,12 +321,9 @@ class Story implements WorkloadRun {
   async #observe(queue: Queue<number, number>): Promise<void> {
     const journal = this.#journal;
     const serials = new Map<string, number>();
-    let seenVersion = 0;
-    for await (const event of queue.watch()) {
-      // Any change that a watch really misses still fails the other checks.
-      if (event.kind === "resync" && !this.#isOver && !mayResync(this.#sim, seenVersion))
+    for await (const event of watchCompletely(this.#sim, this.#node, queue)) {
+      if (event.kind === "resync" && !this.#isOver)
         journal.violations.push("the watch has missed changes");
-      seenVersion = event.version;
       for (const change of event.kind === "changed" && !this.#isOver ? event.changes : []) {
         if (change.kind !== "set" && change.kind !== "removed") continue;
         const job = change.kind === "set" ? change.job : undefined;
