@@ -1,6 +1,6 @@
 import type { Dice } from "./dice.ts";
 import type { Fault } from "./faults/fault.ts";
-import { type FaultName, faults } from "./faults/index.ts";
+import { type FaultName, faultCountKey, faults } from "./faults/index.ts";
 import type { CrashMode, Machine } from "./machine.ts";
 import type { Period } from "./period.ts";
 import type { Simulation } from "./simulation.ts";
@@ -95,11 +95,16 @@ export class Nemesis {
     this.faults.push(record);
     for (const listener of this.listeners) listener(record);
     const hit = victim.spaces.includes(space) ? space : (victim.spaces[0] ?? space);
+    let isSkipped = false;
+    const skip = (): void => {
+      isSkipped = true;
+    };
     const running = fault
-      .inflict({ sim, nemesis: this, dice: this.#dice, victim, space: hit, ms })
+      .inflict({ sim, nemesis: this, dice: this.#dice, victim, space: hit, ms, skip })
       .catch((error: unknown) => void sim.errors.push(error))
       .finally(() => {
         record.to = sim.now;
+        if (!isSkipped) sim.count(faultCountKey(name));
         this.#running.delete(record);
       });
     this.#running.set(record, running);
@@ -121,22 +126,31 @@ export class Nemesis {
     return Math.ceil(7_000 * this.#dice.next() ** 2);
   }
 
-  /** Restarts a machine, unless that could lose the data. In memory, the data survives only one restart at a time. */
-  async restart(machine: Machine, how: CrashMode | "close", downMs: number): Promise<void> {
+  /**
+   * Restarts a machine, unless that could lose the data, and returns whether it has. In memory, the data survives only
+   * one restart at a time.
+   */
+  async restart(machine: Machine, how: CrashMode | "close", downMs: number): Promise<boolean> {
     const restart = (): Promise<void> => machine.restart(how, downMs);
-    if (!machine.isDataNode) return restart();
-    if (!this.#sim.conditions.isDurable) return this.delicately(restart);
-    if (!this.#isDelicate) return restart();
+    if (machine.process === undefined) return false;
+    if (machine.isDataNode && !this.#sim.conditions.isDurable) return this.delicately(restart);
+    if (machine.isDataNode && this.#isDelicate) return false;
+    await restart();
+    return true;
   }
 
-  /** Does something that the data survives only while all data nodes are healthy, and waits until they are again. */
-  async delicately(act: () => Promise<void>): Promise<void> {
+  /**
+   * Does something that the data survives only while all data nodes are healthy, and waits until they are again.
+   * Returns false, and does nothing, if they are not healthy now.
+   */
+  async delicately(act: () => Promise<void>): Promise<boolean> {
     const sim = this.#sim;
-    if (this.#isDelicate || !sim.isSettled) return;
+    if (this.#isDelicate || !sim.isSettled) return false;
     this.#isDelicate = true;
     try {
       await act();
       await sim.until(() => sim.isSettled || !this.#isStormy, 60_000);
+      return true;
     } finally {
       this.#isDelicate = false;
     }

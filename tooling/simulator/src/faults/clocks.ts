@@ -10,9 +10,10 @@ const hourMs = 3_600_000;
 const yearMs = 365 * 24 * hourMs;
 
 /** Sets a clock wrong for a while. Among the data nodes of a space only one clock is wrong at a time, so a majority is right. */
-async function stepClock({ sim, dice, victim, space, ms }: Strike): Promise<void> {
+async function stepClock({ sim, dice, victim, space, ms, skip }: Strike): Promise<void> {
   const dataNodes = () => sim.dataNodesOf(space);
-  if (victim.isDataNode && dataNodes().some(({ clockErrorMs }) => clockErrorMs !== 0)) return;
+  if (victim.isDataNode && dataNodes().some(({ clockErrorMs }) => clockErrorMs !== 0))
+    return skip();
   const errorMs = dice.pick([yearMs, yearMs, hourMs, 5_000, -5_000, -hourMs]);
   const steppedAt = sim.now;
   // A data node that has started but not joined yet compares the clocks for the first time after this step.

@@ -5,17 +5,25 @@ import { type Fault, keep, risky, type Strike } from "./fault.ts";
 
 /** Faults of the disks of data nodes. */
 export const diskFaults = {
-  "full-disk": { victim: "data node", inflict: fullDisk },
-  "slow-disk": { victim: "data node", inflict: slowDisk },
-  "slow-disks": { victim: "several", inflict: slowDisks },
-  "hang-disk": { victim: "data node", inflict: hangDisk },
-  "hang-leader-disk": { victim: "leader", inflict: hangDisk },
+  "full-disk": { victim: "data node", inflict: onDisk(fullDisk) },
+  "slow-disk": { victim: "data node", inflict: onDisk(slowDisk) },
+  "slow-disks": { victim: "several", inflict: onDisk(slowDisks) },
+  "hang-disk": { victim: "data node", inflict: onDisk(hangDisk) },
+  "hang-leader-disk": { victim: "leader", inflict: onDisk(hangDisk) },
   "failed-disk": { victim: "data node", inflict: failedDisk },
   wipe: { victim: "data node", inflict: risky(wipe) },
   "old-disk": { victim: "data node", inflict: risky(oldDisk) },
   corrupt: { victim: "data node", inflict: risky(corrupt) },
   "corrupt-while-away": { victim: "several", inflict: risky(corruptWhileAway) },
 } satisfies Record<string, Fault>;
+
+/** Makes a fault that counts only if the data is on disk. */
+function onDisk(inflict: Fault["inflict"]): Fault["inflict"] {
+  return (strike) => {
+    if (!strike.sim.conditions.isDurable) strike.skip();
+    return inflict(strike);
+  };
+}
 
 async function fullDisk({ sim, victim, ms }: Strike): Promise<void> {
   victim.isDiskFull = true;
@@ -45,9 +53,10 @@ async function hangDisk({ sim, victim, ms }: Strike): Promise<void> {
 }
 
 /** One write fails. */
-async function failedDisk({ sim, nemesis, dice, victim, ms }: Strike): Promise<void> {
+async function failedDisk({ sim, nemesis, dice, victim, ms, skip }: Strike): Promise<void> {
   victim.nextDiskFault = dice.pick(["failed", "full"]);
   await sim.sleep(ms);
+  if (victim.nextDiskFault !== undefined) skip(); // nothing was written
   victim.nextDiskFault = undefined;
   // A member whose disk has failed stays stopped until its process is restarted.
   if (victim.status?.state === "halted") await nemesis.restart(victim, "killed", nemesis.drawMs());
@@ -84,6 +93,7 @@ async function corrupt(strike: Strike): Promise<void> {
       hasDamagedState = true;
       sim.count("statesDamaged");
     } else if (log !== undefined) disk.flip(group, log.name, dice.between(0, log.bytes - 600));
+    else strike.skip();
   });
   // Damage in the state is noticed only when it is read, so this copy may fail at any time from now on. No other
   // copy may be given up meanwhile.
@@ -91,10 +101,10 @@ async function corrupt(strike: Strike): Promise<void> {
 }
 
 /** Keeps a data node away for longer than a silent voter is waited for, and removes the state of another one meanwhile. */
-async function corruptWhileAway({ sim, nemesis, dice, space, ms }: Strike): Promise<void> {
+async function corruptWhileAway({ sim, nemesis, dice, space, ms, skip }: Strike): Promise<void> {
   const [away, harmed] = dice.sample(sim.holdersOf(space), 2);
   // Another fault could keep the third data node from getting what the harmed one has confirmed.
-  if (away === undefined || harmed === undefined || nemesis.ongoing.length > 1) return;
+  if (away === undefined || harmed === undefined || nemesis.ongoing.length > 1) return skip();
   away.crash();
   await sim.sleep(groupTimings.demoteAfterMs + 3_000);
   const { disk } = harmed;
@@ -105,19 +115,19 @@ async function corruptWhileAway({ sim, nemesis, dice, space, ms }: Strike): Prom
     disk.remove(group.id, state.name);
     sim.count("statesDamagedWhileAway");
     await harmed.start();
-  }
+  } else skip();
   await sim.sleep(ms);
   await away.start();
 }
 
 /** Cuts the power of a data node, and harms its files before it starts again. */
 async function whileDown(
-  { sim, victim, space, ms }: Strike,
+  { sim, victim, space, ms, skip }: Strike,
   harm: (disk: MemoryDisk, group: Digest) => void,
 ): Promise<void> {
   const { disk } = victim;
   const group = victim.groupOf(space);
-  if (group === undefined || !sim.isSettled) return;
+  if (group === undefined || !sim.isSettled) return skip();
   victim.crash("dropped");
   harm(disk, group.id);
   sim.count("disksHarmed");

@@ -21,6 +21,8 @@ export interface Strike {
   readonly space: string;
   /** How long it should last, in milliseconds. */
   readonly ms: number;
+  /** Says that the cluster did not allow this fault, or a part of it, so that it does not count as having occurred. */
+  skip(): void;
 }
 
 /** Keeps some harm in place for the length of a strike, and then ends it. */
@@ -36,6 +38,7 @@ export async function keep(
 export function risky(inflict: Fault["inflict"]): Fault["inflict"] {
   return async (strike) => {
     const { isDurable, dataNodes } = strike.sim.conditions;
-    if (isDurable && dataNodes >= 3) await strike.nemesis.delicately(() => inflict(strike));
+    if (!isDurable || dataNodes < 3) return strike.skip();
+    if (!(await strike.nemesis.delicately(() => inflict(strike)))) strike.skip();
   };
 }

@@ -18,3 +18,8 @@ export const faults = {
 export type FaultName = keyof typeof faults;
 
 export const faultNames = Object.keys(faults) as readonly FaultName[]; // `Object.keys` forgets the type
+
+/** The key under which the counts of a seed say how often a fault has really occurred. */
+export function faultCountKey(name: FaultName): string {
+  return `fault ${name}`;
+}

@@ -46,7 +46,7 @@ function cutOff(strike: Strike): Promise<void> {
 /** All data nodes restart at new addresses, as pods do. DNS and the load balancer follow when the fault ends. */
 async function newAddresses(strike: Strike): Promise<void> {
   const { sim, nemesis, dice } = strike;
-  if (sim.conditions.seeds === "addresses") return; // nobody could find them again
+  if (sim.conditions.seeds === "addresses") return strike.skip(); // nobody could find them again
   const moves = sim.dataNodes.map(async (machine) => {
     const outdated = sim.routes.move(machine);
     await nemesis.restart(machine, dice.pick(["killed", "close"]), 100);

@@ -17,42 +17,48 @@ export const operatorFaults = {
 } satisfies Record<string, Fault>;
 
 function delicately(inflict: Fault["inflict"]): Fault["inflict"] {
-  return (strike) => strike.nemesis.delicately(() => inflict(strike));
+  return async (strike) => {
+    if (!(await strike.nemesis.delicately(() => inflict(strike)))) strike.skip();
+  };
 }
 
-async function scale({ sim, space }: Strike): Promise<void> {
-  if (sim.dataNodesOf(space).length < 5) await sim.addDataNode(space).start();
+async function scale({ sim, space, skip }: Strike): Promise<void> {
+  if (sim.dataNodesOf(space).length >= 5) return skip();
+  await sim.addDataNode(space).start();
 }
 
 /** Takes a data node out for good, after adding another if fewer than three would be left. */
-async function leave({ sim, victim, space }: Strike): Promise<void> {
+async function leave({ sim, victim, space, skip }: Strike): Promise<void> {
   if (sim.dataNodesOf(space).length <= 3) await sim.addDataNode(space).start();
-  if (!(await sim.until(() => sim.isSettled, 10_000))) return;
+  if (!(await sim.until(() => sim.isSettled, 10_000))) return skip();
   const hasLeft = await victim.dataNode?.leave().then(() => true, ignoreMosaikError);
   // A member in memory closes even if nobody has confirmed that it has left.
-  if (!hasLeft && (sim.conditions.isDurable || victim.status?.state !== "closed")) return;
+  if (!hasLeft && (sim.conditions.isDurable || victim.status?.state !== "closed")) return skip();
   victim.remove();
   await victim.stop();
   sim.count("left");
 }
 
 /** Makes the victim the leader. */
-async function transfer({ sim, victim, space }: Strike): Promise<void> {
+async function transfer({ sim, victim, space, skip }: Strike): Promise<void> {
   const successor = victim.groupOf(space)?.me;
-  if (successor !== undefined) sim.leaderOf(space)?.groupOf(space)?.transferLeadership(successor);
+  const leader = sim.leaderOf(space);
+  if (successor === undefined || leader === undefined || leader === victim) return skip();
+  leader.groupOf(space)?.transferLeadership(successor);
 }
 
-async function configure({ dice, victim, space }: Strike): Promise<void> {
+async function configure({ dice, victim, space, skip }: Strike): Promise<void> {
   const configuring = victim.groupOf(space)?.configure({ votersMax: dice.between(3, 5) });
+  if (configuring === undefined) skip();
   // The promises of a process that crashes never settle.
   await Promise.race([configuring?.catch(ignoreMosaikError), victim.process?.ended]);
 }
 
 /** Starts a second process with the key of a data node, on a copy of its disk. */
-async function clone({ sim, nemesis, victim, space, ms }: Strike): Promise<void> {
+async function clone({ sim, nemesis, victim, space, ms, skip }: Strike): Promise<void> {
   // Until it is noticed, a clone votes too, so a new leader could lose what the original has confirmed. The
   // documentation says so. The clone is therefore started only while the leader can be expected to stay.
-  if (sim.leaderOf(space) === victim || nemesis.ongoing.length > 1) return;
+  if (sim.leaderOf(space) === victim || nemesis.ongoing.length > 1) return skip();
   const twin = sim.addDataNode(space, { twinOf: { machine: victim, disk: "copied" } });
   await twin.startOnce();
   sim.count("twins");
@@ -82,7 +88,7 @@ async function shareDisk({ sim, victim, space }: Strike): Promise<void> {
 async function restore(strike: Strike): Promise<void> {
   const { sim, dice, ms } = strike;
   const member = quietMember(strike, dice.sample(sim.holdersOf(strike.space), 1)[0]);
-  if (member === undefined) return;
+  if (member === undefined) return strike.skip();
   await using inspection = await member.node.diagnostics.inspect(member.node.peer);
   const backup: Uint8Array[] = [];
   for await (const part of downloadSnapshot(inspection, member.group)) backup.push(part);
@@ -97,13 +103,17 @@ async function restore(strike: Strike): Promise<void> {
 async function recover(strike: Strike): Promise<void> {
   const { sim } = strike;
   const member = quietMember(strike, sim.leaderOf(strike.space));
-  if (member === undefined) return;
+  if (member === undefined) return strike.skip();
   await using inspection = await member.node.diagnostics.inspect(member.node.peer);
   // A healthy group may refuse to be recovered, which changes nothing.
   await startEpoch(strike, () =>
-    inspection
-      .act(RecoverAction, { group: member.group })
-      .then(() => sim.count("epochs"), ignoreMosaikError),
+    inspection.act(RecoverAction, { group: member.group }).then(
+      () => sim.count("epochs"),
+      (error: unknown) => {
+        ignoreMosaikError(error);
+        strike.skip();
+      },
+    ),
   );
 }
 
@@ -121,10 +131,10 @@ function quietMember({ nemesis, space }: Strike, machine: Machine | undefined) {
 
 /** Begins a new epoch of the key space. Half of the time, a client is cut off meanwhile and still relies on its leases. */
 async function startEpoch(
-  { sim, nemesis, dice, space }: Strike,
+  { sim, nemesis, dice, space, skip }: Strike,
   act: () => Promise<void>,
 ): Promise<void> {
-  if (!sim.isSettled) return;
+  if (!sim.isSettled) return skip();
   const cutOff = dice.sample(nemesis.clients, dice.between(0, 1));
   const cuts = cutOff.map(({ peer }) =>
     keep({ sim, ms: nemesis.drawMs() }, sim.network.partition([peer])),

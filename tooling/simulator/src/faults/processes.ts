@@ -29,6 +29,7 @@ export const processFaults = {
 } satisfies Record<string, Fault>;
 
 function pause(strike: Strike): Promise<void> {
+  if (strike.victim.process === undefined) strike.skip();
   return keep(strike, strike.victim.pause());
 }
 
@@ -63,8 +64,15 @@ async function keepBusy({ sim, dice, ms }: Strike, choose: () => Machine): Promi
     await keep({ sim, ms: dice.between(0, 750) }, choose().pause());
 }
 
-function kill({ nemesis, victim, ms }: Strike): Promise<void> {
-  return nemesis.restart(victim, "killed", ms);
+async function endProcess(
+  { nemesis, victim, ms, skip }: Strike,
+  how: CrashMode | "close",
+): Promise<void> {
+  if (!(await nemesis.restart(victim, how, ms))) skip();
+}
+
+function kill(strike: Strike): Promise<void> {
+  return endProcess(strike, "killed");
 }
 
 /** The new leader has never heard from the client, and has to find out that it is dead. */
@@ -75,9 +83,9 @@ async function killLeaderWithClient(strike: Strike): Promise<void> {
   await Promise.all(victims.map((victim) => kill({ ...strike, victim })));
 }
 
-function powerLoss({ nemesis, dice, victim, ms }: Strike): Promise<void> {
-  const mode = dice.pick(["dropped", "dropped", "kept", "torn", "torn", "reordered"]);
-  return nemesis.restart(victim, mode, ms);
+function powerLoss(strike: Strike): Promise<void> {
+  const mode = strike.dice.pick(["dropped", "dropped", "kept", "torn", "torn", "reordered"]);
+  return endProcess(strike, mode);
 }
 
 /** The worst moment for a power loss is the middle of a write. */
@@ -87,24 +95,29 @@ async function powerLossInWrite(strike: Strike): Promise<void> {
   await powerLoss(strike);
 }
 
-function restart({ nemesis, victim, ms }: Strike): Promise<void> {
-  return nemesis.restart(victim, "close", ms);
+function restart(strike: Strike): Promise<void> {
+  return endProcess(strike, "close");
 }
 
 /** Ends many processes at the same instant. Each comes back in its own time. */
 function together(whom: "dataNodes" | "machines", end: Fault["inflict"]): Fault["inflict"] {
   return async (strike) => {
     const { sim, nemesis } = strike;
-    if (!sim.conditions.isDurable) return;
+    if (!sim.conditions.isDurable) return strike.skip();
     const victims = sim[whom].filter(({ isSpared }) => !isSpared);
     await Promise.all(victims.map((victim) => end({ ...strike, victim, ms: nemesis.drawMs() })));
   };
 }
 
 /** Restarts one machine after the other, each as soon as the data nodes have settled again. */
-async function rollingRestart({ sim, nemesis }: Strike, how: CrashMode | "close"): Promise<void> {
+async function rollingRestart(
+  { sim, nemesis, skip }: Strike,
+  how: CrashMode | "close",
+): Promise<void> {
+  let hasRestarted = false;
   for (const machine of nemesis.targets) {
     await sim.until(() => sim.isSettled || !nemesis.isStormy, sim.conditions.stormMs);
-    if (nemesis.isStormy) await nemesis.restart(machine, how, 300);
+    if (nemesis.isStormy && (await nemesis.restart(machine, how, 300))) hasRestarted = true;
   }
+  if (!hasRestarted) skip();
 }

@@ -125,7 +125,7 @@ export function mayBeDeclined({ deploy }: Plan, serial: number): boolean {
 /** The plan of a seed. */
 export function planOf(dice: Dice): Plan {
   return {
-    dataNodes: dice.chance(0.2) ? 3 : 1,
+    dataNodes: dice.chance(0.75) ? 3 : 1,
     workers: dice.between(1, 3),
     behaviours: ["quick", ...dice.some(behaviours, 0.3)],
     faults: dice.some(faults, 0.22).map((row) => dice.pick(row)),
