@@ -10,7 +10,7 @@ export type { CrashMode, DataGroup, Machine, MachineOptions } from "./machine.ts
 export type { MovableSet, MoveStep } from "./movable-set.ts";
 export { abandonedMoveMsMax, movers } from "./movers.ts";
 export type { FaultRecord } from "./nemesis.ts";
-export { overlaps, type Period } from "./period.ts";
+export { calmAfter, isCalm, overlaps, type Period } from "./period.ts";
 export type { Process, Program } from "./process.ts";
 export { unsigned } from "./services.ts";
 export { type Outcome, planSeed, simulate } from "./simulate.ts";

@@ -1,5 +1,5 @@
 // What a consumer group promises, stated over the journal of a seed.
-import { overlaps } from "@mosaik/simulator";
+import { isCalm, overlaps, type Period } from "@mosaik/simulator";
 import type { EventGap } from "../../../src/work/event-log/index.ts";
 import { queueLimits } from "../../../src/work/jobs/queue/operations/limits.ts";
 import { range } from "../setup.ts";
@@ -23,8 +23,8 @@ export interface Ending {
   readonly nextOffset: number;
   /** The entries of the map `Effects`. */
   readonly effects: ReadonlyMap<string, number>;
-  /** Whether nothing but deploys and the events themselves has disturbed the workers. */
-  readonly isCalm: boolean;
+  /** What has disturbed the workers, apart from deploys and the events that kill them. */
+  readonly faults: readonly Period[];
 }
 
 /** All broken promises. */
@@ -51,13 +51,13 @@ export function* checkGroup(stage: Stage, name: GroupName, ending: Ending): Gene
   yield* checkHandlers(group.runs);
   if (move === undefined) yield* checkRepeats(group);
   yield* checkOutcomes(stage, name, ending);
-  if (!ending.isCalm) return;
-  for (const [offset, error] of group.errors) {
-    const behaviour = journal.log.get(offset)?.behaviour ?? "quick";
-    if (!guilty.includes(behaviour)) yield `${offset} is ${behaviour}, but a dead letter: ${error}`;
+  for (const [offset, { error, seenAt }] of group.errors) {
+    const { behaviour = "quick", beganAt = 0 } = journal.log.get(offset) ?? {};
+    if (!guilty.includes(behaviour) && isCalm(ending.faults, beganAt, seenAt))
+      yield `${offset} is ${behaviour}, but a dead letter: ${error}`;
   }
   const hasCrashes = journal.events.some(({ behaviour }) => behaviour.endsWith("kills"));
-  if (!hasCrashes && move === undefined) yield* checkPrefetching(group);
+  if (!hasCrashes && move === undefined) yield* checkPrefetching(group, ending);
 }
 
 /** A restore takes runs and acknowledgements back, so it only remains that the events which the log now has are handled. */
@@ -115,7 +115,7 @@ export function isRepeatedInBatch(run: RunFacts, runs: readonly RunFacts[]): boo
 function* checkRepeats({ runs, errors, attempts, discarded }: GroupFacts): Generator<string> {
   for (const run of runs.filter((run) => isRepeatedInBatch(run, runs))) {
     const { offset } = run;
-    const error = errors.get(offset);
+    const error = errors.get(offset)?.error;
     const runsAgain = runs.findLast((other) => other.offset === offset) !== run;
     if (!runsAgain && error === undefined && !discarded.has(offset))
       yield `${offset} was not repeated, although an earlier event of its batch was`;
@@ -232,10 +232,11 @@ function* checkOutcomes({ journal }: Stage, name: GroupName, ending: Ending): Ge
 }
 
 /** Nothing holds back an event without a key that all releases can read, so later events do not overtake it for long. */
-function* checkPrefetching({ runs }: GroupFacts): Generator<string> {
+function* checkPrefetching({ runs }: GroupFacts, { faults }: Ending): Generator<string> {
   const free = runs.filter(({ event }) => event.key === undefined && isOldFormat(event));
   const firstRuns = free.filter((run) => free.find(({ event }) => event === run.event) === run);
-  for (const { offset, startedAt } of firstRuns) {
+  for (const { event, offset, startedAt } of firstRuns) {
+    if (!isCalm(faults, event.beganAt, startedAt)) continue;
     const ahead = firstRuns.filter((run) => run.offset > offset && run.startedAt < startedAt);
     const forMs = (ahead.at(-1)?.startedAt ?? 0) - (ahead[0]?.startedAt ?? 0);
     if (forMs > heldUpMsMax) yield `${offset} was held up while later events ran for ${forMs} ms`;

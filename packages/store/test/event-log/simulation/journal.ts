@@ -91,8 +91,8 @@ export class GroupFacts {
   readonly runs: RunFacts[] = [];
   /** The gaps that `onGap` was called with or that were dead letters. */
   readonly gaps: (EventGap & { readonly reportedAt: number })[] = [];
-  /** The errors of all events that were ever seen as dead letters, by their offsets. */
-  readonly errors = new Map<number, string>();
+  /** The errors of all events that were ever seen as dead letters, by their offsets, and when each was first seen. */
+  readonly errors = new Map<number, { readonly error: string; readonly seenAt: number }>();
   /** How many attempts each of them had then. */
   readonly attempts = new Map<number, number>();
   readonly retried = new Set<number>();

@@ -58,6 +58,8 @@ export const hasRetention = ({ retain }: Plan): boolean =>
 export const settings = {
   /** For this long, events are appended, releases are deployed and faults begin. */
   busyMs: 6_000,
+  /** How many events are appended once the cluster has recovered from its faults. */
+  recoveredEvents: 10,
   attempts: 3,
   timeoutMs: 1_500,
   hangMs: 5_000,
@@ -75,7 +77,7 @@ export const lowLimits = {
   savedBytes: 10_000,
 } as const;
 
-/** The plan of a seed. Every third seed has no faults, because some promises hold only then. */
+/** The plan of a seed. Every third seed has no faults, because some promises hold only in a calm cluster. */
 export function planOf(dice: Dice, seed: number): Plan {
   const isCalm = seed % 3 === 0;
   const faults = dice.sample(faultNames, dice.between(1, 5));

@@ -1,5 +1,13 @@
 import { isMosaikError } from "@mosaik/primitives";
-import type { Dice, Machine, Process, Workload, WorkloadRun } from "@mosaik/simulator";
+import {
+  calmAfter,
+  type Dice,
+  type FaultRecord,
+  type Machine,
+  type Process,
+  type Workload,
+  type WorkloadRun,
+} from "@mosaik/simulator";
 import type { EventLog } from "../../../src/work/event-log/index.ts";
 import { logLimits } from "../../../src/work/event-log/operations/limits.ts";
 import { collect } from "../../jobs/setup.ts";
@@ -113,6 +121,7 @@ class Story implements WorkloadRun {
     while (this.#producing.length > 0) await Promise.all(this.#producing.splice(0));
     // Even after a late restore, a new event then has the offset of one that was taken back.
     if (journal.isRestored) await new Producer(this.#stage, this.#process, log).appendOne();
+    await this.#appendAfterRecovery(log);
     await this.#untilDone(log);
     // A gap adds to the lag only once a worker has a slot for it, and all slots may be taken by handlers that hang.
     await sim.sleep(settings.hangMs);
@@ -132,8 +141,8 @@ class Story implements WorkloadRun {
         : checkLog(this.#stage, end, await read(Commits))),
     );
 
-    const isCalm = !sim.faults.some((fault) => affects(fault, [...this.#installed.keys()]));
-    const ending = { nextOffset: end.nextOffset, effects: await read(Effects), isCalm };
+    const faults = this.#faults;
+    const ending = { nextOffset: end.nextOffset, effects: await read(Effects), faults };
     for (const name of groupNames) {
       const group = journal.groups[name];
       const status = end.groups.find((one) => one.name === name);
@@ -166,6 +175,21 @@ class Story implements WorkloadRun {
     const { process } = this.#operator;
     if (process === undefined) throw new Error("the operator of the event log does not run");
     return process;
+  }
+
+  get #faults(): FaultRecord[] {
+    return this.#stage.sim.faults.filter((fault) => affects(fault, [...this.#installed.keys()]));
+  }
+
+  /** No earlier fault excuses what happens to these events, so they show whether the groups have fully recovered. */
+  async #appendAfterRecovery(log: EventLog<Value>): Promise<void> {
+    const { sim } = this.#stage;
+    // Handlers may still pause their workers, so this does not wait for faults that begin later.
+    const faults = this.#faults;
+    if (faults.length === 0) return;
+    await sim.expect("the faults are over", () => sim.now > calmAfter(faults));
+    const producer = new Producer(this.#stage, this.#process, log);
+    for (let left = settings.recoveredEvents; left > 0; left--) await producer.appendOne();
   }
 
   #open({ node }: Process): Promise<EventLog<Value>> {
@@ -285,11 +309,12 @@ class Story implements WorkloadRun {
   async #deadLetters(log: EventLog<Value>, name: GroupName): Promise<number[]> {
     const { sim, journal } = this.#stage;
     const letters = await insist(sim, () => collect(log.group(name).deadLetters()));
+    const { errors } = journal.groups[name];
     for (const letter of letters) {
       const { offset, value, gap, error } = letter;
       if (gap !== undefined) journal.seeGap(name, gap);
       else if (value === undefined) sim.violation(`the dead letter ${offset} has no value`);
-      else journal.groups[name].errors.set(offset, error);
+      else if (errors.get(offset)?.error !== error) errors.set(offset, { error, seenAt: sim.now });
       journal.groups[name].attempts.set(offset, letter.attempts);
       if (value !== undefined) journal.see(value, letter);
     }

@@ -41,8 +41,7 @@ export class Application {
     const texts = await this.#texts();
     for (const key of this.#keys) await texts.set(key, textOf(key));
     const counters = await node.open(defineMap(`counters-${space}`, { schema: z.number(), space }));
-    const { signal } = await node.lock("door", { space });
-    signal.addEventListener("abort", () => this.#failed(signal.reason));
+    await this.#lock();
     void this.#count(counters);
   }
 
@@ -62,12 +61,30 @@ export class Application {
     return this.#process.node.open(defineMap(`texts-${space}`, { schema: z.string(), space }));
   }
 
+  /** Takes the lock, and takes it again whenever it is lost. */
+  async #lock(): Promise<void> {
+    const { node, clock } = this.#process;
+    const calledAt = this.#sim.now;
+    const again = (error: unknown, since: number): void => {
+      this.#failed(error, since);
+      clock.after(1_000, () => void this.#lock());
+    };
+    try {
+      const { signal } = await node.lock("door", { space: this.#space });
+      signal.addEventListener("abort", () => again(signal.reason, this.#sim.now));
+    } catch (error) {
+      again(error, calledAt);
+    }
+  }
+
   async #count(counters: SharedMap<string, number>): Promise<void> {
     const { clock, dice } = this.#process;
     for (; ; await sleep(clock, dice.between(100, 1_500))) {
       const calledAt = this.#sim.now;
       this.#attempts++;
-      const count = await counters.increment("n").catch((error: unknown) => this.#failed(error));
+      const count = await counters
+        .increment("n")
+        .catch((error: unknown) => this.#failed(error, calledAt));
       if (count === undefined) continue;
       const isLost = count <= this.#confirmed && !this.isBeingRestored;
       if (isLost || count > this.#attempts) {
@@ -80,11 +97,11 @@ export class Application {
     }
   }
 
-  #failed(error: unknown): undefined {
+  #failed(error: unknown, since: number): undefined {
     if (!isMosaikError(error)) throw error;
     this.#sim.count(error.code);
     // The data always fits, wherever it is placed.
-    if (!this.#model.hasHadFaults || error.code === "QUOTA_EXCEEDED")
+    if (this.#model.isCalmSince(since) || error.code === "QUOTA_EXCEEDED")
       this.#sim.violation(`in ${this.#space}, no fault explains ${error.code}: ${error.message}`);
   }
 }

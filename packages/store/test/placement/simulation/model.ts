@@ -1,5 +1,11 @@
 import type { GroupStatus } from "@mosaik/groups";
-import type { DataGroup, Machine, Simulation } from "@mosaik/simulator";
+import {
+  type DataGroup,
+  isCalm,
+  type Machine,
+  type Period,
+  type Simulation,
+} from "@mosaik/simulator";
 import type { RunningSpace } from "../../../src/server/data-node/data-node.ts";
 import { quotas } from "./plan.ts";
 
@@ -35,7 +41,7 @@ class Space {
   readonly statuses = new Map<Machine, GroupStatus>();
   /** When the space last had all its replicas without a machine, since that machine's removal. */
   readonly completeWithout = new Map<Machine, number>();
-  /** The target of each copy so far. */
+  /** The target of each copy that no fault explains. */
   readonly targets: Machine[] = [];
   usedBytes = 0;
 }
@@ -62,7 +68,7 @@ export class PlacementModel {
   readonly #namesOfGroups = new Map<string, string>();
   readonly #byPeer = new Map<string, Machine>();
   #copies: Copy[] = [];
-  #hasHarmed = false;
+  readonly #harms: Period[] = [];
 
   constructor(sim: Simulation) {
     this.#sim = sim;
@@ -70,9 +76,9 @@ export class PlacementModel {
     void this.#watch();
   }
 
-  /** False as long as everything that has happened was planned. */
-  get hasHadFaults(): boolean {
-    return this.#hasHarmed || this.#sim.faults.length > 0;
+  /** Whether everything since a time was planned, with no fault and no recovery from one. */
+  isCalmSince(from: number): boolean {
+    return isCalm([...this.#harms, ...this.#sim.faults], from, this.#sim.now);
   }
 
   /** The machines that have room for every space, and have not been drained. */
@@ -82,9 +88,15 @@ export class PlacementModel {
     );
   }
 
-  /** Notes a fault that the nemesis does not know of. */
-  noteHarm(): void {
-    this.#hasHarmed = true;
+  /** Notes a fault that the nemesis does not know of. It lasts until the result is disposed of. */
+  noteHarm(): Disposable {
+    const period = { from: this.#sim.now, to: Number.POSITIVE_INFINITY };
+    this.#harms.push(period);
+    return {
+      [Symbol.dispose]: () => {
+        period.to = this.#sim.now;
+      },
+    };
   }
 
   membersOf(space: string): readonly Machine[] {
@@ -234,7 +246,7 @@ export class PlacementModel {
     if (after.term !== before.term) return;
     for (const voter of before.voters.filter((one) => !after.voters.includes(one))) {
       // Raft makes a learner of a member that is silent or shuts down.
-      const mayBeAway = this.hasHadFaults || voter.process?.isClosing !== false;
+      const mayBeAway = !this.isCalmSince(sim.now) || voter.process?.isClosing !== false;
       if (after.voters.length < after.target && !(mayBeAway && after.members.includes(voter)))
         sim.violation(`${voter.name} has lost its vote in ${space} before a successor had one`);
     }
@@ -253,8 +265,8 @@ export class PlacementModel {
         sim.violation(`a copy of ${space} to ${target.name} begins while ${running}`);
       }
       const { targets } = this.#space(space);
-      targets.push(target);
-      if (!this.hasHadFaults && targets.filter((one) => one === target).length > repeatsMax)
+      if (this.isCalmSince(sim.now)) targets.push(target);
+      if (targets.filter((one) => one === target).length > repeatsMax)
         sim.violation(`${space} is copied to ${target.name} again and again`);
       this.#copies.push({ space, target });
       sim.count("copies");

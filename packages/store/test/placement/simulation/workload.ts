@@ -145,7 +145,7 @@ class PlacementRun implements WorkloadRun {
     const [sim, model] = [this.#sim, this.#model];
     if (model.able.length <= 3) {
       // After a fault, a request may fail for other reasons, and still take effect.
-      if (model.hasHadFaults) return;
+      if (!model.isCalmSince(sim.now)) return;
       if (await this.#ask(machine, by)) sim.violation(`${machine.name} may go without a successor`);
       return sim.count("refusedDrains");
     }
@@ -235,7 +235,7 @@ class PlacementRun implements WorkloadRun {
   /** A holder stays dead until it is replaced. It returns with its files just when its space lacks another replica. */
   async #loseHolder(): Promise<void> {
     const [sim, model] = [this.#sim, this.#model];
-    model.noteHarm();
+    using _harm = model.noteHarm();
     const dead = this.#dice.pick(model.membersOf("big"));
     dead.crash("dropped");
     const isReplaced = (): boolean => !model.membersOf("big").includes(dead);
@@ -254,7 +254,7 @@ class PlacementRun implements WorkloadRun {
       await this.#take({ kind: "grow", machines: ["large"] });
       await this.#rest();
     }
-    model.noteHarm();
+    using _harm = model.noteHarm();
     const old = outsiders();
     const options = { seeds: old.map(({ address }) => address) };
     const added = [1, 2, 3].map(() =>
@@ -269,7 +269,7 @@ class PlacementRun implements WorkloadRun {
   /** All holders of a named space are dead for longer than the planner waits, beside enough machines to found it again. */
   async #loseSpace(): Promise<void> {
     const model = this.#model;
-    model.noteHarm();
+    using _harm = model.noteHarm();
     const harmOf = (holders: readonly Machine[]): number =>
       holders.filter((holder) => model.membersOf("default").includes(holder)).length;
     const named = this.#sim.conditions.spaces.slice(1).map((space) => model.membersOf(space));
@@ -298,7 +298,7 @@ class PlacementRun implements WorkloadRun {
 
     const application = this.#applications.get("default");
     invariant(application !== undefined, "every space is used");
-    model.noteHarm();
+    using _harm = model.noteHarm();
     model.restores++;
     application.isBeingRestored = true;
     const target = await inspectLeader();

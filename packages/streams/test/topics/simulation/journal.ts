@@ -1,5 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
-import type { Machine, Period } from "@mosaik/simulator";
+import { isCalm, type Machine, type Period } from "@mosaik/simulator";
 import { type Reader, settings } from "./plan.ts";
 
 /** A point in the story. `step` orders the things that happen at the same virtual time. */
@@ -124,7 +124,7 @@ export class Journal {
 
   #disturbancesIn(fromMs: number, toMs: number): Disturbance[] {
     return this.disturbances.filter(
-      ({ period }) => period.from <= toMs && period.to + settings.recoveryMs >= fromMs,
+      ({ period }) => !isCalm([period], fromMs, toMs, settings.recoveryMs),
     );
   }
 }

@@ -1,4 +1,4 @@
-import type { Period } from "@mosaik/simulator";
+import { isCalm, type Period } from "@mosaik/simulator";
 import type {
   FailureNotice,
   Job,
@@ -74,8 +74,8 @@ export interface WorkerFacts {
   /** What `worker.events()` has yielded, and whether that iteration has ended. */
   readonly events: WorkerEvent[];
   hasEventsEnded: boolean;
-  /** The ids of the jobs that it has declined, once for each time. */
-  readonly declined: string[];
+  /** The jobs that it has declined, once for each time. */
+  readonly declined: { readonly id: string; readonly atMs: number }[];
 }
 
 /** A call of a handler. */
@@ -128,8 +128,8 @@ export class Journal {
   readonly violations: string[] = [];
   /** The jobs that the queue has, as far as the watch has come. */
   readonly jobs = new Map<string, JobStatus<Outcome>>();
-  /** Whether the network and the data nodes have worked throughout, so that the promises about time must hold. */
-  isCalm = true;
+  /** The faults of the network and the data nodes. */
+  outages: readonly Period[] = [];
   hasDataNodeRestarted = false;
   /** The number of times that a worker was killed, restarted or paused. */
   disturbances = 0;
@@ -137,6 +137,11 @@ export class Journal {
   moves: readonly Period[] = [];
   /** The date at which the run began, in milliseconds since 1970. */
   epochMs = 0;
+
+  /** Whether the network and the data nodes have worked between two times, so that the promises about time must hold. */
+  isCalm(fromMs: number, toMs: number): boolean {
+    return isCalm(this.outages, fromMs, toMs);
+  }
 
   /** Notes a change that the watch has yielded. */
   see(id: string, after: JobStatus<Outcome> | undefined, version: number, seenMs: number): void {

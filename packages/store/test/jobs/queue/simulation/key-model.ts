@@ -1,5 +1,5 @@
 // What a queue promises about keys, stated over the journal of a seed. Nothing here looks inside the queue.
-import { overlaps } from "@mosaik/simulator";
+import { calmAfter, overlaps } from "@mosaik/simulator";
 import type { JobStatus } from "../../../../src/work/jobs/index.ts";
 import { isDeadlineFailure, type Journal, type Step } from "./journal.ts";
 import { type KeyPlan, settings } from "./plan.ts";
@@ -105,11 +105,16 @@ function isAbort(step: Step, journal: Journal): boolean {
   return run?.abortedMs !== undefined || overlaps(journal.moves, step.seenMs - 1_000, step.seenMs);
 }
 
-/** By when the key of an aborted run must be free: soon after its handler has returned, or after one lease period. */
+/** By when the key of an aborted run must be free. A fault can hold up a report or the watch, and renew a lease. */
 function endOfHold(step: Step, journal: Journal): number {
+  const endMs = endOfCalmHold(step, journal);
+  if (journal.isCalm(step.seenMs, endMs)) return endMs;
+  return Math.max(endMs, calmAfter(journal.outages) + settings.longLeaseMs);
+}
+
+/** In a calm cluster, the key is free soon after its handler has returned, or after one lease period. */
+function endOfCalmHold(step: Step, journal: Journal): number {
   const { serial, version, seenMs, before, after } = step;
-  // Otherwise a report or the watch can be late by any time.
-  if (!journal.isCalm) return Number.POSITIVE_INFINITY;
   const start = journal.stepsOf(serial).findLast((one) => one.version < version && isStart(one));
   const run = journal.runOf(serial, before?.attempt ?? 0, version);
   const ownRun = run !== undefined && run.token >= (start?.version ?? 0) ? run : undefined;
@@ -128,9 +133,11 @@ function* checkHandlers(journal: Journal, { concurrency }: KeyPlan): Generator<s
   const byKey = Map.groupBy(journal.runs, (run) => journal.additions[run.serial]?.key);
   for (const [key, runs] of byKey) {
     for (const [at, { serial, startedMs }] of key === undefined ? [] : runs.entries()) {
-      const others = runs.slice(0, at).filter(({ worker, returnedMs, abortedMs }) => {
+      const others = runs.slice(0, at).filter((other) => {
+        const { worker, returnedMs, abortedMs } = other;
+        const isCalm = journal.isCalm(other.startedMs, startedMs);
         // A process that stands still aborts nothing, and one that does not listen can be taken for dead.
-        if (worker.hasStoodStill || !(worker.isListening || journal.isCalm)) return false;
+        if (worker.hasStoodStill || !(worker.isListening || isCalm)) return false;
         // The data nodes agree on the time only nearly.
         const fencedMs = abortedMs === undefined ? undefined : abortedMs + worker.leaseMs - 20;
         const ends = [returnedMs, worker.killedMs, fencedMs];

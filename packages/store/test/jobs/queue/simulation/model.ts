@@ -200,7 +200,8 @@ function* checkRuns(journal: Journal): Generator<string> {
     const lateMs = run.startedMs - lastStep.seenMs;
     if (lateMs > staleStartMs) yield `${nameOf(run)} started ${lateMs} ms after it was taken away`;
     const { hasStoodStill } = run.worker;
-    if (journal.isCalm && !hasStoodStill && endOf(run) > lastStep.seenMs + 100)
+    const abortByMs = lastStep.seenMs + 100;
+    if (journal.isCalm(run.startedMs, abortByMs) && !hasStoodStill && endOf(run) > abortByMs)
       yield `${nameOf(run)} was not aborted`;
     if (!hasStoodStill && endOf(run) > run.startedMs + settings.timeoutMs + 10)
       yield `${nameOf(run)} did not time out`;
@@ -224,11 +225,12 @@ function* checkLosses(journal: Journal): Generator<string> {
     const isLost = after !== undefined && after.losses > before.losses;
     const isAlive =
       killedMs === undefined && !isClosing && !overlaps(journal.moves, run.startedMs, seenMs);
+    const isCalm = journal.isCalm(run.startedMs, seenMs);
     // A worker that does not listen looks dead if its connection is closed and it cannot come back.
-    if (isLost && isAlive && leaseMs === settings.longLeaseMs && (isListening || journal.isCalm)) {
+    if (isLost && isAlive && leaseMs === settings.longLeaseMs && (isListening || isCalm)) {
       yield `${nameOf(run)} was taken from a living worker within its lease`;
     }
-    if (journal.isCalm && !hasStoodStill && killedMs !== undefined && seenMs > killedMs + crashMs) {
+    if (isCalm && !hasStoodStill && killedMs !== undefined && seenMs > killedMs + crashMs) {
       yield `${nameOf(run)} was given back ${seenMs - killedMs} ms after its worker was killed`;
     }
     const hasDiedWithWorker =
@@ -260,12 +262,12 @@ function* checkLosses(journal: Journal): Generator<string> {
 
 /** Once a job was lost with a worker that was only silent, its later runs survive a silence of the same length. */
 function* checkLongerLeases(journal: Journal): Generator<string> {
-  if (!journal.isCalm) return;
   const silenced = new Set<number>();
   for (const run of journal.runs) {
     const { before, after, seenMs = 0 } = lastStepOf(run, journal) ?? {};
     const isLost = before !== undefined && after !== undefined && after.losses > before.losses;
     if (!isLost || run.worker.killedMs !== undefined || run.worker.isClosing) continue;
+    if (!journal.isCalm(run.startedMs, seenMs)) continue;
     if (silenced.has(run.serial) && seenMs - run.startedMs < settings.stallMs)
       yield `${nameOf(run)} was lost after ${seenMs - run.startedMs} ms, although it had earned a longer lease`;
     silenced.add(run.serial);
@@ -281,16 +283,17 @@ function* checkDeclines(journal: Journal, plan: Plan): Generator<string> {
     if (after.failures !== before?.failures || after.losses !== before.losses)
       yield `job ${serial} has paid for being declined`;
   }
-  if (!journal.isCalm) return;
   for (const worker of journal.workers) {
-    for (const [id, { length }] of Map.groupBy(worker.declined, (id) => id)) {
+    const declined = worker.declined.filter(({ atMs }) => journal.isCalm(atMs, atMs));
+    for (const [id, { length }] of Map.groupBy(declined, ({ id }) => id)) {
       // Each of these may let the job wait again, after which any worker can get it.
       const jobs = journal.additions.filter((added) => (added.id ?? id) === id);
       const fresh =
         jobs.length +
         journal.changes.filter((change) => change.id === id).length +
         journal.runs.filter((run) => jobs.some(({ serial }) => serial === run.serial)).length +
-        journal.disturbances;
+        journal.disturbances +
+        journal.outages.length;
       if (length > fresh) yield `a worker has declined ${id} ${length} times`;
     }
   }

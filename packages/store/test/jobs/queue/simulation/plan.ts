@@ -95,6 +95,8 @@ export interface Plan {
 export const settings = {
   /** For this long, jobs are added and changed, and faults begin. */
   activeMs: 4_000,
+  /** For this long, jobs are added and changed again once the cluster has recovered from its faults. */
+  recoveredMs: 1_500,
   rushJobs: 48,
   /** One of this many jobs has a value that is too large for the mailbox of a worker. */
   largeEvery: 7,

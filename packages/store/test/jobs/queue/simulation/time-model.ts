@@ -30,10 +30,11 @@ export function* checkDeadlines(journal: Journal): Generator<string> {
     for (const step of journal.stepsOf(serial)) {
       const { after } = step;
       if (after === undefined) continue;
+      const isCalm = journal.isCalm(sentMs, step.seenMs);
       if (startsClock(step)) earliest = latest = after.atMs + deadlineMs;
       // An overdue replacement shows the time of the job whose place it keeps, but its clock starts when it is added.
       if (hasMaxDelay && step.before === undefined && after.state !== "delayed") {
-        const { epochMs, isCalm } = journal;
+        const { epochMs } = journal;
         if (isCalm) earliest = Math.max(earliest, epochMs + sentMs - skewMsMax + deadlineMs);
         latest = Math.max(latest, epochMs + step.seenMs + skewMsMax + deadlineMs);
       }
@@ -41,7 +42,7 @@ export function* checkDeadlines(journal: Journal): Generator<string> {
       if (isDeadlineFailure(step)) {
         if (after.atMs < earliest)
           yield `job ${serial} failed ${earliest - after.atMs} ms before its deadline`;
-        if (journal.isCalm && lateMs > lateMsMax)
+        if (isCalm && lateMs > lateMsMax)
           yield `job ${serial} failed ${lateMs} ms after its deadline`;
       } else if (after.state !== "delayed" && lateMs >= 0) {
         // The time of a delayed job lies in the future.

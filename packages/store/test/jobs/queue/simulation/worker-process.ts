@@ -143,7 +143,7 @@ export class WorkerProcess implements Program {
       // A job whose value is unreadable has no run, and so no start that this event would end.
       if (event.kind === "declined") {
         this.#trace(`declines ${event.id}`);
-        this.facts.declined.push(event.id);
+        this.facts.declined.push({ id: event.id, atMs: this.#stage.sim.now });
       } else this.facts.events.push(event);
     }
     this.facts.hasEventsEnded = true;

@@ -1,6 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { isMosaikError } from "@mosaik/primitives";
-import type { FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
+import {
+  calmAfter,
+  type FaultRecord,
+  type Machine,
+  type Workload,
+  type WorkloadRun,
+} from "@mosaik/simulator";
 import { jobStates, queueLimits } from "../../../../src/internal.ts";
 import type { JobOptions, JobState, Queue } from "../../../../src/work/jobs/index.ts";
 import { collect } from "../../setup.ts";
@@ -124,7 +130,13 @@ class Story implements WorkloadRun {
         this.#pending.push(this.#add(strict, {}, ["quick"], [key]));
     }
 
-    for (const endMs = sim.now + settings.activeMs; sim.now < endMs; ) {
+    await this.#use(strict, settings.activeMs);
+  }
+
+  /** Adds and changes jobs for some milliseconds. */
+  async #use(strict: Queue<Task, Outcome>, ms: number): Promise<void> {
+    const { sim, plan, dice } = this.#stage;
+    for (const endMs = sim.now + ms; sim.now < endMs; ) {
       await sim.sleep(dice.between(0, 600));
       const [change] = dice.sample(plan.changes, 1);
       if (change !== undefined && dice.chance(0.6))
@@ -138,6 +150,11 @@ class Story implements WorkloadRun {
   async settle(): Promise<void> {
     const { sim, plan, journal } = this.#stage;
     const queue = await this.#node.open(defineJobs(plan));
+    if (this.#outages.length > 0) {
+      // These jobs have no excuse, so they show whether the queue has fully recovered.
+      await sim.expect("the faults are over", () => sim.now > calmAfter(this.#outages));
+      await this.#use(await this.#node.open(defineJobs(plan, true)), settings.recoveredMs);
+    }
     while (this.#pending.length > 0) await Promise.all(this.#pending.splice(0));
     if (this.#rollback !== undefined) {
       this.#machines.push(this.#rollback);
@@ -180,6 +197,13 @@ class Story implements WorkloadRun {
     return process.node;
   }
 
+  get #outages(): FaultRecord[] {
+    const machines = [this.#application, ...this.#machines];
+    return this.#stage.sim.faults.filter(
+      (fault) => !calmFaults.includes(fault.name) && affects(fault, machines),
+    );
+  }
+
   #judge(): string[] {
     const { sim, plan, journal } = this.#stage;
     const { additions, runs, steps, writes } = journal;
@@ -200,9 +224,7 @@ class Story implements WorkloadRun {
     sim.count("missedDeadlines", steps.filter(isDeadlineFailure).length);
     sim.count("declines", journal.workers.flatMap(({ declined }) => declined).length);
     sim.count("fencedWrites", writes.length);
-    journal.isCalm = sim.faults.every(
-      (fault) => calmFaults.includes(fault.name) || !affects(fault, this.#machines),
-    );
+    journal.outages = this.#outages;
     journal.disturbances = sim.faults.filter(({ name }) => calmFaults.includes(name)).length;
     journal.moves = sim.faults.filter(({ name }) => name === "move");
     journal.hasDataNodeRestarted = hasDataNodeRestarted(sim);

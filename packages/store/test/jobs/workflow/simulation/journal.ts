@@ -1,3 +1,4 @@
+import { isCalm, type Period } from "@mosaik/simulator";
 import type { JobStatus } from "../../../../src/work/jobs/index.ts";
 
 /** Where and when a handler did something. Times are those of the simulation. */
@@ -100,10 +101,16 @@ export class Journal {
   readonly standstills: Standstill[] = [];
   /** What was wrong at once, without a look at the history. */
   readonly violations: string[] = [];
-  /** Whether any fault may have reached the workflows. */
-  hasFaults = false;
-  /** Whether any fault may have brought a new leader, or stopped the old one. */
-  hasLeaderFaults = false;
+  /** The faults that may have reached the workflows. */
+  readonly faults: Period[] = [];
+  /** The faults that may have brought a new leader, or stopped the old one. */
+  readonly leaderFaults: Period[] = [];
+
+  /** Whether a fault may have reached a job between its first change and its end. */
+  wasDisturbed(serial: number): boolean {
+    const fromMs = this.changesOf(serial)[0]?.seenMs ?? 0;
+    return !isCalm(this.faults, fromMs, this.endOf(serial)?.seenMs ?? Number.POSITIVE_INFINITY);
+  }
 
   changesOf(serial: number): Change[] {
     return this.changes.filter((change) => change.serial === serial);

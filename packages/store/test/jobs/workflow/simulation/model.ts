@@ -1,4 +1,5 @@
 // What workflows promise, stated over the journal of a seed. Nothing here looks inside the queue.
+import { isCalm } from "@mosaik/simulator";
 import { stepAttempts } from "./handler.ts";
 import { type Execution, isEnd, type Journal, type SentSignal } from "./journal.ts";
 import { type Plan, partsOf, roundName, type StepCall, undoName, type Workflow } from "./plan.ts";
@@ -82,7 +83,7 @@ function* checkEnd(workflow: Workflow, journal: Journal): Generator<string> {
       compensation === "fails" && journal.executionsOf(serial, undoName(name)).length > 0,
   );
   // A step that is interrupted and then only throws stays in doubt. The interruption may precede its function.
-  const mayBeInterrupted = journal.hasFaults || mayBeCancelled(workflow, journal);
+  const mayBeInterrupted = journal.wasDisturbed(serial) || mayBeCancelled(workflow, journal);
   const isInDoubt =
     mayBeInterrupted &&
     stepsOf(workflow).some(({ name, work }) => work === "fails" && reportsDoubt(job.error, name));
@@ -100,7 +101,7 @@ function* checkEnd(workflow: Workflow, journal: Journal): Generator<string> {
   if (job.state !== "completed") return;
   const stumbles = journal.stumbles.filter((one) => one.serial === serial).length;
   if (
-    !journal.hasFaults &&
+    !journal.wasDisturbed(serial) &&
     (job.failures > stumbles || job.losses > 0 || job.attempt > 1 + stumbles)
   )
     yield `has used up attempts by resuming: ${job.attempt} attempts, ${job.failures} failures, ${job.losses} losses`;
@@ -167,8 +168,6 @@ function* checkSteps(workflow: Workflow, journal: Journal): Generator<string> {
 function* checkWaits(workflow: Workflow, journal: Journal): Generator<string> {
   const { serial } = workflow;
   const received = new Set<number>();
-  // A new leader continues the clock of the key space from the last write, and then catches up.
-  const isClockSteady = !journal.hasLeaderFaults;
   for (const part of partsOf(workflow)) {
     if (part.kind !== "sleep" && part.kind !== "signal") continue;
     const { name } = part;
@@ -186,6 +185,8 @@ function* checkWaits(workflow: Workflow, journal: Journal): Generator<string> {
     // A child has won the race.
     if (part.kind === "signal" && seen.outcome !== "timed out") continue;
     const ms = part.kind === "sleep" ? part.ms : (part.timeoutMs ?? Number.POSITIVE_INFINITY);
+    // A new leader continues the clock of the key space from the last write, and then catches up.
+    const isClockSteady = isCalm(journal.leaderFaults, begun.atMs, seen.atMs);
     const earliestMs = begun.atMs + (isClockSteady ? ms - clockSlackMs : 0);
     if (seen.atMs < earliestMs)
       yield `has waited only ${seen.atMs - begun.atMs} of ${ms} ms in ${name}`;

@@ -1,6 +1,6 @@
 // Workflows whose steps go on after their timeouts, and the model of what that must not cost.
 import { sleep } from "@mosaik/primitives/internal";
-import type { Dice, Process, Simulation } from "@mosaik/simulator";
+import { type Dice, isCalm, type Process, type Simulation } from "@mosaik/simulator";
 import { z } from "zod";
 import {
   defineQueue,
@@ -10,7 +10,6 @@ import {
   type Step,
 } from "../../../../src/work/jobs/index.ts";
 import { insist } from "../../simulation/expectations.ts";
-import type { Journal } from "./journal.ts";
 import { lossesMax } from "./model.ts";
 
 /** What a job does about a step whose first attempt ignores its timeout. It is `nested` if another step begins it. */
@@ -36,27 +35,35 @@ interface End {
 export class StragglerJobs {
   readonly #sim: Simulation;
   readonly #dice: Dice;
-  readonly #journal: Journal;
   readonly #ends: End[] = [];
-  /** The ids of the jobs whose functions are running. */
-  readonly #running = new Set<string>();
+  /** The functions that have not returned, with the ids of their jobs. */
+  readonly #running = new Set<{ id: string; process: Process; startedAt: number }>();
   readonly #overlaps: string[] = [];
 
-  constructor(sim: Simulation, dice: Dice, journal: Journal) {
+  constructor(sim: Simulation, dice: Dice) {
     this.#sim = sim;
     this.#dice = dice;
-    this.#journal = journal;
   }
 
   /** Starts a worker. No function runs for as long as its lease. */
-  work({ node, clock }: Process, leaseMs: number): JobWorker {
+  work(process: Process, leaseMs: number): JobWorker {
+    const { node, clock } = process;
     const perform = async (id: string, { attempt }: Step): Promise<void> => {
-      // After a fault, a function may be paused for longer than any lease, or have died with its process.
-      if (this.#running.size > 0 && !this.#journal.hasFaults)
-        this.#overlaps.push(`a step of ${id} has started beside that of ${[...this.#running]}`);
-      this.#running.add(id);
+      const { now } = this.#sim;
+      for (const other of this.#running) {
+        // A process that is paused can outlast its lease, and learns of that only after it has woken up.
+        const pauses = [...process.pauses, ...other.process.pauses];
+        if (
+          process.isAlive &&
+          other.process.isAlive &&
+          isCalm(pauses, other.startedAt, now, leaseMs)
+        )
+          this.#overlaps.push(`a step of ${id} has started beside that of ${other.id}`);
+      }
+      const call = { id, process, startedAt: now };
+      this.#running.add(call);
       await sleep(clock, attempt > 1 ? 5 : this.#dice.between(2 * timeoutMs, 300));
-      this.#running.delete(id);
+      this.#running.delete(call);
     };
     return Stragglers.createHandle(node.data.client).work(
       async (kind, run) => {

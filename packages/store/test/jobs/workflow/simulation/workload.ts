@@ -91,7 +91,7 @@ class Story implements WorkloadRun {
     sim.sets.push({ collections: [...queueNames, Ledger.name, Squatters.name] });
     sim.sets.push({ collections: [Accounts.name, Bookings.name, Stragglers.name, Followed.name] });
     this.#rounds = new Rounds(sim, dice);
-    this.#stragglers = new StragglerJobs(sim, dice, this.#journal);
+    this.#stragglers = new StragglerJobs(sim, dice);
     this.#application = sim.addMachine({ name: "workflow application", isSpared: true });
     this.#machines = Array.from({ length: plan.workers }, (_, slot) =>
       sim.addMachine({
@@ -104,8 +104,8 @@ class Story implements WorkloadRun {
     sim.onFault((fault) => {
       if (this.#isOver || !affects(fault, this.#machines)) return;
       const { name, victim } = fault;
-      this.#journal.hasFaults = true;
-      this.#journal.hasLeaderFaults ||= victim?.isDataNode ?? name !== "lossy";
+      this.#journal.faults.push(fault);
+      if (victim?.isDataNode ?? name !== "lossy") this.#journal.leaderFaults.push(fault);
     });
   }
 
@@ -137,7 +137,7 @@ class Story implements WorkloadRun {
     await this.#untilIdle(queues);
     if (plan.kind === "retries") await this.#retryDeadLetters(orders, queues);
     // The faults of other workloads may end a workflow before it gets there.
-    if (plan.kind === "sweep" && this.#struck.size === 0 && !this.#journal.hasFaults)
+    if (plan.kind === "sweep" && this.#struck.size === 0 && this.#journal.faults.length === 0)
       this.#journal.violations.push("the boundary was never reached");
   }
 
