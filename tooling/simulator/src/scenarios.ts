@@ -27,6 +27,7 @@ import { contention } from "../../../packages/store/test/transaction/simulation/
 import { streams } from "../../../packages/streams/test/simulation/workload.ts";
 import { topics } from "../../../packages/streams/test/topics/simulation/workload.ts";
 import { movers } from "./movers.ts";
+import { placed } from "./placed.ts";
 import type { Workload } from "./workload.ts";
 
 /** The workloads that can share a cluster. Each is a scenario, and the scenario `all` runs them together. */
@@ -90,5 +91,8 @@ export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
   // Alone, a workload runs more seeds in the same time, and each move is one of its own sets.
   ...[data, queue, workflows, events, definitions, webClients, webStores, outbox, groupOutput].map(
     (workload) => [`${workload.name}-moved`, [movers(), workload]] as const,
+  ),
+  ...[queue, workflows, events].map(
+    (workload) => [`${workload.name}-placed`, [placed(workload)]] as const,
   ),
 ]);
