@@ -20,46 +20,19 @@ jobs:
             run: MOSAIK_COMPLETE=1 pnpm test:integration
           - name: upgrade and outside validators
             run: sudo apt-get update && tooling/scripts/install-validators.sh && pnpm test:nightly
+          - name: new seeds of all scenarios
+            run: pnpm sim sweep --minutes 300 --from "$FROM"
+          # Unlike the sweep, this fails if its seeds do not reach every rare state of Raft.
           - name: groups
             run: pnpm sim raft --seeds 20000 --from "$FROM" --shrink
           - name: planted bugs
             run: pnpm sim raft --mutants
           - name: planted bugs in small worlds
             run: pnpm verify --mutants
-          - name: streams
-            run: pnpm sim streams --seeds 20000 --from "$FROM"
-          - name: topics and presence
-            run: pnpm sim topics --seeds 10000 --from "$FROM"
-          - name: web clients
-            run: pnpm sim web-clients --seeds 2000 --from "$FROM"
-          - name: sessions and caches
-            run: pnpm sim web-stores --seeds 2000 --from "$FROM"
-          - name: outbox
-            run: pnpm sim outbox --seeds 1000 --from "$FROM"
-          - name: workflows
-            run: pnpm sim workflows --seeds 10000 --from "$FROM"
-          - name: deploys of a shop
-            run: pnpm sim shop --seeds 2000 --from "$FROM"
-          - name: event logs
-            run: pnpm sim events --seeds 2000 --from "$FROM"
-          - name: all workloads together
-            run: pnpm sim all --seeds 1000 --from "$FROM"
-          - name: competing transactions
-            run: pnpm sim contention --seeds 200 --from "$FROM"
-          - name: bursts of updates
-            run: pnpm sim updates --seeds 200 --from "$FROM"
-          - name: a restarted first node
-            run: pnpm sim first-node --seeds 500 --from "$FROM"
-          - name: rollouts beside a sick data node
-            run: pnpm sim rollout --seeds 400 --from "$FROM"
           - name: all workloads in processes
             run: go -C tooling/porcupine test && pnpm soak all --minutes 10 --seed "$FROM"
           - name: operations in processes
             run: pnpm soak operations --minutes 10 --seed "$FROM"
-          - name: stopped work
-            run: pnpm sim verdict --seeds 100 --from "$FROM"
-          - name: false alarms
-            run: pnpm sim plant --seeds 200 --from "$FROM"
           - name: small worlds
             run: pnpm verify
           - name: processes

@@ -5,6 +5,7 @@
 const separate: Readonly<Record<string, string>> = {
   raft: "../../../packages/groups/test/sim/main.ts",
   plant: "../../../packages/cli/test/plant/main.ts",
+  sweep: "./sweep/main.ts",
 };
 
 const [name = "", ...args] = process.argv.slice(2);
