@@ -1,8 +1,10 @@
 /** @module-tag slow */
 
+import { inBatches } from "@mosaik/primitives/internal";
 import { expect, test } from "vitest";
 import { data } from "../../../../packages/store/test/simulation/workload.ts";
 import { simulateAndForget } from "../campaign.ts";
+import type { Conditions } from "../conditions.ts";
 import type { Workload } from "../workload.ts";
 import { type FaultName, faultCountKey, faultNames } from "./index.ts";
 
@@ -11,26 +13,49 @@ const faultMs = 2_500;
 /** A fault may draw a victim that it must spare, such as the leader for a clone. */
 const attemptsMax = 20;
 
-/** A cluster that allows a fault, and has no others. */
-function conditionsFor(name: FaultName): Workload["conditions"] {
-  const seeds = name === "new-addresses" ? "name" : "addresses";
-  return () => ({ dataNodes: 3, isDurable: true, snapshotEntries: 10, seeds, stormMs: faultMs });
-}
+/** The faults that get a cluster to themselves, with what they need there. The others share clusters, which is cheaper. */
+const solitary: Partial<Record<FaultName, Partial<Conditions>>> = {
+  "new-addresses": { seeds: "name" },
+  // These go on only while the storm does.
+  "short-pauses": { stormMs: faultMs },
+  deploy: { stormMs: 2 * faultMs },
+  "deploy-kill": { stormMs: 2 * faultMs },
+  // The damage may go unnoticed, so no other copy may be given up after it.
+  corrupt: {},
+  // These may take writes back, which would excuse the faults before them.
+  restore: {},
+  recover: {},
+};
 
-/** Inflicts a fault until it has really occurred. */
-function inflicting(name: FaultName): Workload {
+const clusters = [
+  ...Array.from(
+    inBatches(
+      faultNames.filter((name) => !solitary[name]),
+      { itemsMax: 8 },
+    ),
+    (names) => ({ names, needs: {} }),
+  ),
+  ...faultNames
+    .filter((name) => solitary[name])
+    .map((name) => ({ names: [name], needs: solitary[name] })),
+].map((cluster, at) => [cluster.names.join(", "), { ...cluster, seed: at + 1 }] as const);
+
+/** Inflicts one fault after the other, each until it has really occurred. */
+function inflicting(names: readonly FaultName[]): Workload {
   return {
-    name: "one fault",
-    plan: () => name,
-    conditions: conditionsFor(name),
+    name: "faults in turn",
+    plan: () => names,
+    conditions: () => ({ stormMs: 0 }),
     plantedBugs: [],
     create: (sim) => ({
       start: async () => {},
       act: async () => {
-        for (let left = attemptsMax; left > 0 && !sim.counts[faultCountKey(name)]; left--) {
-          await sim.sleep(500);
-          await sim.untilSettled();
-          await sim.inflict(name, { ms: faultMs });
+        for (const name of names) {
+          for (let left = attemptsMax; left > 0 && !sim.counts[faultCountKey(name)]; left--) {
+            await sim.sleep(500);
+            await sim.untilSettled();
+            await sim.inflict(name, { ms: faultMs });
+          }
         }
       },
       settle: async () => {},
@@ -39,16 +64,13 @@ function inflicting(name: FaultName): Workload {
   };
 }
 
-test.each(faultNames)(
-  "data nodes and clients keep their promises under the fault %s",
-  async (name) => {
-    const workloads = [inflicting(name), { ...data, conditions: conditionsFor(name) }];
-    // The seed only varies what the clients do.
-    const outcome = await simulateAndForget(workloads, faultNames.indexOf(name) + 1);
-    expect(outcome).toMatchObject({
-      violations: [],
-      errors: [],
-      counts: { [faultCountKey(name)]: 1 },
-    });
+test.each(clusters)(
+  "data nodes and clients keep their promises under %s",
+  async (_, { names, needs, seed }) => {
+    const conditions = () => ({ snapshotEntries: 40, stormMs: 0, ...needs });
+    const outcome = await simulateAndForget([inflicting(names), { ...data, conditions }], seed);
+    expect(outcome).toMatchObject({ violations: [], errors: [] });
+    const missing = names.filter((name) => !outcome.counts[faultCountKey(name)]);
+    expect(missing).toEqual([]);
   },
 );

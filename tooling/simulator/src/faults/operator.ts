@@ -99,22 +99,31 @@ async function restore(strike: Strike): Promise<void> {
   });
 }
 
-/** Lets the leader continue alone, as if the other data nodes were lost. */
+/** Kills the other holders of a space, and lets its leader continue alone as if they were lost. They then return after all. */
 async function recover(strike: Strike): Promise<void> {
-  const { sim } = strike;
-  const member = quietMember(strike, sim.leaderOf(strike.space));
-  if (member === undefined) return strike.skip();
+  const { sim, space } = strike;
+  const survivor = sim.leaderOf(space);
+  const member = quietMember(strike, survivor);
+  const lost = sim.holdersOf(space).filter((machine) => machine !== survivor);
+  if (member === undefined || lost.length === 0) return strike.skip();
+  const statusOf = (machine: Machine | undefined) => machine?.groupOf(space)?.status.value;
   await using inspection = await member.node.diagnostics.inspect(member.node.peer);
-  // A healthy group may refuse to be recovered, which changes nothing.
-  await startEpoch(strike, () =>
-    inspection.act(RecoverAction, { group: member.group }).then(
-      () => sim.count("epochs"),
-      (error: unknown) => {
-        ignoreMosaikError(error);
-        strike.skip();
-      },
-    ),
-  );
+  await startEpoch(strike, async () => {
+    for (const machine of lost) machine.crash();
+    // A group that has a leader refuses to be recovered.
+    await sim.until(() => statusOf(survivor)?.leader === undefined, 30_000);
+    const recovering = inspection
+      .act(RecoverAction, { group: member.group })
+      .catch(ignoreMosaikError);
+    // A workload may kill the survivor, whose promises then never settle.
+    if (await Promise.race([recovering, survivor?.process?.ended])) sim.count("epochs");
+    else strike.skip();
+    // Together they would be a majority of the old instance, so each waits until the one before it has followed.
+    for (const machine of lost) {
+      await machine.start();
+      await sim.until(() => statusOf(machine)?.instance === statusOf(survivor)?.instance, 30_000);
+    }
+  });
 }
 
 /** The node and the group of a data node, if an operator would work on it now. */
