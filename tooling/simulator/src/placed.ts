@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
-import { moveData } from "@mosaik/store/internal";
+import { inventoryPages, moveData } from "@mosaik/store/internal";
 import type { Machine } from "./machine.ts";
 import type { Simulation } from "./simulation.ts";
 import type { Workload } from "./workload.ts";
@@ -40,7 +40,10 @@ export function placed(workload: Workload): Workload {
           await run.start();
         },
         act: async () => void (await Promise.all([run.act?.(), replaceHolders(sim)])),
-        settle: () => run.settle(),
+        settle: async () => {
+          await checkSets(sim);
+          await run.settle();
+        },
         check: () => run.check(),
       };
     },
@@ -50,9 +53,23 @@ export function placed(workload: Workload): Workload {
 /** The definitions of a workload name no space, so their names are moved there before they are first used. */
 async function assignSets(sim: Simulation): Promise<void> {
   await sim.untilSettled();
+  const client = clientOf(sim);
+  for (const set of sim.sets) await moveData(client, { ...set, from: "default", to: space });
+}
+
+/** The scenario would show nothing if the collections had been created in the default space after all. */
+async function checkSets(sim: Simulation): Promise<void> {
+  const names = sim.sets.flatMap(({ collections }) => collections);
+  for await (const page of inventoryPages(clientOf(sim), { space: "default" })) {
+    for (const { name } of page)
+      if (names.includes(name)) sim.violation(`${name} is not in the space ${space}`);
+  }
+}
+
+function clientOf(sim: Simulation) {
   const client = sim.leaderOf("default")?.process?.node.data.client;
   invariant(client !== undefined, "data nodes that have settled have a leader");
-  for (const set of sim.sets) await moveData(client, { ...set, from: "default", to: space });
+  return client;
 }
 
 async function replaceHolders(sim: Simulation): Promise<void> {
