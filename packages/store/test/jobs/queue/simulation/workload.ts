@@ -121,7 +121,7 @@ class Story implements WorkloadRun {
   }
 
   async act(): Promise<void> {
-    const { sim, plan, dice } = this.#stage;
+    const { plan, dice } = this.#stage;
     const strict = await this.#node.open(defineJobs(plan, true));
     if (plan.hasOperator) this.#pending.push(this.#operate(strict));
     const crowd = dice.sample(plan.keys?.names ?? [], plan.keys?.names.length ?? 0);
