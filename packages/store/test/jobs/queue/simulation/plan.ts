@@ -95,6 +95,8 @@ export interface Plan {
 export const settings = {
   /** For this long, jobs are added and changed, and faults begin. */
   activeMs: 4_000,
+  /** For this long, jobs are added and changed again once the cluster has recovered from its faults. */
+  recoveredMs: 1_500,
   rushJobs: 48,
   /** One of this many jobs has a value that is too large for the mailbox of a worker. */
   largeEvery: 7,
@@ -125,7 +127,7 @@ export function mayBeDeclined({ deploy }: Plan, serial: number): boolean {
 /** The plan of a seed. */
 export function planOf(dice: Dice): Plan {
   return {
-    dataNodes: dice.chance(0.2) ? 3 : 1,
+    dataNodes: dice.chance(0.75) ? 3 : 1,
     workers: dice.between(1, 3),
     behaviours: ["quick", ...dice.some(behaviours, 0.3)],
     faults: dice.some(faults, 0.22).map((row) => dice.pick(row)),

@@ -1,15 +1,17 @@
 import { isDeepStrictEqual } from "node:util";
 import { isMosaikError } from "@mosaik/primitives";
-import type { FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
+import {
+  calmAfter,
+  type FaultRecord,
+  type Machine,
+  type Workload,
+  type WorkloadRun,
+} from "@mosaik/simulator";
 import { jobStates, queueLimits } from "../../../../src/internal.ts";
 import type { JobOptions, JobState, Queue } from "../../../../src/work/jobs/index.ts";
 import { collect } from "../../setup.ts";
-import {
-  affects,
-  expectedCodes,
-  hasDataNodeRestarted,
-  mayResync,
-} from "../../simulation/expectations.ts";
+import { watchCompletely } from "../../simulation/complete-watch.ts";
+import { affects, expectedCodes, hasDataNodeRestarted } from "../../simulation/expectations.ts";
 import {
   type Addition,
   isDeadlineFailure,
@@ -119,7 +121,7 @@ class Story implements WorkloadRun {
   }
 
   async act(): Promise<void> {
-    const { sim, plan, dice } = this.#stage;
+    const { plan, dice } = this.#stage;
     const strict = await this.#node.open(defineJobs(plan, true));
     if (plan.hasOperator) this.#pending.push(this.#operate(strict));
     const crowd = dice.sample(plan.keys?.names ?? [], plan.keys?.names.length ?? 0);
@@ -128,7 +130,13 @@ class Story implements WorkloadRun {
         this.#pending.push(this.#add(strict, {}, ["quick"], [key]));
     }
 
-    for (const endMs = sim.now + settings.activeMs; sim.now < endMs; ) {
+    await this.#use(strict, settings.activeMs);
+  }
+
+  /** Adds and changes jobs for some milliseconds. */
+  async #use(strict: Queue<Task, Outcome>, ms: number): Promise<void> {
+    const { sim, plan, dice } = this.#stage;
+    for (const endMs = sim.now + ms; sim.now < endMs; ) {
       await sim.sleep(dice.between(0, 600));
       const [change] = dice.sample(plan.changes, 1);
       if (change !== undefined && dice.chance(0.6))
@@ -142,6 +150,11 @@ class Story implements WorkloadRun {
   async settle(): Promise<void> {
     const { sim, plan, journal } = this.#stage;
     const queue = await this.#node.open(defineJobs(plan));
+    if (this.#outages.length > 0) {
+      // These jobs have no excuse, so they show whether the queue has fully recovered.
+      await sim.expect("the faults are over", () => sim.now > calmAfter(this.#outages));
+      await this.#use(await this.#node.open(defineJobs(plan, true)), settings.recoveredMs);
+    }
     while (this.#pending.length > 0) await Promise.all(this.#pending.splice(0));
     if (this.#rollback !== undefined) {
       this.#machines.push(this.#rollback);
@@ -184,6 +197,13 @@ class Story implements WorkloadRun {
     return process.node;
   }
 
+  get #outages(): FaultRecord[] {
+    const machines = [this.#application, ...this.#machines];
+    return this.#stage.sim.faults.filter(
+      (fault) => !calmFaults.includes(fault.name) && affects(fault, machines),
+    );
+  }
+
   #judge(): string[] {
     const { sim, plan, journal } = this.#stage;
     const { additions, runs, steps, writes } = journal;
@@ -204,9 +224,7 @@ class Story implements WorkloadRun {
     sim.count("missedDeadlines", steps.filter(isDeadlineFailure).length);
     sim.count("declines", journal.workers.flatMap(({ declined }) => declined).length);
     sim.count("fencedWrites", writes.length);
-    journal.isCalm = sim.faults.every(
-      (fault) => calmFaults.includes(fault.name) || !affects(fault, this.#machines),
-    );
+    journal.outages = this.#outages;
     journal.disturbances = sim.faults.filter(({ name }) => calmFaults.includes(name)).length;
     journal.moves = sim.faults.filter(({ name }) => name === "move");
     journal.hasDataNodeRestarted = hasDataNodeRestarted(sim);
@@ -215,11 +233,8 @@ class Story implements WorkloadRun {
 
   async #observe(queue: Queue<Task, Outcome>): Promise<void> {
     const { sim, journal } = this.#stage;
-    let seenVersion = 0;
-    for await (const event of queue.watch()) {
-      if (event.kind === "resync" && !mayResync(sim, seenVersion))
-        journal.violations.push("the watch has missed changes");
-      seenVersion = event.version;
+    for await (const event of watchCompletely(sim, this.#node, queue)) {
+      if (event.kind === "resync") journal.violations.push("the watch has missed changes");
       for (const change of event.kind === "changed" ? event.changes : []) {
         if (change.kind === "set") journal.see(change.job.id, change.job, event.version, sim.now);
         if (change.kind === "removed") journal.see(change.id, undefined, event.version, sim.now);

@@ -13,7 +13,8 @@ import type { KeyspaceMachine } from "../../../../src/engine/machine.ts";
 import type { Queue } from "../../../../src/work/jobs/index.ts";
 import { queueKeys } from "../../../../src/work/jobs/queue/operations/queue-keys.ts";
 import { collect } from "../../setup.ts";
-import { affects, insist, mayResync, wasAccepted } from "../../simulation/expectations.ts";
+import { watchCompletely } from "../../simulation/complete-watch.ts";
+import { affects, insist, wasAccepted } from "../../simulation/expectations.ts";
 import { Followed, Follower, workOnFollowed } from "./followed.ts";
 import {
   defineWorkflows,
@@ -90,7 +91,7 @@ class Story implements WorkloadRun {
     sim.sets.push({ collections: [...queueNames, Ledger.name, Squatters.name] });
     sim.sets.push({ collections: [Accounts.name, Bookings.name, Stragglers.name, Followed.name] });
     this.#rounds = new Rounds(sim, dice);
-    this.#stragglers = new StragglerJobs(sim, dice, this.#journal);
+    this.#stragglers = new StragglerJobs(sim, dice);
     this.#application = sim.addMachine({ name: "workflow application", isSpared: true });
     this.#machines = Array.from({ length: plan.workers }, (_, slot) =>
       sim.addMachine({
@@ -103,8 +104,8 @@ class Story implements WorkloadRun {
     sim.onFault((fault) => {
       if (this.#isOver || !affects(fault, this.#machines)) return;
       const { name, victim } = fault;
-      this.#journal.hasFaults = true;
-      this.#journal.hasLeaderFaults ||= victim?.isDataNode ?? name !== "lossy";
+      this.#journal.faults.push(fault);
+      if (victim?.isDataNode ?? name !== "lossy") this.#journal.leaderFaults.push(fault);
     });
   }
 
@@ -136,7 +137,7 @@ class Story implements WorkloadRun {
     await this.#untilIdle(queues);
     if (plan.kind === "retries") await this.#retryDeadLetters(orders, queues);
     // The faults of other workloads may end a workflow before it gets there.
-    if (plan.kind === "sweep" && this.#struck.size === 0 && !this.#journal.hasFaults)
+    if (plan.kind === "sweep" && this.#struck.size === 0 && this.#journal.faults.length === 0)
       this.#journal.violations.push("the boundary was never reached");
   }
 
@@ -320,12 +321,9 @@ class Story implements WorkloadRun {
   async #observe(queue: Queue<number, number>): Promise<void> {
     const journal = this.#journal;
     const serials = new Map<string, number>();
-    let seenVersion = 0;
-    for await (const event of queue.watch()) {
-      // Any change that a watch really misses still fails the other checks.
-      if (event.kind === "resync" && !this.#isOver && !mayResync(this.#sim, seenVersion))
+    for await (const event of watchCompletely(this.#sim, this.#node, queue)) {
+      if (event.kind === "resync" && !this.#isOver)
         journal.violations.push("the watch has missed changes");
-      seenVersion = event.version;
       for (const change of event.kind === "changed" && !this.#isOver ? event.changes : []) {
         if (change.kind !== "set" && change.kind !== "removed") continue;
         const job = change.kind === "set" ? change.job : undefined;
