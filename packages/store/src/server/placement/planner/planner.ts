@@ -55,13 +55,6 @@ interface CopyProgress {
   readonly done: number | undefined;
 }
 
-/** The target of a copy, and the progress that it has reported. */
-interface CopyProgress {
-  readonly peer: string;
-  readonly phase: string | undefined;
-  readonly done: number | undefined;
-}
-
 /**
  * Decides where the replicas of the spaces on disk go.
  *
