@@ -1,4 +1,4 @@
-import { expect, inject, test } from "vitest";
+import { expect, test } from "vitest";
 import { scenarios } from "./scenarios.ts";
 import { simulate } from "./simulate.ts";
 
@@ -9,7 +9,7 @@ const seeds = [
   ["events-moved", 4],
 ] as const;
 
-test.each(seeds.slice(0, inject("casesMax")))(
+test.each(seeds)(
   "%s keeps the promises of its workload in seed %i",
   async (name, seed) => {
     const outcome = await simulate(scenarios.get(name) ?? [], seed);

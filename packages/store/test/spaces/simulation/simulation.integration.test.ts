@@ -27,7 +27,7 @@ test.each([2, 3, 4, 5].slice(0, inject("casesMax")))(
 );
 
 // These seeds have one kind of trouble each.
-test.each([1, 4, 2, 3, 5, 6].slice(0, inject("casesMax")))(
+test.each([1, 2, 3, 4, 5, 6])(
   "a space in trouble does not delay another in seed %i",
   async (seed) => {
     const outcome = await simulate([isolation], seed);
