@@ -31,7 +31,7 @@ const unchanged = [
     cwd: join(import.meta.dirname, "..", "..", ".."),
   }),
   "packages/transport/test/{conformance-memory,diagnostics,memory-simulation,move}.test.ts",
-  "packages/discovery/test/simulation/{hostile,scenarios}.integration.test.ts",
+  "packages/discovery/test/simulation/{hostile,scenarios}.test.ts",
   "packages/streams/test/*.test.ts",
   "packages/streams/test/topics/{delivery,losses}.test.ts",
   "packages/functions/test/streaming.test.ts",

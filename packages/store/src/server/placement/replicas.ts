@@ -370,7 +370,7 @@ export class LocalReplicas {
     const nowMs = this.#init.context.clock.monotonic();
     if (error === undefined) {
       // The planner sends no copies to a failed data node, so its next change succeeds without using the disk. The
-    // failure is therefore kept for a while.
+      // failure is therefore kept for a while.
       if (nowMs - this.#failedAtMs >= placement.failedMs) this.#problems.clear(ReplicasFailing);
     } else if (this.#isOpen) {
       this.#failedAtMs = nowMs;

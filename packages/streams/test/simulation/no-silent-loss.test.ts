@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { rawCodec } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import {

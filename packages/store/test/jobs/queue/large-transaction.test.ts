@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { expect, it } from "vitest";
 import { inCluster } from "../../cluster.ts";
 import { numbers } from "../setup.ts";

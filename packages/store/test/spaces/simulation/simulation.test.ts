@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { movers, simulate } from "@mosaik/simulator";
 import { expect, inject, test } from "vitest";
 import { isolation } from "./isolation.ts";

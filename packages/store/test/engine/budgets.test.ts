@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 // These tests measure work at the engine, below the tables that charge for it, so they notice work that is not charged.
 import { type Random, seededRandom } from "@mosaik/primitives";
 import {

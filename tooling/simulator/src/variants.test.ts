@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { expect, test } from "vitest";
 import { scenarios } from "./scenarios.ts";
 import { simulate } from "./simulate.ts";

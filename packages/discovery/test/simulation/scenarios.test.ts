@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { digest, type PeerId } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import type { DiscoveryEvent } from "../../src/discovery.ts";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { expect, inject, test } from "vitest";
 import { playTrial } from "./plant/trial.ts";
 

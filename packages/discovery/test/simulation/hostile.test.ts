@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { digest, encodeId, type Identity, type PeerId } from "@mosaik/primitives";
 import { encodeUtf8 } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { expect, inject, test } from "vitest";
 import { Cluster, type ClusterNode, knownTo, warnings } from "../cluster.ts";
 

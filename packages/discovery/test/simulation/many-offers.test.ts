@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { type Digest, digest } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import { Cluster, type ClusterNode, entryOf } from "../cluster.ts";

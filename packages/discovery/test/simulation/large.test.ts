@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { expect, test } from "vitest";
 import { smallNetworkPeers, syncLimits } from "../../src/config.ts";
 import { Cluster, type ClusterNode, entryOf } from "../cluster.ts";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { AsyncLocalStorage } from "node:async_hooks";
 import { isMosaikError, type Random } from "@mosaik/primitives";
 import { sample } from "@mosaik/primitives/internal";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { type Identity, networkId, type PeerId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import type { TicketRule } from "@mosaik/transport";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { readFileSync } from "node:fs";
 import { defineStream } from "@mosaik/streams";
 import type { NetworkHealth } from "mosaik/operations";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { isMosaikError, type Random } from "@mosaik/primitives";
 import { describe, expect, inject, it } from "vitest";
 import { type AnyFunction, defineFunction } from "../../src/define-function.ts";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { simulate } from "@mosaik/simulator";
 import { expect, test } from "vitest";
 import { liveness } from "./liveness.ts";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { movers, simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
 import { webStores } from "./stores-workload.ts";

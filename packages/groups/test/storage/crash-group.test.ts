@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { encodeUtf8 } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { defineMachine, type Group, lanTimings } from "../../src/index.ts";

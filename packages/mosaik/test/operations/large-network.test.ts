@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { discovery } from "@mosaik/discovery";
 import { toolTag } from "@mosaik/primitives/internal";
 import { defineProblem, diagnostics, type ServiceContext } from "@mosaik/transport";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { seededRandom } from "@mosaik/primitives";
 import { describe, expect, inject, it } from "vitest";
 import type { MemoryDisk } from "../../src/storage/memory/index.ts";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { movers, simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
 import { outbox } from "./workload.ts";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { expect, test } from "vitest";
 import { KeyspaceClient } from "../../src/client/client.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";

@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { expect, it } from "vitest";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { type Cluster, type CounterGroup, inCluster, type Node } from "./cluster.ts";

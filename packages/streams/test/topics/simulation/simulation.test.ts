@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
 import { topics } from "./workload.ts";
