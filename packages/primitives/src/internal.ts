@@ -45,7 +45,7 @@ export {
 } from "./error.ts";
 export type { EventLoopWatch, Host } from "./host.ts";
 export { isId, sha256 } from "./ids.ts";
-export { formatIsoTime } from "./iso-time.ts";
+export { createDate, formatIsoTime } from "./iso-time.ts";
 export { type Challenge, deriveKey, hmacSha256, proveKey, stretchKey } from "./keys.ts";
 export { adaptLogger } from "./log-adapter.ts";
 export { openSigned, type Signed, signMessage } from "./message.ts";

@@ -5,3 +5,8 @@
 export function formatIsoTime(ms: number): string {
   return new Date(ms).toISOString();
 }
+
+/** Creates the date of a time in milliseconds since 1970. It reads no clock, so pure code may call it. */
+export function createDate(timeMs: number): Date {
+  return new Date(timeMs);
+}

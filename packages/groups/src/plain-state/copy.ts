@@ -1,0 +1,36 @@
+import { Builder } from "./builder.ts";
+import { Cursor, end, hasUnsupportedType, isObject } from "./cursor.ts";
+import { LargeMap } from "./large-map.ts";
+import { integrityLevels, integrityOf, UnsupportedValueError } from "./values.ts";
+
+/**
+ * Returns what encoding and decoding a value would give.
+ *
+ * @throws {@link UnsupportedValueError} with a path that begins with `rootName`.
+ */
+export function copyValue<T>(value: T, rootName: string): T {
+  if (hasUnsupportedType(value)) throw new UnsupportedValueError(rootName, `a ${typeof value}`);
+  if (!isObject(value)) return value;
+  let cursor: Cursor | string = new Cursor(value, rootName);
+  let builder: Builder | undefined = new Builder(cursor.kind, cursor.bytes, undefined);
+  const root = builder.target;
+  let copies: LargeMap<object, object> | undefined;
+  while (builder && typeof cursor !== "string") {
+    const item = cursor.next();
+    if (item === end) {
+      integrityLevels[integrityOf(cursor.source)]?.(builder.target);
+      cursor = cursor.parent;
+      builder = builder.parent;
+    } else if (isObject(item)) {
+      copies ??= new LargeMap();
+      const known = item === value ? root : copies.get(item);
+      if (known) builder.add(known);
+      else {
+        cursor = new Cursor(item, cursor);
+        builder = new Builder(cursor.kind, cursor.bytes, builder);
+        copies.set(item, builder.target);
+      }
+    } else builder.add(item);
+  }
+  return root as T; // it has the kind and the items of the value
+}
