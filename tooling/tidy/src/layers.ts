@@ -19,7 +19,7 @@ export const layers: Layers = {
     ["commands/"],
   ],
   "packages/groups/src/": [
-    ["raft/"],
+    ["raft/", "plain-state/"],
     [
       "storage/",
       "config.ts",

@@ -123,8 +123,9 @@ export class Cursor {
     const { done, value } = iterator.next();
     if (done) return end;
     if (this.kind === Kind.set) return this.#checked(value);
-    this.#key = value[0];
-    this.#pending = value[1];
+    const entry = value as [unknown, unknown];
+    this.#key = entry[0];
+    this.#pending = entry[1];
     return this.#checked(this.#key);
   }
 
