@@ -166,19 +166,38 @@ export const checkpointAfterMs = 5_000;
 /** Pause after a slice of verifying a persistent machine, as a multiple of the slice. Nobody waits for it. */
 export const verifyPauseFactor = 4;
 
-/** Distance between two state comparisons, in applied positions. */
-export const stateHashInterval = 256;
-/**
- * Time after a member has sent a hash in which it sends no other, ms. Each hash covers all earlier ones. Too small:
- * under load members send each other about as many hashes as appends.
- */
-export const stateHashPauseMs = 100;
+/** The number of entries between two fingerprints of a hand-written machine. */
+export const fingerprintInterval = 256;
 
-/** Entries between the hashes that all members send under any load, so that a majority can be compared. */
-export const stateHashSharedInterval = 16 * stateHashInterval;
+/** When a plain state is hashed. */
+export const stateHashing = {
+  /** The least number of entries between two hashes. It must be a power of two. */
+  intervalMin: 64,
+  /** How many words (about one for each character) may be hashed for each entry. That takes a few per cent of the entry's time. */
+  wordsPerEntry: 128,
+  /** For how long the log must have been idle before the state at its end is hashed, in milliseconds. */
+  idleMs: 1_000,
+  /** What each entry of the interval adds to that, so that hashing a large state takes a small share of the time. */
+  idleMsPerEntry: 0.02,
+} as const;
+
+/** How often a member sends its new hashes, in milliseconds. */
+export const hashExchangeMs = 1_000;
+
+/**
+ * A member sends its latest hash at a multiple of each of these numbers. However fast the log grows, one of the
+ * multiples comes every 1 to 16 seconds, so that all members send the hash of the same position.
+ */
+export const hashStrides: readonly number[] = [1, 16, 256, 4_096, 65_536];
+
+/** How long a difference waits for the hashes of a majority before it is reported, in milliseconds. */
+export const undecidedReportMs = 5_000;
+
+/** The longest time for which the hash of the results waits for a write that it can join, in milliseconds. */
+export const resultsWriteMs = 500;
 
 /** How many state hashes a member remembers, to compare them with those of members that lag. */
-export const stateHashesMax = 32;
+export const stateHashesMax = 64;
 
 /**
  * The longest time that a leader holds back an append that nobody is waiting for, in milliseconds. A write takes this
@@ -197,10 +216,10 @@ export const expediteMs = 1_000;
 export const retryHeartbeats = 4;
 
 /**
- * The largest chunk that a machine's `snapshot` may return: 1 MiB. Split larger records, because a
- * chunk is held in memory as a whole, and blocks the member while it is built.
+ * The memory that a reader sets aside for a record of a snapshot before its bytes have arrived: 1 MiB. A damaged length
+ * can therefore not exhaust the memory.
  */
-export const stateChunkBytesMax: number = 1_024 * 1_024;
+export const recordReserveBytes: number = 1_024 * 1_024;
 /**
  * Wait before the next attempt after a snapshot failed, ms; it doubles up to the maximum. Too
  * small: a lasting failure costs work all the time; too large: the log grows.

@@ -304,7 +304,7 @@ function describeMembership(
     settings,
     ...status
   } = member.status.value;
-  const { stateHash } = member.replica;
+  const { checkpoint } = member.replica;
   const { diskWrites } = member;
   return {
     ...status,
@@ -323,7 +323,9 @@ function describeMembership(
     ...(reason === undefined ? {} : { reason }),
     ...(leader === undefined ? {} : { leader }),
     ...(source === undefined ? {} : { source }),
-    ...(stateHash === undefined ? {} : { checkpoint: { ...stateHash } }),
+    ...(checkpoint && {
+      checkpoint: { ...checkpoint, hash: checkpoint.hash.toString(16).padStart(16, "0") },
+    }),
   };
 }
 

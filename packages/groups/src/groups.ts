@@ -22,6 +22,9 @@ export interface Groups extends Service {
    * @throws `ALREADY_EXISTS` if this node has joined the group with another storage or preference.
    * @throws `STORAGE_LOCKED` if the log is open elsewhere, or `STORAGE_FAILED` if it cannot be
    * opened.
+   * @throws `INCOMPATIBLE` if the stored commands now give other results, or the stored state has a version that the
+   * machine lacks. A durable member loads its state before `join` resolves.
+   * @throws `TypeError` if the initial state is not plain data, or `apply` is asynchronous.
    * @throws `CLOSED` if the node is closed.
    * @throws `TypeError` if the storage is durable and `founders` is missing, or `RangeError` if an
    * option is out of range.
@@ -125,6 +128,12 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
    * Default: none.
    */
   readonly grant?: Grant;
+  /**
+   * Lets a member start although its stored commands now give other results than callers were given. **That changes
+   * the past.** Pass the code from the error of `join` (`data.difference`), which accepts only that one difference. The
+   * member still halts if it then differs from the majority. Default: no difference is accepted.
+   */
+  readonly acceptChangedResults?: string | undefined;
   /** Limits for experts, such as how often snapshots are taken. The defaults suit most groups. */
   readonly tuning?: GroupTuning;
 }

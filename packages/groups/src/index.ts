@@ -14,6 +14,7 @@ export {
   defineMachine,
   type MachineOptions,
   noMachine,
+  type PlainMachineOptions,
   type PreviousMachine,
 } from "./define-machine.ts";
 export {
@@ -37,7 +38,11 @@ export type {
   Preference,
   QueryOptions,
 } from "./groups.ts";
-export type { GroupPolicy, MachineDefinition } from "./machine-definition.ts";
+export type {
+  GroupPolicy,
+  MachineDefinition,
+  PlainMachineDefinition,
+} from "./machine-definition.ts";
 export type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 export type { GroupSettings } from "./raft/limits.ts";
 export type { EntryKind, HardState, RaftEntry, SnapshotMeta } from "./raft/log.ts";

@@ -6,7 +6,6 @@
  */
 
 export { GroupSnapshotSection } from "./backup/snapshot-export.ts";
-export { stateChunkBytesMax } from "./config.ts";
 export {
   ConfigureAction,
   type GroupLogEntry,

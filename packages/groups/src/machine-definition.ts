@@ -9,10 +9,12 @@ export interface MachineVersion {
   readonly version: number;
   /** The schema of this version's commands, if it has one. */
   readonly schema: Schema | undefined;
+  /** True if its state is plain data, which its machines have as `state`. Otherwise they write their own snapshots. */
+  readonly isPlain: boolean;
   /** Creates a machine of this version in its initial state. */
   create(): StateMachine<never, unknown, never, unknown>;
-  /** Converts the chunks of a snapshot of the previous version for this version. */
-  migrate(chunks: Iterable<Uint8Array>): Iterable<Uint8Array>;
+  /** Creates a machine of this version from the plain state or the chunks of the previous version. */
+  migrate(previous: object): StateMachine<never, unknown, never, unknown>;
 }
 
 /**
@@ -57,6 +59,8 @@ export interface MachineDefinition<
   readonly versions: readonly MachineVersion[];
   /** Which of the peers that know the key may read and write the state. Default: all of them. */
   readonly allow?: GroupPolicy;
+  /** @internal True for the machine of the key space, as in its options. */
+  readonly isBuiltIn?: boolean;
   /** The peer on whose behalf a member has sent a command, if any. */
   authorOf?(command: Command): string | undefined;
   /** Creates a machine in its initial state. */
@@ -66,4 +70,11 @@ export interface MachineDefinition<
    * instead of `create`.
    */
   open?(files: MachineFiles): Promise<PersistentMachine<Command, Result, Query, Answer>>;
+}
+
+/** The definition of a machine whose state is plain data. The next version infers the argument of `migrate` from it. */
+export interface PlainMachineDefinition<State, Command, Result, Query, Answer, Input = Command>
+  extends MachineDefinition<Command, Result, Query, Answer, Input> {
+  /** Returns the state before the first command. */
+  readonly initial: () => State;
 }

@@ -1,7 +1,8 @@
 import { type Codec, ok, superjsonCodec } from "@mosaik/primitives";
-import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
+import { checkType, concatBytes, equalBytes } from "@mosaik/primitives/internal";
 import type { GroupStatus } from "./groups.ts";
 import type { MachineVersion } from "./machine-definition.ts";
+import { copyPlain } from "./plain-state/copy.ts";
 import type { MemberId } from "./raft/membership.ts";
 import { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
 
@@ -124,6 +125,16 @@ export class VersionedMachine<Command, Result, Query, Answer>
     return this.#versions[this.#at] as MachineVersion; // the version exists, see `#create`
   }
 
+  /** How many times the version has changed. */
+  get switches(): number {
+    return this.#at;
+  }
+
+  /** The state itself, if the version whose rules apply has `initial`. */
+  get plainState(): object | undefined {
+    return this.rules.isPlain ? Reflect.get(this.#machine, "state") : undefined;
+  }
+
   /** The latest version that this member knows. */
   get latest(): number {
     return this.#versions.at(-1)?.version ?? 0;
@@ -143,9 +154,7 @@ export class VersionedMachine<Command, Result, Query, Answer>
 
   snapshot(): Iterable<Uint8Array> {
     const chunks = this.#machine.snapshot();
-    if (this.#at === 0) return chunks;
-    const head = marked(this.rules.version);
-    return Array.isArray(chunks) ? [head, ...chunks] : inTurn(head, chunks);
+    return this.#at === 0 ? chunks : inTurn(marked(this.rules.version), chunks);
   }
 
   restore(chunk: Uint8Array): void {
@@ -174,10 +183,11 @@ export class VersionedMachine<Command, Result, Query, Answer>
     const target = this.#indexOf(version);
     this.failed = version;
     while (this.#at < target) {
-      const next = this.#create(this.#at + 1);
-      const { migrate } = this.#versions[this.#at + 1] as MachineVersion; // it was created
-      for (const chunk of migrate(copied(this.#machine.snapshot()))) next.restore(chunk);
-      this.#machine = next;
+      const next = this.#versions[this.#at + 1] as MachineVersion; // the target is not before it
+      const { plainState } = this;
+      // `migrate` gets a copy, because the old state stays in use if it throws half-way.
+      const old = plainState ? copyPlain(plainState, "state") : copied(this.#machine.snapshot());
+      this.#machine = next.migrate(old) as StateMachine<Command, Result, Query, Answer>; // same codecs
       this.#at++;
     }
     this.failed = undefined;
@@ -201,8 +211,15 @@ export class VersionedMachine<Command, Result, Query, Answer>
 }
 
 function* copied(chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
-  // The machine may reuse a chunk, and `slice` would not copy a `Buffer`.
-  for (const chunk of chunks) yield new Uint8Array(chunk);
+  for (const chunk of chunks) yield copyChunk(chunk);
+}
+
+/** Copies a chunk of a snapshot, which its machine may reuse. @throws `TypeError` if it is not bytes. */
+export function copyChunk(chunk: Uint8Array): Uint8Array {
+  // The constructor would turn a string or a number into other bytes without a word.
+  const isBytes = ArrayBuffer.isView(chunk) && chunk.BYTES_PER_ELEMENT === 1;
+  checkType("each chunk that snapshot() returns", "a Uint8Array", chunk, isBytes);
+  return new Uint8Array(chunk); // `slice` would not copy a `Buffer`
 }
 
 function* inTurn(head: Uint8Array, chunks: Iterable<Uint8Array>): Generator<Uint8Array> {

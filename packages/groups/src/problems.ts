@@ -31,3 +31,24 @@ export const GroupOffline = defineProblem<{ group: string; machine: string }>("g
   title: ({ machine }, node) => `${node} is offline in ${machine}`,
   remedy: "start the other members, and check the connections between them",
 });
+
+/** The results or the states of the members differ, and no majority says which are right. */
+export const GroupDiverged = defineProblem<{ group: string; machine: string; subject: string }>(
+  "group.diverged",
+  {
+    severity: "error",
+    title: ({ machine }) => `The members of ${machine} disagree`,
+    remedy:
+      "fix the machine, and give all members one member's state with `mosaik groups snapshot` and `mosaik groups restore`",
+  },
+);
+
+/** The state of a machine with `initial` contains something that is not plain data. */
+export const StateUnsupported = defineProblem<{ group: string; machine: string }>(
+  "group.state-unsupported",
+  {
+    severity: "error",
+    title: ({ machine }) => `The state of ${machine} cannot be saved`,
+    remedy: "let `apply` store plain data at the path that the evidence names",
+  },
+);

@@ -241,6 +241,7 @@ class GroupsService implements Groups {
           limits,
           allow: { ...definition.allow, ...(read && { read }) },
           grant: options.grant,
+          acceptChangedResults: options.acceptChangedResults,
           ...(preferred && { preferred }),
           storage: log,
           stored,
@@ -266,7 +267,7 @@ class GroupsService implements Groups {
   ): Promise<Group<Command, Result, Query, Answer>> {
     const release = membership.retain();
     try {
-      await membership.opened;
+      await (await membership.opened).started;
       return new code.GroupHandle<Command, Result, Query, Answer>({
         id: identity.id,
         definition: machine,
@@ -307,6 +308,7 @@ const joinNames: OptionNames<JoinOptions<never, never, never, never>> = {
   prefer: true,
   allow: true,
   grant: true,
+  acceptChangedResults: true,
   tuning: true,
 };
 /** The lowest value of each limit that a member can work with. */
@@ -345,7 +347,13 @@ function checkJoinOptions(options: AnyJoinOptions): void {
     const value = options.tuning?.[name as keyof GroupTuning]; // a key of the table
     if (value !== undefined && value !== Number.POSITIVE_INFINITY) checkInteger(name, value, min);
   }
-  const { preference } = options;
+  const { preference, acceptChangedResults: code = "" } = options;
+  checkType(
+    "acceptChangedResults",
+    "the code from the error of `join`",
+    code,
+    typeof code === "string",
+  );
   // A misspelt "observer" would otherwise vote.
   if (preference !== undefined && !preferences.includes(preference)) {
     throw new RangeError(`unknown preference "${preference}": expected ${preferences.join(", ")}`);

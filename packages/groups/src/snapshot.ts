@@ -3,6 +3,7 @@ import { checkOptions, encodeHex, equalBytes, waitOptions } from "@mosaik/primit
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import { GroupSnapshotSection } from "./backup/snapshot-export.ts";
+import { recordReserveBytes } from "./config.ts";
 import { RestoreAction } from "./diagnostics.ts";
 import type { MachineDefinition } from "./machine-definition.ts";
 import { SnapshotRestore } from "./replica/replica.ts";
@@ -275,7 +276,7 @@ function checkMachine(head: SnapshotHead, { name, signature }: MachineIdentity):
 type MachineIdentity = Pick<MachineDefinition, "name" | "signature">;
 
 async function* framesOf(file: SnapshotFile): AsyncGenerator<Uint8Array> {
-  const joiner = new RecordJoiner();
+  const joiner = new RecordJoiner(recordReserveBytes);
   for await (const part of file) {
     const frames = joiner.take(part);
     if (frames === undefined) throw bad("the file is damaged or not a snapshot of a group");

@@ -22,20 +22,15 @@ export interface ApplyContext {
  */
 export interface StateMachine<Command, Result, Query, Answer> {
   /**
-   * Applies a command and returns its result, which must not change afterwards. Throw
+   * Applies a command and returns its result synchronously. The caller gets a copy. Throw
    * {@link Rejection} to refuse the command with a reason.
    */
   apply(command: Command, context: ApplyContext): Result;
-  /** Answers a query without changing the state. */
+  /** Answers a query without changing the state. The caller gets a copy, so the answer must be plain data. */
   query(query: Query): Answer;
   /**
-   * Returns the whole state **as it is at the call**, in chunks of at most 1 MiB
-   * ({@link stateChunkBytesMax}).
-   *
-   * The group reads the chunks later, one by one, while it applies further commands, and the chunks
-   * must not show those changes. For a small state, return an array. For a large state, use an
-   * immutable data structure and capture its current version in the call. A generator that reads
-   * what `apply` changes is a bug, because its body only starts after the call.
+   * Returns the whole state, in chunks of any size. The group reads and copies all of them before it
+   * applies the next command, so a generator may read the live state.
    *
    * You may reuse a chunk's buffer as soon as the next chunk is requested. If equal states give
    * equal chunks, a member can download one snapshot from several members at once.
@@ -67,6 +62,13 @@ export interface StateMachine<Command, Result, Query, Answer> {
    * its hash differs from the majority's. Without this method, they compare only results.
    */
   fingerprint?(): Uint8Array;
+}
+
+/** The error for an `apply` that returns a promise. */
+export function asynchronousApply(machine: string): TypeError {
+  return new TypeError(
+    `\`apply\` of the machine "${machine}" must be synchronous, so that all members change their states in the same order: await what it needs before you call execute(), and put that into the command`,
+  );
 }
 
 const rejectionBrand = /* @__PURE__ */ Symbol.for("mosaik.rejection");

@@ -139,7 +139,8 @@ describe("a malicious member", () => {
         {
           kind: "state-hash",
           position: 256,
-          hash: "ffffffffffffffff",
+          subject: "results",
+          hash: 1,
           instance: envelope.instance,
         },
         ...[1, 5].map((ahead): Frame => {

@@ -91,6 +91,8 @@ export {
   type MachineOptions,
   type MemberId,
   type MemberKind,
+  type PlainMachineDefinition,
+  type PlainMachineOptions,
   type Preference,
   type PreviousMachine,
   parseGroupKey,

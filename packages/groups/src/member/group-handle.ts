@@ -20,6 +20,7 @@ import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from
 import type { MachineDefinition } from "../machine-definition.ts";
 import { MachineUpgrade, VersionCommand } from "../machine-versions.ts";
 import { commandFrameSize } from "../peers/frames.ts";
+import { UnsupportedValueError } from "../plain-state/values.ts";
 import type { GroupSettings } from "../raft/limits.ts";
 import { type MemberId, peerOf } from "../raft/membership.ts";
 import type { Placement } from "../raft/node.ts";
@@ -164,7 +165,11 @@ export class GroupHandle<Command, Result, Query, Answer>
       return { value: shown.replica.query(query), position: shown.position, staleMs };
     } catch (cause) {
       if (isMosaikError(cause, "STORAGE_FAILED")) throw cause;
-      throw new MosaikError("HANDLER_FAILED", "the machine threw at a query", { cause });
+      const why =
+        cause instanceof UnsupportedValueError
+          ? `the answer cannot be copied: ${cause.message}`
+          : "the machine threw at a query";
+      throw new MosaikError("HANDLER_FAILED", why, { cause });
     }
   }
 

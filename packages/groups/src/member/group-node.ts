@@ -15,6 +15,7 @@ import { orphanElections, requestTimeoutMsOf, retryHeartbeats } from "../config.
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
 import type { GroupPolicy, MachineDefinition } from "../machine-definition.ts";
+import { UnknownVersion } from "../machine-versions.ts";
 import type { Frame } from "../peers/frames.ts";
 import { PeerLinks, type PeerLinksListener } from "../peers/peer-links.ts";
 import type { RaftLimits } from "../raft/limits.ts";
@@ -31,13 +32,14 @@ import type { InstallSnapshot } from "../raft/messages.ts";
 import type { Input, Placement, ProposalOutcome, RaftEvent, ReadOutcome } from "../raft/node.ts";
 import { ApplyQueue } from "../replica/apply-queue.ts";
 import { Checkpoints } from "../replica/checkpoints.ts";
-import { ConsistencyCheck } from "../replica/consistency-check.ts";
-import { type Applied, Replica, type StateHashRecord } from "../replica/replica.ts";
+import { ReplayCheck } from "../replica/replay-check.ts";
+import { type Applied, Replica } from "../replica/replica.ts";
 import type { StoredMachine } from "../replica/stored-state.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
 import { Departure, type Predecessor } from "./departure.ts";
 import { FailureDomains } from "./failure-domains.ts";
 import { type Conflict, DepartedNodes, DuplicateWatch, mayBeMember } from "./instances.ts";
+import { MachineChecks } from "./machine-checks.ts";
 import { OperatorActions } from "./operator-actions.ts";
 import { createRaftNode, RaftDriver, type RaftNodeInit } from "./raft-driver.ts";
 import { commandTime, countStorageError, GroupStatusSource, logWriteTime } from "./status.ts";
@@ -75,7 +77,12 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #leaderClient: LeaderClient;
   readonly #queue: ApplyQueue<Result>;
   readonly #snapshots: SnapshotTransfer;
-  readonly #consistency: ConsistencyCheck;
+  readonly #checks: MachineChecks;
+  /** Present if the log outlives the process, and the application's next release may read it with other rules. */
+  readonly #replay: ReplayCheck | undefined;
+  readonly #started = Promise.withResolvers<void>();
+  /** The position at which the member has started, until it gets there. */
+  #startPosition: number | undefined;
   readonly #statusSource: GroupStatusSource;
   #failure: MosaikError | undefined;
   #blockedBy: MosaikError | undefined;
@@ -116,6 +123,14 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       snapshotProgress: () => this.#snapshots.download ?? this.#queue.restoring,
     });
     const { predecessor, stored, crashNote } = init;
+    this.#started.promise.catch(() => {}); // nobody waits for a member that replaces another
+    if (!init.isVolatile && !definition.isBuiltIn) {
+      this.#replay = new ReplayCheck(definition.name, storage.stored, init.acceptChangedResults);
+      const snapshotIndex = storage.stored?.snapshot?.index ?? 0;
+      this.#startPosition = Math.max(snapshotIndex, this.#replay.results.position);
+    }
+    if (!this.#startPosition) this.#started.resolve();
+    const isOnHold = (): boolean => this.#replay?.isPending === true;
     this.replica = new Replica(
       definition,
       (error, position) => this.#log.warn("the machine threw", { position, error }),
@@ -133,6 +148,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         clock,
         hash: init.hash,
         log: this.#log,
+        isOnHold,
         saved: (meta, bytes) => post({ kind: "snapshot-saved", meta, bytes }),
         failed: (error) => this.broken("a checkpoint cannot be taken", error),
       });
@@ -158,16 +174,6 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       send,
       isObserver,
     });
-    this.#consistency = new ConsistencyCheck({
-      me: this.id,
-      isObserver: kind === "observer",
-      clock,
-      log: this.#log,
-      voters: () => votersOf(this.#driver.status.configuration),
-      instance: () => this.#driver.status.instance,
-      broadcast: (frame, to) => this.bonds.broadcast(frame, to),
-      wrong: (position) => this.broken(`its state at ${position} is not what the others have`),
-    });
     this.#queue = new ApplyQueue<Result>({
       replica: this.replica,
       checkpoints,
@@ -181,6 +187,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       log: this.#log,
       listener: this,
       snapshots: {
+        isOnHold,
         saved: (meta, bytes) => {
           this.#statusSource.clearAlarm("snapshots");
           post({ kind: "snapshot-saved", meta, bytes });
@@ -191,6 +198,22 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
           post({ kind: "snapshot-missed" });
         },
       },
+    });
+    this.#checks = new MachineChecks({
+      context,
+      facts: { group: identity.id, machine: definition.name },
+      peers: {
+        me: this.id,
+        isObserver: kind === "observer",
+        voters: () => votersOf(this.#driver.status.configuration),
+        instance: () => this.#driver.status.instance,
+        broadcast: (frame, to) => this.bonds.broadcast(frame, to),
+      },
+      replica: this.replica,
+      queue: this.#queue,
+      replay: this.#replay,
+      refuse: (error) => this.#refuseToStart(error),
+      halt: (reason) => this.broken(reason),
     });
     const timeoutMs = requestTimeoutMsOf(limits);
     const retryMs = retryHeartbeats * limits.heartbeatMs;
@@ -210,7 +233,14 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.reads.connect({ position, isOpen, ask: (answered) => this.#leaderClient.read(answered) });
     if (predecessor) this.#carryover = this.#carryOver(predecessor, retryMs);
     const node = createRaftNode(init, this.id);
-    this.#driver = new RaftDriver({ node, storage, clock, log: this.#log, listener: this });
+    this.#driver = new RaftDriver({
+      node,
+      storage,
+      clock,
+      log: this.#log,
+      listener: this,
+      replay: this.#replay,
+    });
     this.bonds = new PeerLinks({
       context,
       discovery: init.discovery,
@@ -290,10 +320,23 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         this.#suspend(error, mayContinue);
       },
     });
-    this.#watching.push(this.#duplicates, this.#consistency);
+    this.#watching.push(this.#duplicates, this.#checks);
     const [stop] = this.#earlyFailures ?? [];
     this.#earlyFailures = undefined;
     stop?.();
+  }
+
+  /**
+   * Resolves when the member is back at the state that it had stored, or has stopped on the way. Rejects with
+   * `INCOMPATIBLE` if this release cannot continue that state.
+   */
+  get started(): Promise<void> {
+    return this.#started.promise;
+  }
+
+  /** True if the next release may find commands in this member's log, unless the member saves its state first. */
+  get keepsResults(): boolean {
+    return this.#replay !== undefined;
   }
 
   /** Resolves when this member's state may be shown: at once, unless it replaces another member. */
@@ -435,14 +478,19 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   /** Stops the member. Pending commands and queries fail with `error`. */
   async close(error: MosaikError): Promise<void> {
-    const wasRunning = !this.#hasStopped;
+    const saves = !this.#hasStopped && this.#checks.isTrusted;
     this.#stop(error, "going-away");
     this.#statusSource.closed();
     await this.#driver.idle;
-    await this.checkpoints?.close(wasRunning);
+    if (this.checkpoints) await this.checkpoints.close(saves);
+    else if (saves && this.#needsLastSnapshot) await this.#queue.saveLast();
     if (this.#blockedBy && !this.#isRetired) this.#init.crashNote?.allowRetry();
     await this.#init.crashNote?.close();
     await this.#init.storage.close();
+  }
+
+  get #needsLastSnapshot(): boolean {
+    return this.keepsResults && !this.#isRetired && !this.#blockedBy && this.#driver.hasStoredTerm;
   }
 
   // Events of the bonds.
@@ -451,6 +499,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#leaderClient.bonded(member);
     this.#driver.post({ kind: "bond", member, memberKind, level, up: true });
     this.#snapshots.bonded(member, memberKind);
+    this.#checks.repeat();
     this.#updateObstacle();
   }
 
@@ -497,7 +546,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       case "snapshot-progress":
         return this.#snapshots.received(from, frame);
       case "state-hash":
-        return this.#consistency.other(from, frame);
+        return this.#checks.received(from, frame);
       case "leave":
         return this.#driver.post({ kind: "leave", member: from, wish: frame.wish });
       case "left":
@@ -613,10 +662,18 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   broken(reason: unknown, cause?: unknown): void {
     if (this.#earlyFailures) return void this.#earlyFailures.push(() => this.broken(reason, cause));
     if (isMosaikError(cause, "STORAGE_FAILED")) return this.storageFailed(cause);
+    if (cause instanceof UnknownVersion)
+      this.#started.reject(new MosaikError("INCOMPATIBLE", cause.message, { cause }));
     const text = typeof reason === "string" ? reason : "an invariant was broken";
     this.#log.error("the member stops", { reason: text, error: cause ?? reason });
     const data = { reason: text };
     this.#fail(new MosaikError("HALTED", text, { cause: cause ?? reason, data }), text);
+  }
+
+  #refuseToStart(error: MosaikError): void {
+    this.#queue.close();
+    this.#started.reject(error);
+    this.broken(error.message, error);
   }
 
   storageFailed(cause: unknown): void {
@@ -644,8 +701,12 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.commands.applied(applied);
   }
 
-  hashed(stateHash: StateHashRecord): void {
-    this.#consistency.own(stateHash);
+  reached(hasAppliedCommands: boolean): void {
+    this.#checks.advanced(hasAppliedCommands);
+    if (hasAppliedCommands) this.#driver.resultsChanged();
+    if (this.#startPosition === undefined || this.position < this.#startPosition) return;
+    this.#startPosition = undefined;
+    this.#started.resolve();
   }
 
   advanced(): void {
@@ -657,6 +718,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   restored(): void {
+    this.#replay?.restored(this.position);
     this.commands.restored();
     if (this.#blockedBy === undefined) return;
     this.#blockedBy = undefined;
@@ -675,6 +737,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#log.error(`the member halts, because ${reason}`, { remedy });
     this.#blockedBy = new MosaikError("HALTED", `${reason}; ${remedy}`, { data: { reason } });
     this.commands.abandon(this.#blockedBy);
+    this.#started.resolve();
     this.#statusSource.setBlocked(reason);
     this.bonds.setHalted(true);
     this.#driver.post({ kind: "apply-blocked", isBlocked: true });
@@ -746,6 +809,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   #stop(error: MosaikError, reason: "going-away" | "internal"): void {
     this.#hasStopped = true;
+    this.#started.resolve();
     this.#failure ??= this.#isRetired ? undefined : error; // a replaced member has not failed
     for (const watching of this.#watching) watching[Symbol.dispose]();
     this.#carryover?.close();
@@ -770,6 +834,7 @@ export interface GroupNodeInit<Command, Result, Query, Answer> extends RaftNodeI
   readonly definition: MachineDefinition<Command, Result, Query, Answer>;
   readonly allow: GroupPolicy;
   readonly grant?: Grant | undefined;
+  readonly acceptChangedResults?: string | undefined;
   /** Scores of the members that an observer can have bonds with. Default: any. */
   readonly preferred?: PreferredPeers;
   readonly predecessor: Predecessor | undefined;

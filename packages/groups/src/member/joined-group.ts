@@ -2,7 +2,7 @@ import { type GroupId, isMosaikError, MosaikError } from "@mosaik/primitives";
 import { backoffMs, encodeHex, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
-import type { GroupMember, Preference } from "../groups.ts";
+import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { hasReplaced, type InstanceId, isMemoryInstance, noInstance } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
@@ -152,6 +152,7 @@ export class JoinedGroup {
   end(): Promise<void> {
     this.#ending ??= this.#end(async (member) => {
       await this.#settle(member);
+      if (member.keepsResults) await this.#catchUp(member);
       if (this.preference !== "observer") await this.#handOver(member);
     });
     return this.#ending;
@@ -338,6 +339,21 @@ export class JoinedGroup {
     await waitAtMost(clock, lifecycle.limitMs(settleWaitMs), member.settled);
   }
 
+  /**
+   * Applies what has been acknowledged so far, so that the last snapshot has it. On the leader, this also tells the
+   * others what is committed, in case they are closing too.
+   */
+  async #catchUp(member: AnyMember): Promise<void> {
+    if (!hasQuorum(member.overview.value)) return;
+    const { clock, lifecycle } = this.#init.context;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    using _watching = member.overview.subscribe((status) => {
+      if (!hasQuorum(status)) resolve();
+    });
+    member.reads.read(resolve, () => resolve());
+    await waitAtMost(clock, lifecycle.limitMs(member.limits.heartbeatMs), promise);
+  }
+
   /** Gives up leadership and the vote if other members can take them. */
   async #handOver(member: AnyMember): Promise<void> {
     const electionMs = member.limits.electionMaxMs;
@@ -516,6 +532,13 @@ export class JoinedGroup {
 function levelOf(stored: StoredState | undefined): number {
   const latest = stored?.entries.findLast(({ configuration }) => configuration !== undefined);
   return (latest?.configuration ?? stored?.snapshot?.configuration)?.level ?? 0;
+}
+
+/** True if a member is connected to its leader and to a majority of the voters. */
+function hasQuorum({ online, leader, members }: GroupStatus): boolean {
+  const voters = members.filter(({ voting }) => voting);
+  const present = voters.filter(({ bonded }) => bonded);
+  return online && present.some(({ id }) => id === leader) && 2 * present.length > voters.length;
 }
 
 function isFullDisk(cause: unknown): boolean {

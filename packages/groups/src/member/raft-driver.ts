@@ -1,12 +1,12 @@
 import type { Clock, Logger, Timer } from "@mosaik/primitives";
 import { encodeHex } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { loopDelayMinMs } from "../config.ts";
+import { loopDelayMinMs, resultsWriteMs } from "../config.ts";
 import type { MemberWiring } from "../groups.ts";
 import { encodeFrame, encodeSharedFrame } from "../peers/frames.ts";
 import type { Company } from "../raft/bootstrap.ts";
 import type { RaftLimits } from "../raft/limits.ts";
-import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
+import type { HardState, HashRecord, RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import {
   type InstanceId,
   instanceName,
@@ -64,6 +64,8 @@ export interface DriverInit {
   readonly clock: Clock;
   readonly log: Logger;
   readonly listener: DriverListener;
+  /** Has the hash of the results, if that is to be stored with each write. */
+  readonly replay?: { readonly results: HashRecord } | undefined;
 }
 
 /**
@@ -85,6 +87,9 @@ export class RaftDriver {
   #tickedMs = Number.NEGATIVE_INFINITY;
   #heardLeader = { coreMs: Number.NEGATIVE_INFINITY, clockMs: Number.NEGATIVE_INFINITY };
   #written: Promise<void> = Promise.resolve();
+  /** The hard state that was last given to the storage. */
+  #hard: HardState | undefined;
+  #resultsTimer: Timer | undefined;
   /** Start of the write in progress. */
   #writingSinceMs: number | undefined;
   /** Waiters for a snapshot in a batch that is still to be written. */
@@ -99,6 +104,7 @@ export class RaftDriver {
 
   constructor(init: DriverInit) {
     this.#init = init;
+    this.#hard = init.storage.stored?.hard;
     this.#mailbox = new Mailbox((inputs) => this.#handle(inputs));
   }
 
@@ -164,8 +170,25 @@ export class RaftDriver {
     this.#pacer?.expedite(member);
   }
 
-  /** Ignores further inputs. */
+  /** Makes sure that new results are stored soon, even if no other write follows. */
+  resultsChanged(): void {
+    if (this.#init.replay === undefined || this.#mailbox.closed) return;
+    this.#resultsTimer ??= this.#init.clock.after(resultsWriteMs, () => {
+      this.#resultsTimer = undefined;
+      if (this.#writingSinceMs === undefined) this.#storeResults();
+      else this.resultsChanged();
+    });
+  }
+
+  /** True if the storage has the present instance and term. A member may apply entries before it has stored them. */
+  get hasStoredTerm(): boolean {
+    return this.#hard?.instance === this.status.instance && this.#hard.term >= this.status.lastTerm;
+  }
+
+  /** Stores the latest results, and ignores further inputs. */
   close(): void {
+    this.#resultsTimer?.cancel();
+    if (!this.#mailbox.closed) this.#storeResults();
     this.#mailbox.close();
     this.#pacer?.flush();
     this.#timer?.cancel();
@@ -233,13 +256,16 @@ export class RaftDriver {
   }
 
   #persist(batch: Persist): void {
-    const { clock, storage, listener } = this.#init;
+    const { clock, storage, listener, replay } = this.#init;
     const { sequence } = batch;
     const startedMs = clock.monotonic();
     this.#writingSinceMs = startedMs;
     // A leader that has to hear from others must be able to do so while it writes.
     const inBackground = this.#pacer !== undefined && this.#pacer.needed > 0;
-    this.#written = storage.append({ ...batch, inBackground }).then(
+    // A batch has all entries that the storage lacks, so the results are never ahead of the stored log.
+    const hard = replay ? { ...batch.hard, results: replay.results } : batch.hard;
+    this.#hard = hard;
+    this.#written = storage.append({ ...batch, hard, inBackground }).then(
       () => {
         this.#writingSinceMs = undefined;
         listener.written(clock.monotonic() - startedMs);
@@ -248,6 +274,20 @@ export class RaftDriver {
       },
       (error: unknown) => this.#storageFailed(error),
     );
+  }
+
+  #storeResults(): void {
+    const { storage, replay } = this.#init;
+    const [before, results] = [this.#hard, replay?.results];
+    if (before === undefined || results === undefined || results === before.results) return;
+    // During a write, applied entries may still wait for the next batch. Those up to the stored commit index do not.
+    if (this.#writingSinceMs !== undefined && results.position > before.commit) return;
+    const hard = { ...before, commit: Math.max(before.commit, results.position), results };
+    this.#hard = hard;
+    const unchanged = { snapshot: undefined, truncateFrom: undefined, compactTo: undefined };
+    this.#written = storage
+      .append({ ...unchanged, hard, entries: [], inBackground: true })
+      .catch((error: unknown) => this.#storageFailed(error));
   }
 
   #readLog(read: LogRead): void {

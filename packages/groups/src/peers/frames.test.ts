@@ -19,7 +19,7 @@ const member = fc.record({
 const members = fc.uniqueArray(member, { maxLength: 6, selector: ({ id }) => id });
 const config = members.map(configuration);
 const own = "0mjuohs0-14a2a8a5bf9f798f53ffba91" as InstanceId; // as instanceName() writes it
-const hash = "0123456789abcdef";
+const hash = Number.MAX_SAFE_INTEGER;
 const instance = fc.string({ maxLength: 20 }).map((text) => text as InstanceId); // any short text
 const meta = fc.record({
   index: position,
@@ -137,7 +137,9 @@ const frames: fc.Arbitrary<Frame> = fc.oneof(
   fc
     .record({ id: position, index: position, ok: flag })
     .map((rest): Frame => ({ kind: "read-answer", ...rest })),
-  position.map((at): Frame => ({ kind: "state-hash", position: at, hash, instance: own })),
+  position.map(
+    (at): Frame => ({ kind: "state-hash", subject: "states", position: at, hash, instance: own }),
+  ),
   fc
     .record({ message: of("snapshot", { meta }), count: fc.nat(3) })
     .map(({ message, count }): Frame => {

@@ -69,8 +69,9 @@ export type Frame =
   /** The hash of the sender's state at a position of its instance. */
   | {
       readonly kind: "state-hash";
+      readonly subject: HashSubject;
       readonly position: number;
-      readonly hash: string;
+      readonly hash: number;
       readonly instance: InstanceId;
     }
   /**
@@ -137,7 +138,11 @@ const wishes = ["stays", "retired", "removed"] as const satisfies readonly Leave
 const unchanged = 0xffff_ffff;
 
 const submitEntriesMax = 16_384;
-const stateHashLengthMax = 32;
+
+const hashSubjects = ["results", "states"] as const;
+/** What members compare: the results of all commands up to a position, or their states at it. */
+export type HashSubject = (typeof hashSubjects)[number];
+
 const hashBytes = 32;
 
 /** Encodes a frame as a data frame, including its header; into `room` as far as that suffices. */
@@ -234,7 +239,8 @@ function writeBody(writer: ByteWriter, frame: Exclude<Frame, { kind: "raft" }>):
         .u8(frame.ok ? 1 : 0);
       return;
     case "state-hash":
-      writer.position(frame.position).text(frame.hash).text(frame.instance);
+      writer.u8(hashSubjects.indexOf(frame.subject));
+      writer.position(frame.position).position(frame.hash).text(frame.instance);
       return;
     case "snapshot-offer":
       writer.position(frame.bytes).u32(frame.chunks).u32(frame.firstChunk).bytes(frame.hashes);
@@ -296,8 +302,9 @@ function readBody(reader: ByteReader, number: number): Frame | undefined {
     case "state-hash":
       return {
         kind,
+        subject: reader.oneOf(hashSubjects),
         position: reader.position(),
-        hash: reader.text(stateHashLengthMax),
+        hash: reader.position(),
         instance: readInstance(reader),
       };
     case "snapshot-offer":

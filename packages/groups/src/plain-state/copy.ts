@@ -8,7 +8,7 @@ import { integrityLevels, integrityOf, UnsupportedValueError } from "./values.ts
  *
  * @throws {@link UnsupportedValueError} with a path that begins with `rootName`.
  */
-export function copyValue<T>(value: T, rootName: string): T {
+export function copyPlain<T>(value: T, rootName: string): T {
   if (hasUnsupportedType(value)) throw new UnsupportedValueError(rootName, `a ${typeof value}`);
   if (!isObject(value)) return value;
   let cursor: Cursor | string = new Cursor(value, rootName);

@@ -28,7 +28,7 @@ export function hasUnsupportedType(value: unknown): boolean {
  * hold. Cursors are linked to their parents, so a walk needs no recursion and can pause anywhere.
  * If the object changes meanwhile, the list still ends, and every key still has a value.
  *
- * Of arrays and bytes, it reads only the elements. JavaScript cannot list their named properties
+ * Of bytes, it reads only the elements. JavaScript cannot list their named properties
  * without making a string of every index, in one step.
  */
 export class Cursor {
@@ -50,11 +50,17 @@ export class Cursor {
     this.parent = parent;
     const kind = kindOf(source) ?? refuse(parent, describeClass(source));
     this.kind = kind;
-    if (kind === Kind.array) this.#size = (source as unknown[]).length;
-    if (kind === Kind.array || isBytesKind(kind)) return;
+    if (isBytesKind(kind)) return;
 
     const symbol = Object.getOwnPropertySymbols(source)[0];
     if (symbol) refuse(parent, `an object with the key ${String(symbol)}`);
+    if (Array.isArray(source)) {
+      const key = namedPropertyOf(source);
+      if (key !== undefined)
+        refuse(parent, `an array with the extra property ${JSON.stringify(key)}`);
+      this.#size = source.length;
+      return;
+    }
     if (kind === Kind.object || kind === Kind.nullPrototype) {
       // This is the one step that cannot pause: JavaScript lists the keys of an object all at once.
       this.#keys = Object.getOwnPropertyNames(source);
@@ -166,6 +172,13 @@ export class Cursor {
     if (!isObject(key) && !hasUnsupportedType(key)) return `.get(${formatKey(key)})`;
     return `.${this.#pending === end ? "values" : "keys"}()[${this.#at}]`;
   }
+}
+
+/** Finds a property such as the `index` of a match. Counting values spares most arrays a string for each index. */
+function namedPropertyOf(array: readonly unknown[]): string | undefined {
+  if (!array.includes(undefined) && Object.values(array).length === array.length) return undefined;
+  const last = Object.keys(array).at(-1); // names come after the indexes
+  return String(Number(last) >>> 0) === last ? undefined : last;
 }
 
 function refuse(at: Cursor | string, found: string): never {

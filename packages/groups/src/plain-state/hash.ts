@@ -21,15 +21,15 @@ const cyclicMarker = -1;
  * in one step. The hash covers every value, but may miss that links were exchanged between cyclic
  * objects that look alike for three links.
  *
- * @returns A hash of 53 bits, and the number of keys and values visited. Unlike the hash, that number
- * depends on which objects are shared, so members may disagree on it.
+ * @returns A hash of 53 bits, and its cost as the number of words that were read. Unlike the hash, the
+ * cost depends on which objects are shared, so members may disagree on it.
  * @throws `UnsupportedValueError` from the step that reaches such a value.
  */
-export function* hashState(state: object): Generator<void, { hash: number; values: number }> {
+export function* hashState(state: object): Generator<void, { hash: number; words: number }> {
   const walk = new HashWalk(state);
   while (!walk.step()) yield;
-  const { root, cyclic, values } = walk;
-  return { hash: root.links ? yield* hashCyclic(root, cyclic) : root.hash, values };
+  const { root, cyclic, words } = walk;
+  return { hash: root.links ? yield* hashCyclic(root, cyclic) : root.hash, words };
 }
 
 interface Vertex {
@@ -52,7 +52,7 @@ interface Visit {
 class HashWalk {
   readonly root: Vertex;
   readonly cyclic: Vertex[] = [];
-  values = 1;
+  words = 0;
   /** The hash of each finished object, or its vertex if it is cyclic or still being read. */
   readonly #known = new LargeMap<object, Vertex | number>();
   #visit: Visit | undefined;
@@ -63,11 +63,11 @@ class HashWalk {
 
   /** Does one step, and returns true if the walk has ended. */
   step(): boolean {
-    for (let words = 0; this.#visit && words < stepWords; ) {
+    for (const last = this.words + stepWords; this.#visit && this.words < last; ) {
       const { digest } = this.#visit;
       const before = digest.words;
       this.#advance(this.#visit);
-      words += 1 + digest.words - before;
+      this.words += 1 + digest.words - before;
     }
     return !this.#visit;
   }
@@ -82,7 +82,6 @@ class HashWalk {
     }
     const item = visit.cursor.next();
     if (item === end) return this.#leave(visit);
-    this.values++;
     if (isObject(item)) {
       this.#vertexOf(visit);
       const known = this.#known.get(item);

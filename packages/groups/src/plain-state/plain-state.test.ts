@@ -2,7 +2,7 @@ import { inspect } from "node:util";
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { copyValue } from "./copy.ts";
+import { copyPlain } from "./copy.ts";
 import { StateDecoder } from "./decode.ts";
 import { findDifference } from "./difference.ts";
 import { encodeState } from "./encode.ts";
@@ -25,7 +25,7 @@ function hash(state: object): number {
 }
 
 const restore = <T extends object>(state: T) => decode(encodeState(state)) as T;
-const copy = <T extends object>(state: T) => copyValue(state, "state");
+const copy = <T extends object>(state: T) => copyPlain(state, "state");
 const range = (length: number) => Array.from({ length }, (_, at) => at);
 /** Node's view of a value, which shows orders, holes and prototypes. */
 const show = (value: unknown) => inspect(value, { depth: null, maxArrayLength: null });

@@ -264,9 +264,17 @@ export interface HardState {
   readonly joinsOnly?: boolean;
   /** True while the log may lack entries that were confirmed in this member's name (R19). */
   readonly mayHaveLostData?: boolean;
+  /** The hash of the machine's results up to a committed entry of the log. Raft itself does not use it. */
+  readonly results?: HashRecord | undefined;
 }
 
-/** True if two hard states of a group that exists are the same apart from their commit index. */
+/** A hash of 53 bits, and the position in the log at which it was taken. */
+export interface HashRecord {
+  readonly position: number;
+  readonly hash: number;
+}
+
+/** True if two hard states of a group that exists are the same apart from their commit index and results. */
 export function differOnlyInCommit(one: HardState, other: HardState): boolean {
   return (
     one.instance === other.instance &&

@@ -13,6 +13,7 @@ import { TimeSlicer } from "../snapshots/time-slicer.ts";
 import { VolatileLog } from "../storage/memory/memory-storage.ts";
 import { type AnyReplica, ApplyQueue } from "./apply-queue.ts";
 import type { Applied } from "./replica.ts";
+import { StateScans } from "./state-scans.ts";
 
 /** A queue with a replica that records the applied entries. */
 function scene() {
@@ -28,6 +29,7 @@ function scene() {
       machine.busyMs += machine.applyMs;
       return undefined;
     },
+    scans: new StateScans(),
     settle: () => {},
     startRestore: () => ({ take: () => [], finish: () => true }),
     position: 1,
@@ -45,7 +47,7 @@ function scene() {
     log: silentLogger,
     listener: {
       applied: () => {},
-      hashed: () => {},
+      reached: () => {},
       advanced: (position) => advanced.push(position),
       restored: () => {},
       broken: (_, error) => {
@@ -53,6 +55,7 @@ function scene() {
       },
     },
     snapshots: {
+      isOnHold: () => false,
       saved: ({ index }, bytes) => told.push(`saved ${index}, ${bytes} bytes`),
       missed: (error) => told.push(error === undefined ? "missed" : `missed: ${error}`),
     },
@@ -182,6 +185,7 @@ test("a long snapshot is taken in slices, with pauses of the same length", async
   const madeAt: number[] = [];
   const replica = {
     apply: () => undefined,
+    scans: new StateScans(),
     settle: () => {},
     *snapshot() {
       for (let record = 0; record < 20; record++) {
@@ -199,14 +203,14 @@ test("a long snapshot is taken in slices, with pauses of the same length", async
     log: silentLogger,
     listener: {
       applied: () => {},
-      hashed: () => {},
+      reached: () => {},
       advanced: () => {},
       restored: () => {},
       broken: (_, error) => {
         throw error;
       },
     },
-    snapshots: { saved: () => {}, missed: () => {} },
+    snapshots: { isOnHold: () => false, saved: () => {}, missed: () => {} },
   });
   const configuration = { voters: [], learners: [] };
   const meta = { index: 1, term: 1, configuration } as unknown as Parameters<typeof queue.push>[1];

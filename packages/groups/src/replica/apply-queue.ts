@@ -11,20 +11,20 @@ import { type GroupLog, snapshotBufferBytes } from "../storage/port.ts";
 import { writeBuffers } from "../write-buffers.ts";
 import type { Checkpoints, SnapshotLoader } from "./checkpoints.ts";
 import type { CrashNote } from "./crash-note.ts";
-import type { Applied, Replica, StateHashRecord } from "./replica.ts";
+import type { Applied, Replica } from "./replica.ts";
 
 /** The part of a replica that does not depend on the machine's type. */
 export type AnyReplica<Result> = Pick<
   Replica<unknown, Result, unknown, unknown>,
-  "apply" | "settle" | "snapshot" | "startRestore" | "findApplied" | "stateHash" | "position"
+  "apply" | "settle" | "snapshot" | "startRestore" | "findApplied" | "scans" | "position"
 >;
 
 /** Events of an apply queue. */
 interface ApplyListener<Result> {
   /** An entry with commands was applied. */
   applied(applied: Applied<Result>): void;
-  /** The state has another hash, to be compared with those of other members. */
-  hashed(stateHash: StateHashRecord): void;
+  /** The state is at another position, after one entry or a snapshot. Nothing has saved that state yet. */
+  reached(hasAppliedCommands: boolean): void;
   /** All waiting entries up to a position were applied. */
   advanced(position: number): void;
   /** The state was replaced by a snapshot. */
@@ -35,6 +35,8 @@ interface ApplyListener<Result> {
 
 /** Events of snapshots of the own state. */
 interface SnapshotListener {
+  /** True while no snapshot may be taken, because the replay may yet be refused. */
+  isOnHold(): boolean;
   /** A snapshot of this many bytes is durable and current. */
   saved(meta: SnapshotMeta, bytes: number): void;
   /** A snapshot failed, or was skipped because of a recent failure or restore. */
@@ -78,8 +80,7 @@ type ApplyTask =
 /**
  * The queue of committed entries: applies them in order, at once if possible, or after the snapshot
  * that is being read. Between slices of long work the event loop turns. Takes snapshots of the
- * state between two entries, and writes them while further entries are applied, with one chunk in
- * memory at a time.
+ * state between two entries, and writes them while further entries are applied.
  */
 export class ApplyQueue<Result> {
   readonly #init: ApplyQueueInit<Result>;
@@ -89,7 +90,13 @@ export class ApplyQueue<Result> {
   #reading = false;
   /** The bytes that were read of the snapshot that is being restored, and its size. */
   #restored = { done: 0, total: 0 };
-  #saving = false;
+  /** The snapshot that is being written. It never rejects. */
+  #saving: Promise<void> | undefined;
+  /** What a snapshot needs to know of the log at the present position, once there is one. */
+  #term = 0;
+  #members: Pick<SnapshotMeta, "configuration" | "configurationIndex"> | undefined;
+  /** The position of the last command, unless a snapshot covers it. */
+  #unsavedPosition: number | undefined;
   /**
    * Failed snapshots since the last success, and the time before which none is tried, monotonic ms.
    */
@@ -158,12 +165,25 @@ export class ApplyQueue<Result> {
     this.#waiting = [];
   }
 
+  /** Takes a snapshot after {@link close}, so that the next start applies no command again. It never rejects. */
+  async saveLast(): Promise<void> {
+    await this.#saving;
+    if (this.#unsavedPosition === undefined || this.#members === undefined || this.#reading) return;
+    const meta = { ...this.#members, index: this.#position, term: this.#term };
+    try {
+      await this.#write(meta, new TimeSlicer(this.#init.clock), () => false);
+    } catch (error) {
+      const message = "the last snapshot failed; the next start applies the log again";
+      this.#init.log.error(message, { error });
+    }
+  }
+
   /** Applies as many entries as one turn may; puts the others back in front. */
   #apply({ entries, snapshot }: Extract<ApplyTask, { kind: "entries" }>): void {
     const { replica, checkpoints, guard, listener } = this.#init;
     for (const [number, entry] of entries.entries()) {
       if (this.#closed) return;
-      if (this.#isTurnOver() || checkpoints?.backpressure) {
+      if (!this.#runScans() || this.#isTurnOver() || checkpoints?.backpressure) {
         this.#waiting.unshift({ kind: "entries", entries: entries.slice(number), snapshot });
         break;
       }
@@ -177,14 +197,26 @@ export class ApplyQueue<Result> {
       this.#turnBytes += entry.data.byteLength;
       this.#spareBytes = Math.max(0, this.#spareBytes - entry.data.byteLength);
       this.#position = entry.index;
+      const { index, term, configuration } = entry;
+      this.#term = term;
+      if (configuration) this.#members = { configuration, configurationIndex: index };
       const applied = this.#applyEntry(entry);
+      if (applied) this.#unsavedPosition = index;
+      listener.reached(applied !== undefined);
+      if (this.#closed) return;
       checkpoints?.applied(entry, entry.index === snapshot?.index);
       if (applied) listener.applied(applied);
       if (!checkpoints && entry.index === snapshot?.index) this.#take(snapshot);
-      if (replica.stateHash?.position === entry.index) listener.hashed(replica.stateHash);
     }
     replica.settle();
     listener.advanced(this.#position);
+  }
+
+  /** Works on the scans of the state for the rest of this turn. Returns true if none is left. */
+  #runScans(): boolean {
+    const { scans } = this.#init.replica;
+    while (!scans.areFinished && !this.#isTurnOver() && !this.#closed) scans.step();
+    return scans.areFinished;
   }
 
   #applyEntry(entry: RaftEntry): Applied<Result> | undefined {
@@ -207,6 +239,9 @@ export class ApplyQueue<Result> {
       for (let step = this.#waiting.shift(); step && !this.#closed; step = this.#waiting.shift()) {
         if (step.kind === "restore") await this.#read(step.meta, step.durable);
         else this.#apply(step);
+        // An empty task brings the loop back to scans that need another turn.
+        if (!this.#runScans())
+          this.#waiting.unshift({ kind: "entries", entries: [], snapshot: undefined });
         const backpressure = this.#init.checkpoints?.backpressure;
         if (!backpressure && !this.#isTurnOver()) continue;
         await backpressure;
@@ -250,7 +285,9 @@ export class ApplyQueue<Result> {
     }
     this.#reading = false;
     this.#isBlocked = false;
+    this.#unsavedPosition = undefined;
     listener.restored();
+    listener.reached(false);
     listener.advanced(this.#position);
   }
 
@@ -265,6 +302,9 @@ export class ApplyQueue<Result> {
       restoring =
         (await this.#init.checkpoints?.startRestore(source.meta)) ??
         replica.startRestore(source.meta.index);
+      const { term, configuration, configurationIndex } = source.meta;
+      this.#term = term;
+      this.#members = { configuration, configurationIndex };
       let bytes = 0;
       for (let at = 0; at < source.chunks && !this.#closed; at++) {
         const chunk = await source.read(at, buffer.bytes);
@@ -292,37 +332,48 @@ export class ApplyQueue<Result> {
     if (this.#saving) return;
     const { clock, snapshots } = this.#init;
     const isEarly = clock.monotonic() < this.#notBeforeMs;
-    if (isEarly || this.#spareBytes > 0) return snapshots.missed(undefined);
-    this.#saving = true;
-    void this.#save(meta).finally(() => {
-      this.#saving = false;
+    if (isEarly || this.#spareBytes > 0 || snapshots.isOnHold()) return snapshots.missed(undefined);
+    this.#saving = this.#save(meta).finally(() => {
+      this.#saving = undefined;
     });
   }
 
-  async #save(meta: SnapshotMeta): Promise<void> {
-    const { replica, storage, clock, log, snapshots } = this.#init;
+  /** Writes the present state. Returns its size in bytes if it has become the current snapshot. */
+  async #write(
+    meta: SnapshotMeta,
+    slices: TimeSlicer,
+    isCancelled: () => boolean,
+  ): Promise<number | undefined> {
+    const { replica, storage } = this.#init;
+    const chunks = replica.snapshot(); // before the first await: the present state
+    const stage = storage.stageSnapshot(meta);
     try {
-      const chunks = replica.snapshot(); // before the first await: the present state
-      const stage = storage.stageSnapshot(meta);
-      const slices = new TimeSlicer(clock, snapshotPauseFactor);
-      try {
-        let bytes = 0;
-        for (const chunk of chunks) {
-          if (chunk === undefined) await slices.pause();
-          if (this.#closed) return await stage.discard();
-          if (chunk === undefined) continue;
-          await stage.write(chunk);
-          bytes += chunk.byteLength;
-          await slices.turn();
-        }
-        await stage.finish();
-        const isNewest = await storage.saveSnapshot(meta);
-        this.#failures = 0;
-        if (isNewest && !this.#closed) snapshots.saved(meta, bytes);
-      } catch (error) {
-        await stage.discard();
-        throw error;
+      let bytes = 0;
+      for (const chunk of chunks) {
+        if (chunk === undefined) await slices.pause();
+        if (isCancelled()) return void (await stage.discard());
+        if (chunk === undefined) continue;
+        await stage.write(chunk);
+        bytes += chunk.byteLength;
+        await slices.turn();
       }
+      await stage.finish();
+      if (!(await storage.saveSnapshot(meta))) return undefined;
+      if ((this.#unsavedPosition ?? 0) <= meta.index) this.#unsavedPosition = undefined;
+      return bytes;
+    } catch (error) {
+      await stage.discard();
+      throw error;
+    }
+  }
+
+  async #save(meta: SnapshotMeta): Promise<void> {
+    const { clock, log, snapshots } = this.#init;
+    try {
+      const slices = new TimeSlicer(clock, snapshotPauseFactor);
+      const bytes = await this.#write(meta, slices, () => this.#closed);
+      this.#failures = 0;
+      if (bytes !== undefined && !this.#closed) snapshots.saved(meta, bytes);
     } catch (error) {
       if (this.#closed) return;
       log.error("taking a snapshot failed", { position: meta.index, error });

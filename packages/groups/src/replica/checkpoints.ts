@@ -28,6 +28,8 @@ export interface CheckpointsInit {
   readonly clock: Clock;
   readonly hash: Hash;
   readonly log: Logger;
+  /** True while no checkpoint may be taken, because the replay may yet be refused. */
+  readonly isOnHold?: () => boolean;
   /** Called when a checkpoint is durable, so that the log before it is no longer needed. */
   readonly saved: (meta: SnapshotMeta, stateBytes: number) => void;
   /** Called when the files have failed: the member must stop. */
@@ -228,6 +230,7 @@ export class Checkpoints {
   /** Starts a checkpoint if one is due, or makes sure that one will be. */
   #review(): void {
     if (this.#writing !== undefined || this.#isStopped || !this.#hasChanged) return;
+    if (this.#init.isOnHold?.()) return;
     if (!this.#isRequested && !isFull(this.#current)) {
       this.#timer ??= this.#init.clock.after(checkpointAfterMs, () => {
         this.#timer = undefined;

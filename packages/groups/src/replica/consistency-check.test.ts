@@ -1,4 +1,3 @@
-import { silentLogger } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
 import { stateHashesMax } from "../config.ts";
@@ -10,75 +9,101 @@ const voters = ["a", "b", "c"];
 describe("comparing states", () => {
   it("finds no difference if all hashes are equal or none was reported", () => {
     const one = new StateComparison();
-    one.own({ position: 10, hash: "x" });
+    one.own({ position: 10, hash: 1 });
     expect(one.verdict(10, voters)).toBe("same");
-    one.other("b", { position: 10, hash: "x" });
+    one.other("b", { position: 10, hash: 1 });
     expect(one.verdict(10, voters)).toBe("same");
-    one.other("b", { position: 20, hash: "y" });
+    one.other("b", { position: 20, hash: 2 });
     expect(one.verdict(20, voters)).toBe("same");
   });
 
   it("finds its own state wrong against a majority of the voters, in any order of reports", () => {
     const one = new StateComparison();
-    one.other("b", { position: 10, hash: "y" });
-    one.other("c", { position: 10, hash: "y" });
-    one.own({ position: 10, hash: "x" });
+    one.other("b", { position: 10, hash: 2 });
+    one.other("c", { position: 10, hash: 2 });
+    one.own({ position: 10, hash: 1 });
     expect(one.verdict(10, voters)).toBe("wrong");
   });
 
   it("ignores a difference from a single voter or from members that do not vote", () => {
     const one = new StateComparison();
-    one.own({ position: 10, hash: "x" });
-    one.other("b", { position: 10, hash: "y" });
-    one.other("observer", { position: 10, hash: "y" });
+    one.own({ position: 10, hash: 1 });
+    one.other("b", { position: 10, hash: 2 });
+    one.other("observer", { position: 10, hash: 2 });
     expect(one.verdict(10, voters)).toBe("unclear");
-    one.other("c", { position: 10, hash: "z" });
+    one.other("c", { position: 10, hash: 3 });
     expect(one.verdict(10, voters)).toBe("unclear");
   });
 
   it("confirms its own state when a majority of the voters has the same", () => {
     const one = new StateComparison();
-    one.own({ position: 10, hash: "x" });
-    expect(one.agreed(10, ["a"], "a")).toEqual({ position: 10, hash: "x" });
+    one.own({ position: 10, hash: 1 });
+    expect(one.agreed(10, ["a"], "a")).toEqual({ position: 10, hash: 1 });
     expect(one.agreed(10, voters, "a")).toBeUndefined();
-    one.other("b", { position: 10, hash: "y" });
-    one.other("observer", { position: 10, hash: "x" });
+    one.other("b", { position: 10, hash: 2 });
+    one.other("observer", { position: 10, hash: 1 });
     expect(one.agreed(10, voters, "a")).toBeUndefined();
-    one.other("c", { position: 10, hash: "x" });
-    expect(one.agreed(10, voters, "a")).toEqual({ position: 10, hash: "x" });
+    one.other("c", { position: 10, hash: 1 });
+    expect(one.agreed(10, voters, "a")).toEqual({ position: 10, hash: 1 });
     expect(one.agreed(10, voters, "learner")).toBeUndefined();
   });
 
   it("remembers the latest positions only", () => {
     const one = new StateComparison();
     for (let position = 1; position <= 3 * stateHashesMax; position++) {
-      one.own({ position, hash: "x" });
-      one.other("b", { position, hash: "y" });
+      one.own({ position, hash: 1 });
+      one.other("b", { position, hash: 2 });
     }
     expect(one.verdict(1, voters)).toBe("same");
     expect(one.verdict(3 * stateHashesMax, voters)).toBe("unclear");
   });
 });
 
-it("a busy member sends its first hash, those that all members send, and its last one", async () => {
+function member() {
   const world = new World({ seed: 1 });
-  const sent: unknown[] = [];
-  using check = new ConsistencyCheck({
+  const seen = { instance: "own", sent: [] as number[], verdicts: [] as string[] };
+  const check = new ConsistencyCheck({
     me: "a" as MemberId,
+    subject: "results",
     isObserver: false,
     clock: world.clock(),
-    log: silentLogger,
     voters: () => voters as MemberId[],
-    instance: () => "own" as InstanceId,
-    broadcast: (frame) => void sent.push(frame),
-    wrong: () => {},
+    instance: () => seen.instance as InstanceId,
+    broadcast: (frame, to) => {
+      if (frame.kind === "state-hash" && to === "members") seen.sent.push(frame.position);
+    },
+    wrong: () => seen.verdicts.push("wrong"),
+    undecided: () => seen.verdicts.push("undecided"),
+    resolved: () => seen.verdicts.push("resolved"),
   });
-  const framesAt = (...positions: readonly number[]) =>
-    positions.map((position) => ({ kind: "state-hash", position, hash: "x", instance: "own" }));
-  for (let position = 256; position <= 10_240; position += 256) check.own({ position, hash: "x" });
-  expect(sent.splice(0)).toEqual(framesAt(256, 4_096, 8_192));
-  await world.run(1_000);
-  expect(sent.splice(0)).toEqual(framesAt(10_240));
-  check.own({ position: 10_496, hash: "x" });
-  expect(sent).toEqual(framesAt(10_496));
+  const hear = (from: string, position: number, hash: number) =>
+    check.other(from as MemberId, { position, hash });
+  return { world, check, seen, hear };
+}
+
+it("a busy member sends only its latest hash of each stride, and an idle member nothing", async () => {
+  const { world, check, seen } = member();
+  for (let position = 1; position <= 10_007; position++) check.own({ position, hash: 1 });
+  await world.run(60_000);
+  expect(seen.sent).toEqual([8_192, 9_984, 10_000, 10_007]);
+});
+
+it("a member reports no difference that a majority decides in its favour a moment later", async () => {
+  const { world, check, seen, hear } = member();
+  check.own({ position: 5, hash: 1 });
+  hear("b", 5, 2);
+  await world.run(2_000);
+  expect(check.differs).toBe(true);
+  hear("c", 5, 1);
+  await world.run(60_000);
+  expect([check.differs, seen.verdicts]).toEqual([false, ["resolved"]]);
+});
+
+it("hashes from before a restore do not count against the restored state", async () => {
+  const { world, check, seen, hear } = member();
+  for (const other of ["b", "c"]) hear(other, 9, 2);
+  seen.instance = "restored";
+  check.own({ position: 9, hash: 1 });
+  await world.run(60_000);
+  expect(seen.verdicts).toEqual([]);
 });

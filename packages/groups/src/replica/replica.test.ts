@@ -134,20 +134,21 @@ describe("a replica", () => {
           one.apply(entry(index + 1, index + 1, value));
           two.apply(entry(index + 1, index + 1, value));
         });
-        expect(one.stateHash?.position).toBe(256);
-        expect(two.stateHash).toEqual(one.stateHash);
+        expect(one.results.position).toBe(all.length);
+        expect([two.results, two.fingerprint()]).toEqual([one.results, one.fingerprint()]);
       }),
       { numRuns: 20 },
     );
   });
 
-  it("detects a machine with a different result", () => {
+  it("has another fingerprint than a machine with the same results and another state", () => {
     const [one, two] = [replica(), replica()];
     for (let index = 1; index <= 256; index++) {
       one.apply(entry(index, index, index));
       two.apply(entry(index, index, index === 9 ? 0 : index));
     }
-    expect(two.stateHash?.hash).not.toBe(one.stateHash?.hash);
+    expect(two.results).toEqual(one.results);
+    expect(two.fingerprint()).not.toBe(one.fingerprint());
   });
 
   it("refuses a snapshot that was truncated or changed in its head", () => {
@@ -178,7 +179,7 @@ describe("a replica", () => {
     );
   });
 
-  it("refuses to take a snapshot that shows later changes", () => {
+  it("reads a generator of chunks before it applies the next command", () => {
     const Lazy = defineMachine("lazy", {
       create: () => {
         const values: number[] = [];
@@ -194,10 +195,10 @@ describe("a replica", () => {
     });
     const one = new Replica(Lazy, (error) => thrown.push(error));
     one.apply(entry(1, 1, 5));
-    expect(chunksOf(one.snapshot())).toHaveLength(1);
+    const before = chunksOf(one.snapshot());
     const early = one.snapshot();
     one.apply(entry(2, 2, 6));
-    expect(() => [...early]).toThrow("changes while it is read");
+    expect(chunksOf(early)).toEqual(before);
   });
 
   it("takes a snapshot of a machine that reuses one Buffer for its chunks", () => {

@@ -3,17 +3,17 @@ import {
   concatBytes,
   decodeTotal,
   detached,
-  equalBytes,
   inspectable,
   invariant,
 } from "@mosaik/primitives/internal";
-import { stateHashInterval } from "../config.ts";
+import { fingerprintInterval } from "../config.ts";
 import type { MachineDefinition } from "../machine-definition.ts";
-import { UnknownVersion, VersionedMachine } from "../machine-versions.ts";
+import { copyChunk, UnknownVersion, VersionedMachine } from "../machine-versions.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";
-import { noData, type RaftEntry } from "../raft/log.ts";
+import { copyPlain } from "../plain-state/copy.ts";
+import { type HashRecord, noData, type RaftEntry } from "../raft/log.ts";
 import { cutRecords, RecordJoiner } from "../snapshots/snapshot-file.ts";
-import { Rejection, type StateMachine } from "../state-machine.ts";
+import { asynchronousApply, Rejection, type StateMachine } from "../state-machine.ts";
 import { snapshotChunkBytesMax } from "../storage/port.ts";
 import type {
   AnyPersistentMachine,
@@ -22,6 +22,7 @@ import type {
   OpenState,
 } from "./machine-folder.ts";
 import { Sessions, type Verdict } from "./sessions.ts";
+import { StateScans } from "./state-scans.ts";
 
 /** The result of a command: the same on every member. */
 export type Outcome<Result> =
@@ -39,12 +40,6 @@ export interface Applied<Result> {
   readonly verdict: Verdict;
   /** One outcome per command, if the frame was fresh. */
   readonly outcomes: readonly Outcome<Result>[];
-}
-
-/** The hash of the state at a position: equal at all members, unless one of them is corrupt. */
-export interface StateHashRecord {
-  readonly position: number;
-  readonly hash: string;
 }
 
 /** A persistent machine, and its state at the checkpoint at which it was opened. */
@@ -70,16 +65,19 @@ export type OnThrow = (error: unknown, position: number) => void;
  * encoded is rejected, on every member alike.
  * 3. Throws once the files of a persistent machine have failed. That happens at one member only, so it
  * must never decide the outcome of a command.
+ * 4. Results and answers are copies, so that neither a caller nor a later command can change the other's objects.
  */
 export class Replica<Command, Result, Query, Answer> {
+  readonly scans: StateScans = new StateScans();
+  /** The results at the last round position, by which an operator can compare members that are busy. */
+  checkpoint: HashRecord | undefined;
   readonly #definition: MachineDefinition<Command, Result, Query, Answer>;
   readonly #onThrow: OnThrow;
   readonly #files: FailureLatch | undefined;
   #machine: StateMachine<Command, Result, Query, Answer>;
   #sessions = new Sessions();
-  #hash = new StateHash();
+  #hash = new RunningHash();
   #position = 0;
-  #stateHash: StateHashRecord | undefined;
   #unsettled = false;
 
   #startsOver: boolean;
@@ -140,15 +138,16 @@ export class Replica<Command, Result, Query, Answer> {
   query(query: Query): Answer {
     const answer = detached(() => this.#machine.query(query));
     this.#files?.check();
-    return answer;
+    return this.#definition.isBuiltIn ? answer : copyPlain(answer, "answer");
   }
 
   /** Applies the next entry. Returns the result if it holds commands. */
   apply(entry: RaftEntry, beforeCommand?: BeforeCommand): Applied<Result> | undefined {
     invariant(entry.index === this.#position + 1, "entries are applied in order, each once");
+    this.scans.finish();
     this.#position = entry.index;
     const applied = entry.kind === "command" ? this.#applyFrame(entry, beforeCommand) : undefined;
-    if (entry.index % stateHashInterval === 0) this.#compare();
+    if (entry.index % fingerprintInterval === 0) this.checkpoint = this.results;
     // The machine may have caught the failure of its files, and returned a result or a rejection.
     this.#files?.check();
     return applied;
@@ -165,9 +164,29 @@ export class Replica<Command, Result, Query, Answer> {
     }
   }
 
-  /** Hash at the last position at which members compare their states. */
-  get stateHash(): StateHashRecord | undefined {
-    return this.#stateHash;
+  /** The hash of all results so far. It says which commands were rejected, but not why. */
+  get results(): HashRecord {
+    return { position: this.#position, hash: this.#hash.value };
+  }
+
+  /** The state itself, if the machine has `initial`. */
+  get plainState(): object | undefined {
+    return this.versions?.plainState;
+  }
+
+  /** The hash of a hand-written machine's fingerprint, if it has one. */
+  fingerprint(): number | undefined {
+    try {
+      const print = this.#machine.fingerprint?.();
+      this.#files?.check();
+      if (print === undefined || print.byteLength === 0) return undefined;
+      const hash = new RunningHash();
+      hash.bytes(print);
+      return hash.value;
+    } catch (error) {
+      this.#onThrow(error, this.#position);
+      return undefined;
+    }
   }
 
   /** The remembered result of a frame whose entry may be covered by a snapshot. */
@@ -187,7 +206,7 @@ export class Replica<Command, Result, Query, Answer> {
    * @throws errors of the machine.
    */
   snapshot(
-    chunks: Iterable<Uint8Array> = unchanging(this.#machine),
+    chunks: Iterable<Uint8Array> = this.#capture(),
     takeBuffer?: () => Uint8Array,
   ): Iterable<Uint8Array | undefined> {
     const records = inTurn(ownRecords(this.state), chunks);
@@ -214,12 +233,21 @@ export class Replica<Command, Result, Query, Answer> {
   }
 
   #set(state: ReplicatedState<StateMachine<Command, Result, Query, Answer>>): void {
+    this.scans.finish();
     this.#machine = state.machine;
     this.#sessions = state.sessions;
     this.#hash = state.hash;
+    this.checkpoint = undefined;
     this.#position = state.position;
-    this.#stateHash = undefined;
     this.#unsettled = false;
+  }
+
+  /** The machine's chunks, safe from the commands that are applied while they are read. */
+  #capture(): Iterable<Uint8Array> {
+    const chunks = this.#machine.snapshot();
+    if (this.plainState !== undefined) return this.scans.capture(chunks);
+    if (this.#definition.isBuiltIn) return chunks;
+    return Array.from(chunks, copyChunk);
   }
 
   #applyFrame(entry: RaftEntry, beforeCommand?: BeforeCommand): Applied<Result> | undefined {
@@ -229,17 +257,6 @@ export class Replica<Command, Result, Query, Answer> {
     const verdict = this.#sessions.admit(frame, entry.index);
     const outcomes = verdict === "fresh" ? this.#carryOut(frame, entry, beforeCommand) : [];
     return { position: entry.index, session, sequence, verdict, outcomes };
-  }
-
-  #compare(): void {
-    try {
-      const print = this.#machine.fingerprint?.();
-      if (print !== undefined) this.#hash.bytes(print);
-    } catch (error) {
-      this.#onThrow(error, this.#position);
-    }
-    this.#hash.number(this.#position);
-    this.#stateHash = { position: this.#position, hash: this.#hash.text };
   }
 
   #carryOut(
@@ -253,9 +270,12 @@ export class Replica<Command, Result, Query, Answer> {
       beforeCommand?.(number);
       const { outcome, kind, body } = this.#encoded(this.#run(command, entry, session));
       this.#hash.number(kind);
-      this.#hash.bytes(body);
+      if (outcome.kind === "result") this.#hash.bytes(body);
+      // A release may reword a rejection. A switch of versions counts as rejected whether it succeeds or not.
+      else this.#hash.number(this.versions?.switches ?? 0);
       if (!isSentOnce) remembered.push(concatBytes(Uint8Array.of(kind), body));
-      return outcome;
+      const isMutable = outcome.kind === "result" && Object(outcome.result) === outcome.result;
+      return isMutable && !this.#definition.isBuiltIn ? this.#decodeResult(body) : outcome;
     });
     this.#unsettled = true;
     if (!isSentOnce)
@@ -272,7 +292,11 @@ export class Replica<Command, Result, Query, Answer> {
       const context = { position, term, session };
       // The commands of many requests are applied in one turn.
       const result = detached(() => this.#machine.apply(decoded.value, context));
-      return { kind: "result", result };
+      if (!isPromise(result)) return { kind: "result", result };
+      result.then(undefined, () => {}); // an unhandled rejection would end the process of every member
+      const refusal = asynchronousApply(this.#definition.name);
+      this.#onThrow(refusal, position);
+      return rejected(refusal.message);
     } catch (thrown) {
       const error = inspectable(thrown);
       if (error instanceof Rejection) return rejected(error.reason);
@@ -302,11 +326,25 @@ export class Replica<Command, Result, Query, Answer> {
       const kind = reader.u8();
       if (kind === outcomeKinds.rejected) return rejected(reader.text(0xffff));
       if (kind === outcomeKinds.nothing) return { kind: "result", result: undefined as Result }; // it was undefined
-      const decoded = this.#definition.result.codec.decode(reader.raw(reader.left));
-      return decoded.ok ? { kind: "result", result: decoded.value } : undefined;
+      return this.#decodeResult(reader.raw(reader.left));
     });
     return outcome ?? rejected("the result cannot be decoded");
   }
+
+  #decodeResult(body: Uint8Array): Outcome<Result> {
+    const decoded = this.#definition.result.codec.decode(body);
+    if (decoded.ok) return { kind: "result", result: decoded.value };
+    return rejected("the result cannot be decoded");
+  }
+}
+
+function isPromise(value: unknown): value is PromiseLike<unknown> {
+  return (
+    typeof value === "object" &&
+    value !== null &&
+    "then" in value &&
+    typeof value.then === "function"
+  );
 }
 
 function rejected(reason: string): { readonly kind: "rejected"; readonly reason: string } {
@@ -319,7 +357,7 @@ type AnyMachine = StateMachine<never, unknown, never, unknown>;
 export interface ReplicatedState<Machine> {
   readonly machine: Machine;
   readonly sessions: Sessions;
-  readonly hash: StateHash;
+  readonly hash: RunningHash;
   readonly position: number;
 }
 
@@ -335,66 +373,6 @@ export function ownRecords(state: ReplicatedState<unknown>): Iterable<Uint8Array
   const head = new ByteWriter(29).u8(format).position(state.position).u32(a).u32(b);
   head.position(horizon).u32(size);
   return inTurn([head.finish()], records);
-}
-
-/** The part at the start of a snapshot that is compared, bytes. */
-const comparedBytes = 64 * 1_024;
-
-/**
- * Returns the chunks of a machine's snapshot, guarded against a common mistake. A generator over
- * live state would show later changes, and corrupt the members that restore it. So the first chunks
- * are compared with what they were at the call.
- *
- * @throws `Error`, while the chunks are being read, if they have changed.
- */
-function unchanging(machine: Pick<AnyMachine, "snapshot">): Iterable<Uint8Array> {
-  const chunks = machine.snapshot();
-  if (Array.isArray(chunks)) return chunks; // all made in the call
-  return compared(machine, chunks, firstChunks(machine.snapshot()));
-}
-
-const noChunk = new Uint8Array();
-
-function firstChunks(chunks: Iterable<Uint8Array>): Uint8Array[] {
-  const first: Uint8Array[] = [];
-  let bytes = 0;
-  for (const chunk of chunks) {
-    bytes += chunk.byteLength;
-    if (bytes > comparedBytes) break;
-    // The machine may reuse a chunk, and `slice` would not copy a `Buffer`.
-    first.push(new Uint8Array(chunk));
-  }
-  return first;
-}
-
-function* compared(
-  machine: Pick<AnyMachine, "snapshot">,
-  chunks: Iterable<Uint8Array>,
-  atCall: readonly Uint8Array[],
-): Generator<Uint8Array> {
-  let at = 0;
-  for (const chunk of chunks) {
-    const expected = atCall[at++];
-    const isOther = expected !== undefined && !equalBytes(chunk, expected);
-    if (isOther && isRepeatable(machine)) throw changing();
-    yield chunk;
-  }
-  if (at < atCall.length && isRepeatable(machine)) throw changing();
-}
-
-/** True if equal states give equal chunks. */
-function isRepeatable(machine: Pick<AnyMachine, "snapshot">): boolean {
-  const again = firstChunks(machine.snapshot());
-  return firstChunks(machine.snapshot()).every((chunk, at) =>
-    equalBytes(chunk, again[at] ?? noChunk),
-  );
-}
-
-function changing(): Error {
-  return new Error(
-    "the snapshot of the state machine changes while it is read; make all chunks in the call of " +
-      "snapshot(), or read from a persistent structure",
-  );
 }
 
 function* inTurn(...all: readonly Iterable<Uint8Array>[]): Generator<Uint8Array> {
@@ -421,7 +399,7 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
   readonly #machine: Machine;
   readonly #adopt: (state: ReplicatedState<Machine>) => void;
   readonly #sessions = new Sessions();
-  readonly #hash = new StateHash();
+  readonly #hash = new RunningHash();
   #position: number | undefined;
   #sessionsLeft = 0;
 
@@ -471,7 +449,7 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
  * A running 64-bit hash (two FNV-1a lanes) over the effects of commands. It detects accidents, not
  * attacks.
  */
-class StateHash {
+class RunningHash {
   #a = 0x811c9dc5;
   #b = 0x01000193;
 
@@ -505,9 +483,9 @@ class StateHash {
     this.#b = b >>> 0;
   }
 
-  /** The hash as text. */
-  get text(): string {
-    return `${this.#a.toString(16).padStart(8, "0")}${this.#b.toString(16).padStart(8, "0")}`;
+  /** The hash as a number of 53 bits. */
+  get value(): number {
+    return (this.#a >>> 11) * 2 ** 32 + this.#b;
   }
 
   #word(word: number): void {

@@ -5,8 +5,8 @@ import {
   allAnswersBytesMax,
   answerBytesMax,
   commandsMax,
+  recordReserveBytes,
   sessionsMax,
-  stateChunkBytesMax,
 } from "../config.ts";
 import { type CommandFrame, writeSession } from "../peers/frames.ts";
 import { Sessions, type SessionsCapture } from "./sessions.ts";
@@ -236,7 +236,7 @@ describe("sessions", () => {
       });
     }
     const [record] = sessions.capture().records;
-    expect(record?.byteLength).toBeLessThan(stateChunkBytesMax);
+    expect(record?.byteLength).toBeLessThan(recordReserveBytes);
   });
 
   it("each frame is applied once and in order on every replica, under any loss, repetition and reordering", () => {

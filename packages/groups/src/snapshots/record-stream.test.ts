@@ -1,6 +1,7 @@
+import { equalBytes } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { stateChunkBytesMax } from "../config.ts";
+import { recordReserveBytes } from "../config.ts";
 import { cutRecords, RecordJoiner } from "./snapshot-file.ts";
 
 function join(chunks: Iterable<Uint8Array>): Uint8Array[] | undefined {
@@ -49,12 +50,13 @@ describe("records", () => {
     );
   });
 
-  it("have a size limit, for the encoder and for the decoder before it allocates memory", () => {
-    const largest = new Uint8Array(stateChunkBytesMax).fill(7);
-    expect(join(chunksOf([largest], 1_000))).toEqual([largest]);
-    const tooLarge = new Uint8Array(stateChunkBytesMax + 1);
-    expect(() => [...cutRecords([tooLarge], 1_000)]).toThrow(RangeError);
-    expect(join([Uint8Array.of(255, 255, 255, 255)])).toBeUndefined();
+  it("may have any size, unless the decoder has a limit", () => {
+    const large = Uint8Array.from({ length: 5 * recordReserveBytes + 1 }, (_, at) => at % 251);
+    const [joined = new Uint8Array()] = join(chunksOf([large], 100_000)) ?? [];
+    expect(equalBytes(joined, large)).toBe(true);
+    const length = Uint8Array.of(255, 255, 255, 255);
+    expect(new RecordJoiner().take(length)).toEqual([]);
+    expect(new RecordJoiner(recordReserveBytes).take(length)).toBeUndefined();
   });
 
   it("are decoded only as far as chunks were read", () => {

@@ -1,6 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { concatBytes, decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
-import { stateChunkBytesMax } from "../config.ts";
+import { recordReserveBytes } from "../config.ts";
 import type { Hash } from "../storage/records.ts";
 
 /*
@@ -77,7 +77,7 @@ export function framed(bytes: Uint8Array): Uint8Array {
  * once the chunks before it were taken, and may be reused once the next one is requested.
  *
  * @param takeBuffer - gives the buffer for the next chunk, which has at least `chunkBytes`.
- * @throws RangeError at a record of more than {@link stateChunkBytesMax}.
+ * @throws RangeError at a record of 4 GiB or more, whose length does not fit.
  */
 export function* cutRecords(
   records: Iterable<Uint8Array>,
@@ -87,11 +87,8 @@ export function* cutRecords(
   let chunk = takeBuffer();
   let at = 0;
   for (const record of records) {
-    if (record.byteLength > stateChunkBytesMax) {
-      throw new RangeError(
-        `a machine's snapshot chunks may have at most ${stateChunkBytesMax} bytes`,
-      );
-    }
+    if (record.byteLength >= 2 ** 32)
+      throw new RangeError("a chunk of a machine's snapshot must be smaller than 4 GiB");
     for (const part of [lengthOf(record), record]) {
       for (let from = 0; from < part.byteLength; ) {
         const taken = Math.min(chunkBytes - at, part.byteLength - from);
@@ -120,58 +117,49 @@ function lengthOf(record: Uint8Array): Uint8Array {
  * one incomplete record at most, and never throws.
  */
 export class RecordJoiner {
-  readonly #head = new Uint8Array(4);
-  #headBytes = 0;
-  /** The record that is being filled, after its length. */
-  #record: Uint8Array | undefined;
+  readonly #recordBytesMax: number;
+  /** The length of the record that is being read, or `undefined` while that length is being read. */
+  #length: number | undefined;
+  #buffer = new Uint8Array(4);
   #filled = 0;
+
+  constructor(recordBytesMax = Number.POSITIVE_INFINITY) {
+    this.#recordBytesMax = recordBytesMax;
+  }
 
   /** True if no record is incomplete. */
   get isBetweenRecords(): boolean {
-    return this.#headBytes === 0;
+    return this.#length === undefined && this.#filled === 0;
   }
 
-  /**
-   * The records that are complete with this chunk, copied; `undefined` if the chunk is malformed.
-   */
+  /** The records that are complete with this chunk, copied; `undefined` if a record is too long. */
   take(chunk: Uint8Array): Uint8Array[] | undefined {
     const records: Uint8Array[] = [];
-    let at = 0;
-    while (at < chunk.byteLength) {
-      at += this.#record === undefined ? this.#fillHead(chunk, at) : this.#fill(chunk, at);
-      if (this.#headBytes < 4) continue;
-      const record = this.#begun();
-      if (record === undefined) return undefined;
-      if (this.#filled < record.byteLength) continue;
-      records.push(record);
-      this.#record = undefined;
-      this.#headBytes = 0;
+    for (let at = 0; ; ) {
+      const wanted = this.#length ?? 4;
+      if (wanted > this.#recordBytesMax) return undefined;
+      const part = chunk.subarray(at, at + wanted - this.#filled);
+      this.#append(part, wanted);
+      at += part.byteLength;
+      if (this.#filled < wanted) return records;
+      if (this.#length === undefined) this.#length = new DataView(this.#buffer.buffer).getUint32(0);
+      else {
+        records.push(this.#buffer);
+        this.#length = undefined;
+      }
+      this.#buffer = new Uint8Array(Math.min(this.#length ?? 4, recordReserveBytes));
+      this.#filled = 0;
     }
-    return records;
   }
 
-  #fillHead(chunk: Uint8Array, at: number): number {
-    const part = chunk.subarray(at, at + 4 - this.#headBytes);
-    this.#head.set(part, this.#headBytes);
-    this.#headBytes += part.byteLength;
-    return part.byteLength;
-  }
-
-  #fill(chunk: Uint8Array, at: number): number {
-    const record = this.#record ?? this.#head;
-    const part = chunk.subarray(at, at + record.byteLength - this.#filled);
-    record.set(part, this.#filled);
-    this.#filled += part.byteLength;
-    return part.byteLength;
-  }
-
-  /** An empty record of the length that was read; `undefined` if the length is out of range. */
-  #begun(): Uint8Array | undefined {
-    if (this.#record !== undefined) return this.#record;
-    const length = new DataView(this.#head.buffer).getUint32(0);
-    if (length > stateChunkBytesMax) return undefined;
-    this.#record = new Uint8Array(length);
-    this.#filled = 0;
-    return this.#record;
+  #append(part: Uint8Array, wanted: number): void {
+    const filled = this.#filled + part.byteLength;
+    if (filled > this.#buffer.byteLength) {
+      const larger = new Uint8Array(Math.min(wanted, 2 * filled));
+      larger.set(this.#buffer);
+      this.#buffer = larger;
+    }
+    this.#buffer.set(part, this.#filled);
+    this.#filled = filled;
   }
 }

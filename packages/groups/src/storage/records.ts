@@ -11,6 +11,7 @@ import {
 import {
   type EntryKind,
   type HardState,
+  type HashRecord,
   noData,
   type RaftEntry,
   type SnapshotMeta,
@@ -28,7 +29,7 @@ import { writeBuffers } from "../write-buffers.ts";
  * 2. `previous` is part of the record, so that a log can be checked from any record on.
  * 3. The head of a segment's first record names the format. A later format must keep the layout of that
  *    record up to the head, and its hash, so that this release can tell the log from a damaged one.
- * 4. Most records only add entries and move the commit index. Their head is empty.
+ * 4. Most records only add entries and move the commit index. Their head is empty, or has only `results`.
  */
 
 const logFormat = 1;
@@ -67,6 +68,8 @@ export interface RecordChange {
   readonly hard?: HardState | undefined;
   /** A commit index above 0. It stands in for `hard` if the rest of the hard state is unchanged. */
   readonly commit?: number | undefined;
+  /** The results of the hard state, if `commit` stands in for it. */
+  readonly results?: HashRecord | undefined;
   /** The newly installed snapshot. */
   readonly snapshot?: SnapshotRecord | undefined;
   /** True if the log is removed and continues after the installed snapshot. */
@@ -109,10 +112,14 @@ export function sealRecord(
   return { record: writer.raw(chain).finish(), chain, buffer };
 }
 
-function encodeHead({ header, hard, snapshot, resets, truncateFrom }: RecordChange): Uint8Array {
-  if (!header && !hard && !snapshot && !resets && truncateFrom === undefined) return noData;
+function encodeHead(change: RecordChange): Uint8Array {
+  const { header, hard, results, snapshot, resets, truncateFrom } = change;
+  if (!header && !hard && !results && !snapshot && !resets && truncateFrom === undefined)
+    return noData;
   const format = header && logFormat;
-  return encodeUtf8(JSON.stringify({ format, header, hard, snapshot, resets, truncateFrom }));
+  return encodeUtf8(
+    JSON.stringify({ format, header, hard, results, snapshot, resets, truncateFrom }),
+  );
 }
 
 /**

@@ -273,10 +273,11 @@ export class LogManifest {
 
   /** Applies the changes of a record. */
   apply(sequence: number, change: RecordChange): void {
-    const { hard, commit, snapshot, truncateFrom, entries } = change;
+    const { hard, commit, results, snapshot, truncateFrom, entries } = change;
     if (change.header) this.#segments.push({ start: sequence, ...noEntries });
     if (hard) this.hard = hard;
-    if (commit !== undefined && this.hard) this.hard = { ...this.hard, commit };
+    if (commit !== undefined && this.hard)
+      this.hard = { ...this.hard, commit, ...(results && { results }) };
     if (snapshot) this.snapshot = snapshot;
     if (change.resets) this.#reset();
     if (truncateFrom !== undefined) this.#terms.truncateFrom(truncateFrom);

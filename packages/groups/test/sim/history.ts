@@ -1,5 +1,6 @@
 import { fail, MosaikError, ok } from "@mosaik/primitives";
 import { defineMachine, type MachineDefinition, type StateMachine } from "../../src/index.ts";
+import type { MachineFiles } from "../../src/persistent-machine.ts";
 import { type ModelOptions, openModel } from "../model-machine.ts";
 
 /** A command to the replicated registers. */
@@ -119,7 +120,9 @@ export class History {
       commandCodec: { id: "command", encode: encodeCommand, decode: decodeCommand },
       resultCodec: { id: "bit", encode: (bit) => Uint8Array.of(bit), decode: decodeBit },
       create: () => this.#create([padding]),
-      ...(model && { open: (files) => openModel(files, this.#create([]), { ...model, padding }) }),
+      ...(model && {
+        open: (files: MachineFiles) => openModel(files, this.#create([]), { ...model, padding }),
+      }),
     });
   }
 

@@ -196,6 +196,7 @@ export function keyspaceMachine(
   return defineMachine(keyspaceMachineName(space), {
     commandCodec: layout.codec("keyspace-command/1", commandLayout),
     resultCodec: layout.codec("keyspace-result/1", resultLayout),
+    isBuiltIn: true,
     authorOf: (command) => (command.kind === "frame" ? command.peer : undefined),
     create: () => new KeyspaceMachine(memoryEngine(), registry, host),
     ...(engine && { open: async (files) => DiskMachine.open(await engine(files), registry, host) }),
