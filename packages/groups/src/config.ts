@@ -374,6 +374,8 @@ export const bondLimits = {
   /** Handshakes that show a peer to be no member, after which its offer no longer keeps a group from starting. */
   denialsMax: 3,
   peersMax: 1_024,
+  /** How long a member with an incompatible machine is reported after the last handshake, ms. It spans several dials. */
+  mismatchReportMs: 45_000,
   /** Members that an observer bonds with: one is its source, the other a standby. */
   sourcesMax: 2,
   /**

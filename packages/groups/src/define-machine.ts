@@ -1,5 +1,5 @@
 import { checkPolicy } from "@mosaik/discovery/internal";
-import { type Codec, digest, type SchemaOption, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, type SchemaOption, superjsonCodec } from "@mosaik/primitives";
 import {
   checkDefineArguments,
   checkInteger,
@@ -16,13 +16,14 @@ import type {
 import { VersionedMachine, withVersionCommands } from "./machine-versions.ts";
 import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 import { PlainMachine, type PlainMachineRules } from "./plain-machine.ts";
+import { signatureOf } from "./signature.ts";
 import { asynchronousApply, Rejection, type StateMachine } from "./state-machine.ts";
 
 /** The options of {@link defineMachine} that every kind of machine has. */
 interface CommonMachineOptions<Command, Result, Input, Previous> {
   /**
    * The version of the machine's behaviour, from 0 to 65,535. Raise it whenever you change what a
-   * command does. **A new version without `previous` is a different group, which starts empty.**
+   * command does. A group that exists refuses a new version without `previous` with `INCOMPATIBLE`.
    * Default: 1.
    */
   readonly version?: number;
@@ -247,9 +248,7 @@ export function defineMachine(name: string, given: object): MachineDefinition {
   const versions = [...earlier, { version, schema: options.command, ...form }];
   return {
     name,
-    signature:
-      previous?.signature ??
-      digest("mosaik/machine", name, String(version), codec.id, resultCodec.id),
+    signature: previous?.signature ?? signatureOf(version, codec.id, resultCodec.id),
     command: { codec: withVersionCommands(codec), schema: options.command },
     result: { codec: resultCodec },
     versions,

@@ -14,7 +14,8 @@ import type { RaftEntry } from "./raft/log.ts";
 import type { MemberId } from "./raft/membership.ts";
 import type { Hash } from "./storage/records.ts";
 
-const text = v.pipe(v.string(), v.maxLength(512));
+const textLengthMax = 512;
+const text = v.pipe(v.string(), v.maxLength(textLengthMax));
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const settings = v.object(v.entriesFromList(settingNames, count));
@@ -320,7 +321,7 @@ function describeMembership(
     ...(host.id === undefined ? {} : { host: host.id }),
     ...(catchUp === undefined ? {} : { catchUp }),
     ...(settings === undefined ? {} : { settings }),
-    ...(reason === undefined ? {} : { reason }),
+    ...(reason === undefined ? {} : { reason: reason.slice(0, textLengthMax) }),
     ...(leader === undefined ? {} : { leader }),
     ...(source === undefined ? {} : { source }),
     ...(checkpoint && {

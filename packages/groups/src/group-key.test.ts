@@ -57,14 +57,14 @@ describe("a group key", () => {
 describe("the identity of a group", () => {
   const agreement = {
     key: GroupKey.of(new Uint8Array(16).fill(1)),
-    signature: "machine",
+    name: "machine",
   };
   const base = groupIdentity(agreement);
 
   it("follows from the key and the machine", () => {
     const others = [
       { ...agreement, key: GroupKey.of(new Uint8Array(16).fill(2)) },
-      { ...agreement, signature: "other" },
+      { ...agreement, name: "other" },
     ].map(groupIdentity);
     expect(new Set([base, ...others].map(({ id }) => id)).size).toBe(3);
     expect(new Set([base, ...others].map(({ announced }) => announced)).size).toBe(3);

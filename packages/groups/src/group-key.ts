@@ -152,12 +152,12 @@ export function parseGroupKey(text: string): GroupKey {
   return GroupKey.of(decodeHex(secret), origin === undefined ? undefined : decodeHex(origin));
 }
 
-/** The options that identify a group: its id follows from key and signature. */
+/** The options that identify a group: its id follows from key and name. */
 export interface GroupAgreement {
   /** The keys of one group: the first proves membership, all are accepted. */
   readonly key: GroupKey | readonly GroupKey[];
-  /** The signature of the state machine. */
-  readonly signature: string;
+  /** The name of the state machine. Its version is left out, so that incompatible releases meet and notice it. */
+  readonly name: string;
 }
 
 /** Ids and keys derived from an agreement. */
@@ -179,7 +179,7 @@ export interface GroupIdentity {
  * @throws `RangeError` if there is no key, or the keys belong to different groups.
  */
 export function groupIdentity(agreement: GroupAgreement): GroupIdentity {
-  const { signature } = agreement;
+  const { name } = agreement;
   const keys = [agreement.key].flat();
   const expected = "a GroupKey: createGroupKey() makes one, parseGroupKey() reads one";
   for (const key of keys) checkType("key", expected, key, key instanceof GroupKey);
@@ -193,7 +193,7 @@ export function groupIdentity(agreement: GroupAgreement): GroupIdentity {
   const bondKeyOf = (key: GroupKey): Uint8Array =>
     deriveKey(GroupKey.bytesOf(key), "mosaik/bond/1");
   const half = originBytes / 2;
-  const id = digest("mosaik/group", origin.subarray(0, half), signature) as GroupId; // branded by its domain
+  const id = digest("mosaik/group", origin.subarray(0, half), name) as GroupId; // branded by its domain
   return {
     id,
     announced: digest("mosaik/group/announced", origin.subarray(half), id),

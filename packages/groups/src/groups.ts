@@ -20,6 +20,9 @@ export interface Groups extends Service {
    *
    * @throws `NOT_ALLOWED` if this node lacks the `grant`, or the machine's `allow` refuses it.
    * @throws `ALREADY_EXISTS` if this node has joined the group with another storage or preference.
+   * @throws `INCOMPATIBLE` if this node holds a state that the machine cannot continue, because it
+   * lacks a `previous` version or has other codecs. If only another member holds such a state, this
+   * member halts when they meet, and its calls and conditions reject with that code.
    * @throws `STORAGE_LOCKED` if the log is open elsewhere, or `STORAGE_FAILED` if it cannot be
    * opened.
    * @throws `INCOMPATIBLE` if the stored commands now give other results, or the stored state has a version that the
@@ -52,8 +55,8 @@ export interface Groups extends Service {
   readonly settled: boolean;
   /** The ids of the groups that are not {@link GroupStatus.ready | ready}. `/readyz` waits for them. */
   readonly unready: readonly GroupId[];
-  /** @internal The id that `join` gives the group of a key and the signature of a machine. */
-  idOf(key: GroupKey, signature: string): GroupId;
+  /** @internal The id that `join` gives the group of a key and the name of a machine. */
+  idOf(key: GroupKey, name: string): GroupId;
 }
 
 /**
@@ -67,7 +70,7 @@ export interface Groups extends Service {
 export type Preference = "normal" | "reluctant" | "observer";
 
 /**
- * Options of {@link Groups.join}. The key and the machine determine the group's id.
+ * Options of {@link Groups.join}. The key and the machine's name determine the group's id.
  *
  * `founders`, `timings` and `tuning.minVoters` apply only to a new group. A member that joins an
  * existing group uses the group's settings, which {@link Group.configure} changes.
@@ -385,7 +388,7 @@ export interface Answered<Answer> {
  * election timeouts.
  */
 export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
-  /** The group's id, which is derived from the key and the machine. */
+  /** The group's id, which is derived from the key and the machine's name. */
   readonly id: GroupId;
   /** The id of this member. */
   readonly me: MemberId;
@@ -564,7 +567,7 @@ interface Wait {
 
 /**
  * Conditions to wait for, available as {@link Group.when}. Each condition rejects with `CLOSED`
- * once the group is closed.
+ * once the group is closed, and with `INCOMPATIBLE` if the machine cannot continue the group's state.
  *
  * @example
  * ```ts

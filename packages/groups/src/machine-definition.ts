@@ -44,8 +44,8 @@ export interface MachineDefinition<
   /** Exists only for the compiler, to carry the input type of the commands' schema. */
   "~execute"?(command: Input): void;
   /**
-   * A hash of the name, the first version and the codecs. It is part of the group's id, so members
-   * with different signatures are in different groups.
+   * The first version and the codecs, as text. A machine can only continue a state that was written
+   * under the same name and signature.
    */
   readonly signature: string;
   /** How commands are encoded and validated. */

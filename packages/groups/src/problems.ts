@@ -32,6 +32,16 @@ export const GroupOffline = defineProblem<{ group: string; machine: string }>("g
   remedy: "start the other members, and check the connections between them",
 });
 
+/** The machine of the member `peer` has another first version or other codecs, and both or neither hold a state. */
+export const GroupMismatch = defineProblem<{ group: string; machine: string; peer: string }>(
+  "group.mismatch",
+  {
+    severity: "error",
+    title: ({ machine }, node) => `${node} has met an incompatible definition of ${machine}`,
+    remedy: "stop the members whose machine has the wrong `version`, `previous` or codecs",
+  },
+);
+
 /** The results or the states of the members differ, and no majority says which are right. */
 export const GroupDiverged = defineProblem<{ group: string; machine: string; subject: string }>(
   "group.diverged",

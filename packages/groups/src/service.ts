@@ -23,6 +23,7 @@ import { HelloAcceptor } from "./peers/hello-acceptor.ts";
 import { foundersMax, type RaftLimits, raftLimits, settingsProblem } from "./raft/limits.ts";
 import type { MemberKind } from "./raft/membership.ts";
 import type { NamedFounders } from "./raft/node.ts";
+import { cannotContinue } from "./signature.ts";
 import { volatileStorage } from "./storage/memory/memory-storage.ts";
 import type { LogStorage } from "./storage/port.ts";
 import { version } from "./version.ts";
@@ -120,8 +121,8 @@ class GroupsService implements Groups {
       .map(([id]) => id);
   }
 
-  idOf(key: GroupKey, signature: string): GroupId {
-    return groupIdentity({ key, signature }).id;
+  idOf(key: GroupKey, name: string): GroupId {
+    return groupIdentity({ key, name }).id;
   }
 
   join<Command, Result, Query, Answer, Input = Command>(
@@ -147,10 +148,8 @@ class GroupsService implements Groups {
     checkRule("allow", given.allow);
     const options = { ...given, storage: given.storage ?? this.storage };
     const limits = limitsOf(options);
-    const identity = groupIdentity({
-      key: options.key,
-      signature: options.machine.signature,
-    });
+    const { name, signature } = options.machine;
+    const identity = groupIdentity({ key: options.key, name });
     const { preference = usualPreference, storage } = options;
     const { gate, peer } = this.#context;
     const { grant } = options;
@@ -164,6 +163,9 @@ class GroupsService implements Groups {
       this.#checkOpen();
       const present = this.#memberships.get(identity.id);
       if (present === undefined) break;
+      if (present.signature !== signature && !present.isEnding) {
+        throw cannotContinue(`this node's open member of '${name}'`, present.signature, signature);
+      }
       if (present.storage !== storage || present.preference !== preference) {
         const message = "this node has already joined the group with another storage or preference";
         throw new MosaikError("ALREADY_EXISTS", message);
@@ -220,6 +222,7 @@ class GroupsService implements Groups {
       preference,
       group: identity.id,
       machineName: definition.name,
+      signature: definition.signature,
       level: this.#protocol.version,
       openMachine: definition.open,
       givesWay,

@@ -242,7 +242,7 @@ export interface ReadSnapshot<Machine> {
  *
  * @param file - The file's bytes in parts of any size, such as a Node.js read stream.
  * @throws `CORRUPT_DATA` if the file is incomplete, damaged, not a snapshot, or from a machine with
- * another signature. Errors of the machine's `restore` are passed on.
+ * another name or signature. Errors of the machine's `restore` are passed on.
  * @example
  * ```ts
  * import { createReadStream } from "node:fs";
@@ -268,7 +268,7 @@ export async function readSnapshot<Command, Result, Query, Answer>(
 }
 
 function checkMachine(head: SnapshotHead, { name, signature }: MachineIdentity): void {
-  if (head.signature === signature) return;
+  if (head.machine === name && head.signature === signature) return;
   const other = head.machine === name ? `another version of '${name}'` : `'${head.machine}'`;
   throw bad(`the snapshot is of ${other}`);
 }

@@ -22,6 +22,10 @@ const Introduction = v.object({
   kind: v.literal("introduction"),
   incarnation: v.pipe(v.string(), v.regex(/^[^#]{1,64}$/)),
   memberKind: v.picklist(["data", "observer"]),
+  /** The first version and the codecs of the sender's machine. A bond needs the same at both ends. */
+  signature: v.string(),
+  /** True if the sender has founded or joined an instance of the group. */
+  holdsState: v.boolean(),
 });
 
 /** Peers that the sender has bonds with, sent after each change. */
@@ -59,6 +63,8 @@ export const GroupProtocol = defineProtocol("groups", {
     "not-allowed": 303,
     /** The member left the group, or stopped. */
     left: 304,
+    /** The machines of the two peers have different signatures. */
+    "other-signature": 305,
   },
 });
 

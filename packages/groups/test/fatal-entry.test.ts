@@ -41,7 +41,12 @@ async function poison(
 }
 
 async function notesInFolder({ network, group, disk, machine }: NotesMember) {
-  const opening = { group: group.id, peer: at(peersOf([group]), 0), freshIncarnation: "new" };
+  const opening = {
+    group: group.id,
+    peer: at(peersOf([group]), 0),
+    signature: machine.signature,
+    freshIncarnation: "new",
+  };
   const file = snapshotOfStopped({
     group: group.id,
     definition: machine as MachineDefinition,

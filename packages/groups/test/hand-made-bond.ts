@@ -29,11 +29,17 @@ export function listen(link: GroupLink, heard: (message?: BondMessage) => void =
   return talk;
 }
 
+interface Insider {
+  readonly identity: GroupIdentity;
+  readonly machine: { readonly signature: string };
+  readonly memberKind: MemberKind;
+}
+
 /** Makes a bond with the group's key, over which a test can send what it likes. It resolves also if that is refused. */
 export async function bondByHand(
   context: ServiceContext,
   peer: PeerId,
-  { identity, memberKind }: { readonly identity: GroupIdentity; readonly memberKind: MemberKind },
+  { identity, machine, memberKind }: Insider,
 ): Promise<{ readonly link: GroupLink; readonly talk: Talk }> {
   const link = await context.open(GroupProtocol, peer);
   const session = new PeerHandshake({
@@ -47,6 +53,8 @@ export async function bondByHand(
     nonce: context.random.bytes(32),
     incarnation: "bad",
     memberKind,
+    signature: machine.signature,
+    holdsState: false,
   });
   const { promise, resolve } = Promise.withResolvers<void>();
   const talk = listen(link, (message) => {

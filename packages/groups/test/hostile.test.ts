@@ -21,8 +21,9 @@ import { bondByHand, listen } from "./hand-made-bond.ts";
 
 const identity = groupIdentity({
   key: testKey(),
-  signature: Counter.signature,
+  name: Counter.name,
 });
+const insider = { identity, machine: Counter };
 const hello: BondMessage = {
   kind: "hello",
   announced: encodeId(identity.announced),
@@ -166,7 +167,7 @@ describe("a malicious member", () => {
         { kind: "snapshot-progress", index: 2 ** 40, term: 1, ok: false },
         { kind: "snapshot-gone", index: 2 ** 40, term: 1 },
       ];
-      const { link, talk } = await bondByHand(context, peer, { identity, memberKind: "data" });
+      const { link, talk } = await bondByHand(context, peer, { ...insider, memberKind: "data" });
       for (const lie of lies) link.sendData(encodeFrame(lie));
       await cluster.sleep(2_000);
       expect(talk.closed).toBeUndefined();
@@ -207,7 +208,7 @@ describe("a malicious member", () => {
         return encodeFrame(raft(message));
       }
       for (const [, bytes] of breaches) {
-        const { link, talk } = await bondByHand(context, peer, { identity, memberKind: "data" });
+        const { link, talk } = await bondByHand(context, peer, { ...insider, memberKind: "data" });
         link.sendData(bytes);
         await cluster.until(() => talk.closed !== undefined);
         expect(talk.closed).toBe("protocol-violation");
@@ -217,7 +218,7 @@ describe("a malicious member", () => {
       expect(victim.status.value.alarms).toEqual(
         reasons.map((reason) => ({ peer: context.peer, kind: "peer", reason, count: 1 })),
       );
-      const { talk } = await bondByHand(context, peer, { identity, memberKind: "data" });
+      const { talk } = await bondByHand(context, peer, { ...insider, memberKind: "data" });
       expect(talk.closed).toBe("not-found");
     }));
 });
@@ -234,7 +235,7 @@ describe("a peer that may only read", () => {
     const { instance, term, lastIndex } = group.status.value;
     const envelope = { instance: instance as InstanceId, term: term + 1 };
     const send = async (message: Message): Promise<string | undefined> => {
-      const bond = await bondByHand(context, node.peer, { identity, memberKind: "observer" });
+      const bond = await bondByHand(context, node.peer, { ...insider, memberKind: "observer" });
       bond.link.sendData(encodeFrame({ kind: "raft", message }));
       await cluster.sleep(500);
       return bond.talk.closed;

@@ -1,10 +1,9 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import type { MosaikError, PeerId } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
-import { defineMachine, type GroupKey, noMachine } from "../src/index.ts";
+import { type GroupKey, noMachine } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import {
-  Counter,
   type CounterGroup,
   followersOf,
   inCluster,
@@ -59,7 +58,7 @@ describe("bonds", () => {
     ),
   );
 
-  it("depend on key and machine, but not on the storage of the log", () =>
+  it("depend on the key and the machine's name, but not on the storage of the log", () =>
     inCluster(async (cluster) => {
       const [a, b] = await cluster.nodes(2);
       if (!a || !b) throw new Error("too few nodes");
@@ -71,13 +70,9 @@ describe("bonds", () => {
         machine: noMachine,
         storage: memoryStorage(),
       });
-      const version = { ...Counter, name: "counter", version: 2, create: Counter.create };
-      const newer = await cluster.join(b, {
-        machine: defineMachine("counter", { version: 2, create: version.create }),
-      });
       expect(same.id).toBe(one.id);
-      const ids = [one, otherKey, otherMachine, newer].map(({ id }) => id);
-      expect(new Set(ids).size).toBe(4);
+      const ids = [one, otherKey, otherMachine].map(({ id }) => id);
+      expect(new Set(ids).size).toBe(3);
     }));
 
   it("are refused to peers that are not admitted", () =>

@@ -116,7 +116,8 @@ export type ErrorCode =
   /**
    * The version of the peer or of the JavaScript runtime does not work with this one, or stored data has a
    * format that this release does not know. Upgrade the older side. With the detail `collection`, a
-   * collection is stored with another kind or codec: use the definition that created it.
+   * collection is stored with another kind or codec: use the definition that created it. With `machine`, a
+   * state machine cannot continue the state of its group: check `version`, `previous` and the codecs.
    */
   | "INCOMPATIBLE"
   /**
@@ -190,7 +191,7 @@ interface Details {
     | "outdated"
     | "other-measurements"
     | "other-peer";
-  INCOMPATIBLE: "peer-version" | "runtime" | "format" | "collection";
+  INCOMPATIBLE: "peer-version" | "runtime" | "format" | "collection" | "machine";
   UNSUPPORTED: "protocol" | "section";
   INVALID_CONFIG: "address" | "invite" | "group-key";
   STORAGE_FAILED:

@@ -81,7 +81,7 @@ class SnapshotImport {
   /** @throws RangeError if the state does not fit the member. */
   constructor(member: AnyMember, hash: Hash, { machine, signature, position, term }: SnapshotPart) {
     const { name, signature: own } = member.definition;
-    if (signature !== own) {
+    if (machine !== name || signature !== own) {
       const other =
         machine === name ? `another version of '${name}'` : `'${machine}', not '${name}'`;
       throw new RangeError(`the state is of ${other}`);

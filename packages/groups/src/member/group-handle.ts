@@ -1,4 +1,5 @@
 import {
+  type Condition,
   condition,
   type GroupId,
   isMosaikError,
@@ -84,7 +85,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     this.#status = new WatchSource(member.status.value);
     this.#overview = new WatchSource(member.status.value);
     this.#session = member.commands.open();
-    this.when = conditions(this.#status);
+    this.when = conditions(this.#status, () => this.#member.failure);
     this.#follow(member);
     this.#replacing = init.group.onReplaced((next) => this.#follow(next));
   }
@@ -366,33 +367,49 @@ const awaitPosition: Awaits<unknown, number> = (accepted, failed) => ({
   failed,
 });
 
-function conditions(status: Watch<GroupStatus>): GroupConditions {
+function conditions(
+  status: Watch<GroupStatus>,
+  failure: () => MosaikError | undefined,
+): GroupConditions {
+  const until = (test: (value: GroupStatus) => boolean, options: Wait | undefined): Condition => {
+    const testOrFail = (value: GroupStatus): boolean => {
+      if (test(value)) return true;
+      // A member that was refused never continues, so the wait would not end.
+      const error = failure();
+      if (error?.code === "INCOMPATIBLE") throw error;
+      return false;
+    };
+    // Only waiting fails: reading `met` never throws.
+    const { then, catch: onFailure, finally: onEnd } = condition(status, testOrFail, options);
+    const inverse = (): Condition => until((value) => !test(value), options);
+    return Object.assign(condition(status, test), {
+      then,
+      catch: onFailure,
+      finally: onEnd,
+      inverse,
+    });
+  };
   return {
-    leaderElected: (options) => condition(status, ({ leader }) => leader !== undefined, options),
+    leaderElected: (options) => until(({ leader }) => leader !== undefined, options),
     leaderChanged: (options) => {
       const before = status.value.leader;
       const isNew = ({ leader }: GroupStatus): boolean => leader !== undefined && leader !== before;
-      return condition(status, isNew, options);
+      return until(isNew, options);
     },
     leaderIs: (peer, options) =>
-      condition(status, ({ leader }) => leader !== undefined && peerOf(leader) === peer, options),
-    isLeader: (options) => condition(status, ({ role }) => role === "leader", options),
+      until(({ leader }) => leader !== undefined && peerOf(leader) === peer, options),
+    isLeader: (options) => until(({ role }) => role === "leader", options),
     isFollower: (options) =>
-      condition(status, ({ role, leader }) => role === "follower" && leader !== undefined, options),
-    online: (options) => condition(status, ({ online }) => online, options),
-    settled: (options) => condition(status, ({ settled }) => settled, options),
-    offline: (options) => condition(status, ({ online }) => !online, options),
+      until(({ role, leader }) => role === "follower" && leader !== undefined, options),
+    online: (options) => until(({ online }) => online, options),
+    settled: (options) => until(({ settled }) => settled, options),
+    offline: (options) => until(({ online }) => !online, options),
     committed: (position, options) =>
-      condition(
-        status,
-        ({ commit, applied }) => commit >= position && applied >= position,
-        options,
-      ),
+      until(({ commit, applied }) => commit >= position && applied >= position, options),
     bonded: (wanted, options) => {
       checkOptions("when.bonded()", wanted, { atLeast: true, peers: true });
       const { atLeast = 0, peers = [] } = wanted;
-      return condition(
-        status,
+      return until(
         ({ bonds }) => bonds.length >= atLeast && peers.every((peer) => bonds.includes(peer)),
         options,
       );

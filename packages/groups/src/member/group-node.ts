@@ -246,6 +246,15 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       discovery: init.discovery,
       protocol: init.protocol,
       identity,
+      machine: {
+        name: definition.name,
+        signature: definition.signature,
+        holdsState: () => this.#driver.status.instance !== noInstance || this.bringsCommands,
+        refuse: (error) => {
+          this.#log.error("the member stops", { error });
+          this.#fail(error, error.message);
+        },
+      },
       incarnation: storage.incarnation,
       memberKind: kind,
       allow: init.allow,

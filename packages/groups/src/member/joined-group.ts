@@ -54,6 +54,7 @@ export interface JoinedGroupInit {
   readonly preference: Preference;
   readonly group: GroupId;
   readonly machineName: string;
+  readonly signature: string;
   /** The latest feature level that this node knows (R20). */
   readonly level: number;
   /** Opens the machine in files, if it is a persistent one. */
@@ -79,6 +80,7 @@ export class JoinedGroup {
   readonly storage: LogStorage;
   readonly preference: Preference;
   readonly machineName: string;
+  readonly signature: string;
   readonly answersProbes: boolean;
   /** The first member; resolves once the storage is open. */
   readonly opened: Promise<AnyMember>;
@@ -103,6 +105,7 @@ export class JoinedGroup {
     this.storage = init.storage;
     this.preference = init.preference;
     this.machineName = init.machineName;
+    this.signature = init.signature;
     this.answersProbes = init.answersProbes;
     this.#problems = new GroupProblems(init.context, init.group, init.machineName);
     this.opened = this.#open(undefined);
@@ -290,9 +293,9 @@ export class JoinedGroup {
   }
 
   async #openLog(): Promise<GroupLog> {
-    const { storage, context, group, level: known } = this.#init;
+    const { storage, context, group, signature, level: known } = this.#init;
     const freshIncarnation = encodeHex(context.random.bytes(8));
-    const log = await storage.open({ group, peer: context.peer, freshIncarnation });
+    const log = await storage.open({ group, peer: context.peer, signature, freshIncarnation });
     const level = levelOf(log.stored);
     if (level <= known) return log;
     await log.close();

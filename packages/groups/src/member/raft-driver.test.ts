@@ -119,6 +119,7 @@ async function createLeader() {
   const log = await memoryStorage().open({
     group: "g" as GroupId,
     peer: "p" as PeerId,
+    signature: "first",
     freshIncarnation: "1",
   });
   const batches: LogBatch[] = [];

@@ -25,6 +25,8 @@ const shared = {
   announced: id("3"),
   keys: [new Uint8Array(32).fill(4)],
   memberKind: "data",
+  signature: "first",
+  holdsState: true,
 } as const satisfies Partial<PeerHandshakeInit>;
 
 function end(role: PeerHandshakeInit["role"], local: PeerId, remote: PeerId): PeerHandshakeInit {

@@ -19,6 +19,8 @@ const dialler = (): PeerHandshakeInit => ({
   nonce: random.bytes(32),
   incarnation: "one",
   memberKind: "data",
+  signature: "first",
+  holdsState: true,
 });
 const acceptor = (): PeerHandshakeInit => ({
   ...dialler(),
@@ -27,6 +29,8 @@ const acceptor = (): PeerHandshakeInit => ({
   remote: id("a"),
   incarnation: "two",
   memberKind: "observer",
+  signature: "second",
+  holdsState: false,
 });
 
 interface Run {
@@ -68,8 +72,18 @@ const isDone = (steps: readonly BondStep[]): boolean =>
 describe("a bond session", () => {
   it("establishes a bond between two peers with the key, which then know each other's identity", () => {
     const { left, right, said } = talk(new PeerHandshake(dialler()), new PeerHandshake(acceptor()));
-    expect(left.at(-1)?.established).toEqual({ incarnation: "two", memberKind: "observer" });
-    expect(right.at(-1)?.established).toEqual({ incarnation: "one", memberKind: "data" });
+    expect(left.at(-1)?.established).toEqual({
+      incarnation: "two",
+      memberKind: "observer",
+      signature: "second",
+      holdsState: false,
+    });
+    expect(right.at(-1)?.established).toEqual({
+      incarnation: "one",
+      memberKind: "data",
+      signature: "first",
+      holdsState: true,
+    });
     expect(said.map(({ kind }) => kind)).toEqual([
       "hello",
       "challenge",

@@ -6,7 +6,6 @@ import {
   type PeerId,
 } from "@mosaik/primitives";
 import { equalBytes, proveKey } from "@mosaik/primitives/internal";
-import type { MemberKind } from "../raft/membership.ts";
 import type { BondMessage } from "../wire.ts";
 
 /**
@@ -72,8 +71,8 @@ export class PeerHandshake {
       case "introduction": {
         if (this.#state !== "awaiting-introduction") return outOfOrder;
         this.#state = "established";
-        const { incarnation, memberKind } = message;
-        const established = { incarnation, memberKind };
+        const { incarnation, memberKind, signature, holdsState } = message;
+        const established = { incarnation, memberKind, signature, holdsState };
         return role === "acceptor" ? { send: [this.#introduction], established } : { established };
       }
       case "bonds":
@@ -98,8 +97,8 @@ export class PeerHandshake {
   }
 
   get #introduction(): BondMessage {
-    const { incarnation, memberKind } = this.#init;
-    return { kind: "introduction", incarnation, memberKind };
+    const { incarnation, memberKind, signature, holdsState } = this.#init;
+    return { kind: "introduction", incarnation, memberKind, signature, holdsState };
   }
 
   #proof(prover: BondRole, key: Uint8Array = this.#init.keys[0]): Uint8Array {
@@ -118,7 +117,10 @@ export class PeerHandshake {
 /** The side of a link. */
 export type BondRole = "dialler" | "acceptor";
 
-export interface PeerHandshakeInit {
+/** What each end says about itself, once the other end is authenticated. */
+export type Introduction = Readonly<Omit<Extract<BondMessage, { kind: "introduction" }>, "kind">>;
+
+export interface PeerHandshakeInit extends Introduction {
   readonly role: BondRole;
   readonly network: NetworkId;
   readonly group: GroupId;
@@ -131,16 +133,13 @@ export interface PeerHandshakeInit {
   readonly remote: PeerId;
   /** 32 fresh random bytes. */
   readonly nonce: Uint8Array;
-  /** This node's incarnation, sent once the other end is authenticated. */
-  readonly incarnation: string;
-  readonly memberKind: MemberKind;
 }
 
 /** The effects of a message: replies in order, and the decision if there is one. */
 export interface BondStep {
   readonly send?: readonly BondMessage[];
   /** The other end's identity. */
-  readonly established?: { readonly incarnation: string; readonly memberKind: MemberKind };
+  readonly established?: Introduction;
   readonly refuse?: "not-found" | "not-proven" | "protocol-violation";
 }
 

@@ -10,8 +10,9 @@ import { type MemberId, type MemberKind, memberId } from "../raft/membership.ts"
 import type { BondMessage, GroupLink, GroupProtocol } from "../wire.ts";
 import { BondDialer, BondedPeers } from "./dialing.ts";
 import { decodeFrames, encodeFrame, encodeSharedFrame, type Frame } from "./frames.ts";
-import { type BondRole, type BondStep, PeerHandshake } from "./handshake.ts";
+import { type BondRole, type BondStep, type Introduction, PeerHandshake } from "./handshake.ts";
 import { judgeFrame } from "./sender-roles.ts";
+import { type LocalMachine, SignatureCheck } from "./signature-check.ts";
 
 /** Events of a member's bonds. */
 export interface PeerLinksListener {
@@ -34,6 +35,7 @@ export interface PeerLinksInit {
   readonly discovery: Discovery;
   readonly protocol: GroupProtocol;
   readonly identity: GroupIdentity;
+  readonly machine: LocalMachine;
   readonly incarnation: string;
   readonly memberKind: MemberKind;
   /** Rules for peers that know the key. Default: all are accepted, and may write. */
@@ -53,6 +55,7 @@ export interface PeerLinksInit {
 export class PeerLinks {
   readonly #init: PeerLinksInit;
   readonly #plan: BondDialer;
+  readonly #signatures: SignatureCheck;
   /**
    * The rights that a peer needs for any bond, and the rights that it needs to write or to be a
    * member.
@@ -94,6 +97,7 @@ export class PeerLinks {
     const isObserver = memberKind === "observer";
     this.#init = init;
     this.#plan = new BondDialer(context.peer, context.random, isObserver);
+    this.#signatures = new SignatureCheck(context, identity.id, init.machine);
     const { clock, gate } = context;
     if (isObserver && init.preferred) {
       this.#stopComparing = every(clock, bondLimits.compareMs, () => this.#preferBetter());
@@ -207,6 +211,8 @@ export class PeerLinks {
     );
     const [first] = silent;
     if (first === undefined) return undefined;
+    if (this.#signatures.isReported(first))
+      return `${first} has an incompatible definition of the machine`;
     const others = silent.length > 1 ? ` and ${silent.length - 1} more` : "";
     return `${first}${others} may be in the group already, and has not answered yet`;
   }
@@ -315,11 +321,12 @@ export class PeerLinks {
     this.#offer?.[Symbol.dispose]();
     this.#watching[Symbol.dispose]();
     this.#stopComparing?.();
+    this.#signatures.close();
     for (const { link } of [...this.#pending, ...this.#bonds.values()]) link.close(reason);
   }
 
   /** Handles a link whose other end is authenticated now. */
-  established(bond: PeerLink): void {
+  established(bond: PeerLink, other: Introduction): void {
     const { peer } = bond.link;
     const { member } = bond;
     if (member === undefined) return;
@@ -329,6 +336,12 @@ export class PeerLinks {
     if (bond.memberKind !== "observer" && !this.#has(this.#toWrite, peer)) {
       return bond.link.close("not-allowed", "it may not write: let it be an observer");
     }
+    if (other.signature !== this.#init.machine.signature) {
+      bond.link.close("other-signature");
+      this.#signatures.mismatched(peer, other);
+      return this.#init.listener.candidatesChanged();
+    }
+    this.#signatures.forget(peer);
     this.#incompatible.delete(peer);
     const before = this.#bonds.get(peer);
     // The link must still be pending when it is refused, so that `ended` plans another dial.
@@ -485,7 +498,7 @@ export class PeerLinks {
   }
 
   #begin(role: BondRole, link: GroupLink, hello: BondMessage | undefined): PeerLink {
-    const { context, identity, incarnation, memberKind } = this.#init;
+    const { context, identity, machine, incarnation, memberKind } = this.#init;
     const { id, announced } = identity;
     const session = new PeerHandshake({
       role,
@@ -498,6 +511,8 @@ export class PeerLinks {
       nonce: context.random.bytes(32),
       incarnation,
       memberKind,
+      signature: machine.signature,
+      holdsState: machine.holdsState(),
     });
     const bond = new PeerLink(context, link, session, this, hello);
     if (link.closed) this.#plan.failed(link.peer, this.#now);
@@ -643,7 +658,7 @@ export class PeerLink {
     const { incarnation, memberKind } = step.established;
     this.#member = memberId(this.link.peer, incarnation);
     this.#memberKind = memberKind;
-    this.#owner.established(this);
+    this.#owner.established(this, step.established);
   }
 
   #data(bytes: Uint8Array, count: number): void {

@@ -16,7 +16,8 @@ export interface LogStorage {
    * @throws `STORAGE_LOCKED` if the log is already open.
    * @throws `STORAGE_FAILED` with the detail `foreign` if another node created the log, `corrupt`
    * if acknowledged data is missing or changed, or `full` or `io` if the disk fails.
-   * @throws `INCOMPATIBLE` if the log has an unknown format.
+   * @throws `INCOMPATIBLE` if the log has an unknown format, or holds a state of another
+   * {@link LogOpening.signature | signature}.
    */
   open(init: LogOpening): Promise<GroupLog>;
   /**
@@ -56,6 +57,11 @@ export interface LogOpening {
   readonly group: GroupId;
   /** The node that is opening the log. Only the node that created a log may open it. */
   readonly peer: PeerId;
+  /**
+   * The signature of the state machine, which a durable storage must store. A log that has entries, a
+   * snapshot or an instance refuses any other signature, and stays unchanged. An empty log adopts it.
+   */
+  readonly signature: string;
   /**
    * The incarnation to store if the log is new: a random string of 1 to 64 characters without `#`.
    */

@@ -54,6 +54,8 @@ export interface SegmentHeader {
   /** The node that created the log. */
   readonly peer: string;
   readonly incarnation: string;
+  /** The signature of the state machine. */
+  readonly signature: string;
   /** The end of the log before this record. */
   readonly lastIndex: number;
   readonly lastTerm: number;

@@ -1,5 +1,6 @@
 import { equalBytes } from "@mosaik/primitives/internal";
 import type { HardState, RaftEntry, SnapshotMeta } from "../raft/log.ts";
+import { noInstance } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";
 import {
   type CommitMark,
@@ -194,6 +195,7 @@ export class LogManifest {
   readonly group: string;
   readonly peer: string;
   readonly incarnation: string;
+  signature: string;
   hard: HardState | undefined;
   snapshot: SnapshotRecord | undefined;
   #terms: TermRuns;
@@ -207,6 +209,7 @@ export class LogManifest {
     this.group = segmentHeader.group;
     this.peer = segmentHeader.peer;
     this.incarnation = segmentHeader.incarnation;
+    this.signature = segmentHeader.signature;
     this.hard = segmentHeader.hard;
     this.snapshot = segmentHeader.snapshot;
     this.#terms = new TermRuns(segmentHeader.lastIndex, segmentHeader.lastTerm);
@@ -214,6 +217,11 @@ export class LogManifest {
 
   get lastIndex(): number {
     return this.#terms.last;
+  }
+
+  /** False until the member has founded or joined an instance of its group. */
+  get holdsState(): boolean {
+    return this.lastIndex > 0 || (this.hard?.instance ?? noInstance) !== noInstance;
   }
 
   /** The sequence of the first record that is still needed. */
@@ -275,6 +283,7 @@ export class LogManifest {
   apply(sequence: number, change: RecordChange): void {
     const { hard, commit, results, snapshot, truncateFrom, entries } = change;
     if (change.header) this.#segments.push({ start: sequence, ...noEntries });
+    if (change.header) this.signature = change.header.signature;
     if (hard) this.hard = hard;
     if (commit !== undefined && this.hard)
       this.hard = { ...this.hard, commit, ...(results && { results }) };
@@ -292,8 +301,17 @@ export class LogManifest {
 
   /** The header of a new segment. */
   segmentHeader(): SegmentHeader {
-    const { group, peer, incarnation, lastIndex, snapshot, hard } = this;
-    return { group, peer, incarnation, lastIndex, lastTerm: this.#lastTerm(), snapshot, hard };
+    const { group, peer, incarnation, signature, lastIndex, snapshot, hard } = this;
+    return {
+      group,
+      peer,
+      incarnation,
+      signature,
+      lastIndex,
+      lastTerm: this.#lastTerm(),
+      snapshot,
+      hard,
+    };
   }
 
   #lastTerm(): number {

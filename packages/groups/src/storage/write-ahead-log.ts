@@ -3,6 +3,7 @@ import { concatBytes, encodeUtf8, equalBytes } from "@mosaik/primitives/internal
 import { differOnlyInCommit, type RaftEntry, type SnapshotMeta } from "../raft/log.ts";
 import { noInstance } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";
+import { cannotContinue } from "../signature.ts";
 import { writeBuffers } from "../write-buffers.ts";
 import { type ChunkStore, type LogBackend, storageFailure } from "./backend.ts";
 import { changedOnDisk, LogReader } from "./log-reader.ts";
@@ -54,7 +55,7 @@ export interface WriteAheadLogInit extends LogOpening {
  * @throws MosaikError
  */
 export async function openWriteAheadLog(init: WriteAheadLogInit): Promise<GroupLog> {
-  const { backend, hash, group, peer, place } = init;
+  const { backend, hash, group, peer, signature, place } = init;
   try {
     const mark = latestMark(await backend.marksFound(), hash);
     const recovery = new LogRecovery(group, mark, hash);
@@ -67,6 +68,12 @@ export async function openWriteAheadLog(init: WriteAheadLogInit): Promise<GroupL
         `${place} belongs to node ${found.manifest.peer}, but this is node ${peer}; start the node with ` +
         "the secret key that it had (`dir` of createNode keeps it), or use another storage to join anew";
       throw new MosaikError("STORAGE_FAILED", message, { detail: "foreign" });
+    }
+    if (found.kind === "log" && found.manifest.signature !== signature) {
+      const { manifest } = found;
+      if (manifest.holdsState) throw cannotContinue(place, manifest.signature, signature);
+      // A release that the other members refused leaves an empty log, which must not lock out the right release.
+      manifest.signature = signature;
     }
     const log = new WriteAheadLog(init, found);
     await log.begin(found);
@@ -107,14 +114,14 @@ class WriteAheadLog implements GroupLog {
   #closing: Promise<void> | undefined;
 
   constructor(init: WriteAheadLogInit, found: Exclude<RecoveredLog, { kind: "corrupt" }>) {
-    const { group, peer, freshIncarnation: incarnation, backend, hash } = init;
+    const { group, peer, signature, freshIncarnation: incarnation, backend, hash } = init;
     const isFound = found.kind === "log";
     this.#init = init;
     this.#backend = backend;
     this.#stored = isFound ? found.stored : undefined;
     this.#manifest = isFound
       ? found.manifest
-      : new LogManifest({ group, peer, incarnation, lastIndex: 0, lastTerm: 0 });
+      : new LogManifest({ group, peer, incarnation, signature, lastIndex: 0, lastTerm: 0 });
     this.#chain = isFound ? found.chain : firstChain(group, hash);
     this.#sequence = isFound ? found.sequence : 0;
     this.#snapshots = new SnapshotStore(backend, hash, async (act) => {

@@ -16,6 +16,7 @@ const storage = fileStorage(directory, { tuning: { segmentBytesMax: 8 * 1_024 } 
 const log = await storage.open({
   group: groupOf("a"),
   peer: nodeOf("a"),
+  signature: "first",
   freshIncarnation: `life-${number}`,
 });
 const { stored } = log;

@@ -106,6 +106,17 @@ function closingTests(declare: StorageTest): void {
     expect((await fixture.open()).stored?.entries).toEqual(entriesOf(1, 1));
   });
 
+  declare("a log on disk takes another signature only while it is empty", async (fixture) => {
+    if (!fixture.storage.durable) return;
+    const open = (signature: string) => fixture.open("a", nodeOf("a"), signature);
+    await (await open("first")).close();
+    const log = await open("second");
+    await log.append(batchOf({ entries: entriesOf(1, 1) }));
+    await log.close();
+    await expect(open("first")).rejects.toMatchObject({ code: "INCOMPATIBLE" });
+    expect((await open("second")).stored?.entries).toEqual(entriesOf(1, 1));
+  });
+
   declare("a log is open once at a time", async (fixture) => {
     const log = await fixture.open();
     await expect(fixture.open()).rejects.toMatchObject(locked);

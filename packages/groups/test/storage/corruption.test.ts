@@ -120,6 +120,7 @@ describe("a damaged log", () => {
     const opening = storageOn(disk).open({
       group: groupOf("b"),
       peer: nodeOf("a"),
+      signature: "first",
       freshIncarnation: "x",
     });
     await expect(opening).rejects.toMatchObject(corrupt);

@@ -56,7 +56,12 @@ export function storageOn(disk: MemoryDisk): LogStorage {
 
 /** Opens the log that all these tests use. */
 export function openLog(storage: LogStorage, freshIncarnation = "first"): Promise<GroupLog> {
-  return storage.open({ group: groupOf("a"), peer: nodeOf("a"), freshIncarnation });
+  return storage.open({
+    group: groupOf("a"),
+    peer: nodeOf("a"),
+    signature: "first",
+    freshIncarnation,
+  });
 }
 
 /** True if a log has everything that was acknowledged, and nothing that was not attempted. */

@@ -49,6 +49,7 @@ describe("a process that is killed while it appends", () => {
     const log = await storage.open({
       group: groupOf("a"),
       peer: nodeOf("a"),
+      signature: "first",
       freshIncarnation: "here",
     });
     const { stored } = log;
@@ -62,7 +63,12 @@ describe("a process that is killed while it appends", () => {
     const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
     await once(child.stdout, "data");
     const storage = fileStorage(directory);
-    const opening = { group: groupOf("a"), peer: nodeOf("a"), freshIncarnation: "here" };
+    const opening = {
+      group: groupOf("a"),
+      peer: nodeOf("a"),
+      signature: "first",
+      freshIncarnation: "here",
+    };
     await expect(storage.open(opening)).rejects.toMatchObject({ code: "STORAGE_LOCKED" });
     const ended = once(child, "exit");
     child.kill("SIGKILL");

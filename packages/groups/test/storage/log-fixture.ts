@@ -23,9 +23,14 @@ export class StorageFixture {
   }
 
   /** Opens the log of a group; each opening offers another incarnation. */
-  async open(name = "a", peer = nodeOf("a")): Promise<GroupLog> {
+  async open(name = "a", peer = nodeOf("a"), signature = "first"): Promise<GroupLog> {
     const freshIncarnation = `incarnation-${++this.#incarnations}`;
-    const log = await this.storage.open({ group: groupOf(name), peer, freshIncarnation });
+    const log = await this.storage.open({
+      group: groupOf(name),
+      peer,
+      signature,
+      freshIncarnation,
+    });
     this.#open.add(log);
     return log;
   }

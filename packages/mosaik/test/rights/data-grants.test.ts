@@ -556,7 +556,7 @@ describe("a node without keep:data", () => {
       const key = keyspaceGroupKey(raw.network, false);
       discovery.offer(
         "group.member",
-        groupIdentity({ key, signature: keyspaceMachine("default").signature }).announced,
+        groupIdentity({ key, name: keyspaceMachine("default").name }).announced,
       );
       discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);
       discovery.offer(spaceOffer(defaultSpace).kind, spaceOffer(defaultSpace).id);

@@ -19,7 +19,8 @@ import { type StoredSnapshot, snapshotOfStopped } from "../stopped-member.ts";
  * @param directory - The directory that was passed to {@link fileStorage}.
  * @param member - The `key` and the `machine` that were passed to `join`, and the id of the node.
  * @throws `NOT_FOUND` if the directory has no data of the group, `STORAGE_LOCKED` if the member is
- * running, or `STORAGE_FAILED` if its files are damaged.
+ * running, `STORAGE_FAILED` if its files are damaged, or `INCOMPATIBLE` if the machine cannot continue
+ * their state.
  * @example
  * ```ts
  * import { writeFile } from "node:fs/promises";
@@ -40,11 +41,12 @@ export async function* snapshotFromFiles<Command, Result, Query, Answer, Input>(
 ): AsyncGenerator<Uint8Array, StoredSnapshot> {
   checkOptions("snapshotFromFiles()", member, { key: true, machine: true, peer: true });
   const { key, machine, peer } = member;
-  const { id: group } = groupIdentity({ key, signature: machine.signature });
+  const { name, signature } = machine;
+  const { id: group } = groupIdentity({ key, name });
   // Opening the log would create it.
   if (!existsSync(join(directory, group)))
-    throw new MosaikError("NOT_FOUND", `${directory} has no data of '${machine.name}'`);
-  const opening = { group, peer, freshIncarnation: encodeHex(systemRandom.bytes(8)) };
+    throw new MosaikError("NOT_FOUND", `${directory} has no data of '${name}'`);
+  const opening = { group, peer, signature, freshIncarnation: encodeHex(systemRandom.bytes(8)) };
   return yield* snapshotOfStopped({
     group,
     definition: machine as MachineDefinition, // it only gets commands from its own log

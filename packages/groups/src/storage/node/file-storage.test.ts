@@ -30,7 +30,12 @@ describe("a log in files", () => {
 
   const group = groupOf("a");
   const open = (name: string): Promise<GroupLog> =>
-    fileStorage(join(directory, name)).open({ group, peer: nodeOf("a"), freshIncarnation: name });
+    fileStorage(join(directory, name)).open({
+      group,
+      peer: nodeOf("a"),
+      signature: "first",
+      freshIncarnation: name,
+    });
 
   /** Appends an entry of a term, and closes. */
   async function appendTo(name: string, index: number, term: number): Promise<void> {

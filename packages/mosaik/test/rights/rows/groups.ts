@@ -71,7 +71,8 @@ export const rows: readonly Row[] = [
     needsCatalog: true,
     async setUp(scene) {
       const { owner, group } = await startGroup(scene, { write: insiders });
-      const identity = groupIdentity({ key, signature: counter().signature });
+      const machine = counter();
+      const identity = groupIdentity({ key, name: machine.name });
       return ({ raw }) =>
         async () => {
           const { instance, term: before } = group.status.value;
@@ -80,7 +81,7 @@ export const rows: readonly Row[] = [
           const message = { kind: "heartbeat", ...envelope, commit: 0, round: 1 } as const;
           // A peer that may only read gets a bond as an observer, and must not be obeyed over it.
           for (const memberKind of ["observer", "data"] as const) {
-            const bond = await bondByHand(raw, owner.peer, { identity, memberKind });
+            const bond = await bondByHand(raw, owner.peer, { identity, machine, memberKind });
             bond.link.sendData(encodeFrame({ kind: "raft", message }));
             await scene.world.sleep(100);
             bond.link.close();

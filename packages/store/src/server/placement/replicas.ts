@@ -3,14 +3,10 @@ import { formatBytes, invariant, isSameValue } from "@mosaik/primitives/internal
 import type { ProblemReporter } from "@mosaik/transport";
 import { withFacts } from "@mosaik/transport/internal";
 import { placement, quotaBytesDefault } from "../../config.ts";
+import { keyspaceMachineName } from "../../engine/spaces/machine-names.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { mergeRecords, recordIn, type SpaceRecord } from "../../engine/spaces/records.ts";
-import {
-  type DataNodeInit,
-  keyspaceMachine,
-  type RunningSpace,
-  startSpace,
-} from "../data-node/data-node.ts";
+import { type DataNodeInit, type RunningSpace, startSpace } from "../data-node/data-node.ts";
 import type { Founding } from "../data-node/data-node-api.ts";
 import type { Reporter } from "../diagnostics/reporter.ts";
 import { PlacementBlocked, ReplicasFailing } from "../problems.ts";
@@ -102,7 +98,7 @@ export class LocalReplicas {
       this.#spaces.map(async (space) => {
         // A replica is started if its folder exists. The file `spaces.json` may be out of date, or may have been
         // removed.
-        const hasFolder = await storage.has?.(groups.idOf(key, keyspaceMachine(space).signature));
+        const hasFolder = await storage.has?.(groups.idOf(key, keyspaceMachineName(space)));
         if (hasFolder || this.#mayFound(space)) await this.#start(space);
       }),
     );
