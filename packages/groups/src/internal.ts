@@ -20,7 +20,13 @@ export type { MachineVersion } from "./machine-definition.ts";
 export { failureDomainOf } from "./member/failure-domains.ts";
 export { groupsMetrics } from "./member/metrics.ts";
 export { writerOf } from "./peers/frames.ts";
-export { GroupAlarmRaised, GroupHalted, GroupOffline, GroupSplit } from "./problems.ts";
+export {
+  GroupAlarmRaised,
+  GroupDiverged,
+  GroupHalted,
+  GroupOffline,
+  GroupSplit,
+} from "./problems.ts";
 export { compareSurvivors } from "./raft/longest-log.ts";
 export { peerOf } from "./raft/membership.ts";
 export { Sessions, type SessionsCapture } from "./replica/sessions.ts";

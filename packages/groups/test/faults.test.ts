@@ -109,7 +109,7 @@ describe("a machine that is not deterministic", () => {
       const sound = at(members, 1);
       for (let count = 0; count < 300; count++) await sound.execute(count);
       await cluster.until(() => at(members, 0).status.value.state === "halted");
-      expect(at(members, 0).status.value.reason).toMatch(/its state at 256/);
+      expect(at(members, 0).status.value.reason).toMatch(/the majority disagrees with its results/);
       await cluster.until(() => sound.status.value.online, 10_000);
       expect(await sound.execute(5)).toBe(5);
     }));

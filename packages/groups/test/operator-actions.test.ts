@@ -185,6 +185,8 @@ test.each([1, 2, 3, 4, 5])(
       const recover = () => client.act(RecoverAction, { group: survivor.id });
       await expect(recover()).rejects.toThrow("the group has a leader");
 
+      // A killed node only loses its network here. If it still had results to write, it would open its disk again.
+      await network.world.sleep(2_000);
       for (const node of nodes.slice(1)) network.kill(node);
       at(disks, 2).kill(); // its machine comes back later
       await network.until(() => !survivor.status.value.online);

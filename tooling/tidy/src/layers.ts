@@ -30,6 +30,7 @@ export const layers: Layers = {
       "machine-definition.ts",
       "machine-versions.ts",
       "persistent-machine.ts",
+      "plain-machine.ts",
       "signature.ts",
       "state-machine.ts",
       "version.ts",

@@ -672,7 +672,9 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     if (this.#earlyFailures) return void this.#earlyFailures.push(() => this.broken(reason, cause));
     if (isMosaikError(cause, "STORAGE_FAILED")) return this.storageFailed(cause);
     if (cause instanceof UnknownVersion)
-      this.#started.reject(new MosaikError("INCOMPATIBLE", cause.message, { cause }));
+      this.#started.reject(
+        new MosaikError("INCOMPATIBLE", cause.message, { detail: "machine", cause }),
+      );
     const text = typeof reason === "string" ? reason : "an invariant was broken";
     this.#log.error("the member stops", { reason: text, error: cause ?? reason });
     const data = { reason: text };

@@ -169,6 +169,8 @@ test.each([
   [".keys()[0] is a symbol", new Map([[Symbol(), 1]])],
   [" is an object with the key Symbol(a)", { [Symbol("a")]: 1 }],
   [' is an instance of Map with the extra property "a"', Object.assign(new Map(), { a: 1 })],
+  [' is an array with the extra property "groups"', /a/.exec("a")],
+  [' is an array with the extra property "a"', Object.assign(new Array(1), { a: 1 })],
   [".a is a getter", Object.defineProperty({}, "a", { get: () => 1, enumerable: true })],
   [".a is a property that is not enumerable", Object.defineProperty({}, "a", { value: 1 })],
 ])("a state is refused if value%s", (message, value) => {

@@ -63,7 +63,10 @@ export class ReplayCheck {
       "so this member does not start. Its data is unchanged, and the old release can run again. If you have changed the rules, " +
       "raise `version` and pass the old definition as `previous`. If not, `apply` depends on more than its state and command. " +
       `To let the new results replace those that callers were given, join with acceptChangedResults: "${code}"`;
-    return new MosaikError("INCOMPATIBLE", message, { data: { position, difference: code } });
+    return new MosaikError("INCOMPATIBLE", message, {
+      detail: "machine",
+      data: { position, difference: code },
+    });
   }
 }
 

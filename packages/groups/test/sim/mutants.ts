@@ -147,8 +147,8 @@ export const mutants: readonly Mutant[] = [
     bug: "says that a batch is durable before it is",
     patches: [
       {
-        from: "this.#written = storage.append({ ...batch, inBackground }).then(",
-        to: "void storage.append({ ...batch, inBackground }).catch(() => {}); this.#written = Promise.resolve().then(",
+        from: "this.#written = storage.append({ ...batch, hard, inBackground }).then(",
+        to: "void storage.append({ ...batch, hard, inBackground }).catch(() => {}); this.#written = Promise.resolve().then(",
       },
     ],
     swarm: withFaults("power-loss", "crash-all", "slow-disk"),

@@ -8,6 +8,7 @@ import {
   type JoinOptions,
   type LogStorage,
   type MachineDefinition,
+  type MachineFiles,
 } from "@mosaik/groups";
 import { peerOf } from "@mosaik/groups/internal";
 import type { LogFacts, Watch } from "@mosaik/primitives";
@@ -199,7 +200,9 @@ export function keyspaceMachine(
     isBuiltIn: true,
     authorOf: (command) => (command.kind === "frame" ? command.peer : undefined),
     create: () => new KeyspaceMachine(memoryEngine(), registry, host),
-    ...(engine && { open: async (files) => DiskMachine.open(await engine(files), registry, host) }),
+    ...(engine && {
+      open: async (files: MachineFiles) => DiskMachine.open(await engine(files), registry, host),
+    }),
   });
 }
 

@@ -1,4 +1,10 @@
-import { GroupAlarmRaised, GroupHalted, GroupOffline, GroupSplit } from "@mosaik/groups/internal";
+import {
+  GroupAlarmRaised,
+  GroupDiverged,
+  GroupHalted,
+  GroupOffline,
+  GroupSplit,
+} from "@mosaik/groups/internal";
 import { defaultSpace, SpaceSplit, spaceOfMachine } from "@mosaik/store/internal";
 import { doesWithout, type ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
@@ -99,8 +105,9 @@ function diverged(group: ObservedGroup): FoundProblem[] {
     found({
       ...about("states", group, "error"),
       title: `${group.name} has diverged`,
+      explains: [symptom(GroupDiverged, { group: group.id })],
       evidence: "members have different states at the same log position",
-      remedy: "make the state machine deterministic; check the disks of the members",
+      remedy: GroupDiverged.remedy,
     }),
   ];
 }
