@@ -8,6 +8,7 @@ const smoke = named(".smoke.test.ts");
 const integration = named(".integration.test.ts");
 const nightly = named(".nightly.test.ts");
 const release = "tooling/release/**/*.integration.test.ts";
+const rehearsal = "tooling/release/rehearsal.integration.test.ts";
 
 /** The tests that drive or run in Chromium have `tooling/config/vitest.browser.config.ts`. */
 const browser = "**/test/browser/**";
@@ -45,6 +46,7 @@ export default defineConfig({
       project({
         name: "release",
         include: [release],
+        exclude: [rehearsal],
         maxWorkers: 1,
         sequence: { groupOrder: 2 },
         // Under the condition "development", which Vitest sets, "@arethetypeswrong/core" leads to
@@ -52,6 +54,8 @@ export default defineConfig({
         experimental: { viteModuleRunner: true },
         env: { NODE_OPTIONS: "" }, // the processes load the installed packages, not our bundle
       }),
+      // It builds a copy of the repository, so it can run beside the other release tests.
+      project({ name: "rehearsal", include: [rehearsal], env: { NODE_OPTIONS: "" } }),
       project({ name: "nightly", include: [nightly], env: { NODE_OPTIONS: "" } }),
     ],
     sequence: { sequencer: LongestFirst },

@@ -38,8 +38,6 @@ interface Outcome {
 const root = join(import.meta.dirname, "..", "..");
 const colors = process.stdout.isTTY ? "force" : "off"; // it minds no environment variable
 const bundled = join(root, "node_modules", ".cache", "bundled");
-/** It builds a copy of the repository, so it can run beside the tests that build the repository itself. */
-const rehearsal = "tooling/release/rehearsal.integration.test.ts";
 
 const vitest = (name: string, ...args: readonly string[]): Step => ({
   name,
@@ -110,8 +108,8 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
         [vitest("integration tests", "--project=integration")],
         // Each of these runs one file at a time, and often waits.
         [
-          vitest("release tests", "--project=release", `--exclude=${rehearsal}`),
-          vitest("rehearsed release", "--project=release", rehearsal),
+          vitest("release tests", "--project=release"),
+          vitest("rehearsed release", "--project=rehearsal"),
           browserTests,
         ],
       ];
