@@ -478,8 +478,7 @@ export class Bootstrap {
       (detail && hindrances[detail]) ??
       `${reasonOf(error)}; check its address and that a node runs there, still trying`;
     const message = `cannot join through the seed ${labelOf(contact)}: ${advice}`;
-    // A seed with several addresses is one problem, whichever of them was dialled last.
-    const facts = { address: contact.addresses[0] ?? address, code, detail: detail ?? "" };
+    const facts = { address, code, detail: detail ?? "" };
     problems.replace(() => problems.set(problem, facts, message, { error }));
   }
 }

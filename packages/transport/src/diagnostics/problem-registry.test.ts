@@ -30,7 +30,11 @@ test("a problem keeps its start, and is logged when it begins, changes and ends"
   expect(shown()).toMatchObject([{ message: "snow", since }]);
   problems.clear(Jammed);
   problems.clear(Jammed);
-  expect(lines).toEqual(["error: rust", "error: ice", "info: the problem door.jammed has ended"]);
+  expect(lines).toEqual([
+    "error: rust",
+    "error: ice",
+    "info: the problem door.jammed is no longer reported",
+  ]);
 });
 
 test("an owner clears only its own problems, and only those with the given facts", () => {

@@ -34,7 +34,8 @@ export class ProblemRegistry {
         if (!isOver(problem)) continue;
         own.delete(key);
         this.open.delete(problem);
-        log.info(`the problem ${problem.shown.name} has ended`, problem.shown.facts);
+        const level = problem.definition.logLevel === "debug" ? "debug" : "info";
+        log[level](`the problem ${problem.shown.name} is no longer reported`, problem.shown.facts);
         this.#publish();
       }
     };

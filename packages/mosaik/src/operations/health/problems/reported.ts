@@ -29,6 +29,7 @@ export function withReportedProblems(
     reports.some(
       (report) =>
         problem.explains.some((one) => matches(report, one)) &&
+        Object.values(report.facts).includes(problem.subject.id) &&
         snapshot.at - report.since >= problem.graceMs,
     );
   const symptoms = checked.flatMap(({ explains, causedBy }) => [
