@@ -79,7 +79,7 @@ it("a switch is not tried again after the state could not be migrated", () => {
   const status = leaderWith("b", "c");
   expect(upgrade.next(machine, me, status)?.kind).toBe("knows");
   upgrade.ended(true);
-  for (const id of ["a", "b", "c"]) machine.known.set(id, 2);
+  for (const id of ["a", "b", "c"]) machine.known.set(id, { version: 2, term: 1 });
   expect(upgrade.next(machine, me, status)).toMatchObject({ kind: "switch", version: 2 });
   expect(switchTo(2)).toThrow("meant");
   upgrade.ended(true);
@@ -108,13 +108,13 @@ it("a leader forgets the version of a member that was away while a command was p
   const { machine } = createMachine(versionOf(2, First));
   const upgrade = new MachineUpgrade();
   upgrade.next(machine, me, leaderWith("b", "c"));
-  for (const id of ["a", "b", "c"]) machine.known.set(id, 2);
+  for (const id of ["a", "b", "c"]) machine.known.set(id, { version: 2, term: 1 });
   upgrade.next(machine, me, leaderWith("b"));
   upgrade.next(machine, me, leaderWith("b", "c")); // perhaps with the earlier release
   upgrade.ended(true);
   expect(upgrade.next(machine, me, leaderWith("b", "c"))?.kind).toBe("knows");
   upgrade.ended(true);
   expect(upgrade.next(machine, me, leaderWith("b", "c"))).toBeUndefined();
-  machine.known.set("c", 2);
+  machine.known.set("c", { version: 2, term: 1 });
   expect(upgrade.next(machine, me, leaderWith("b", "c"))?.kind).toBe("switch");
 });

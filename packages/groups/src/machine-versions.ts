@@ -101,10 +101,10 @@ export class VersionedMachine<Command, Result, Query, Answer>
   /** False while another machine's state is shown, until `begins` is called. */
   isShown = true;
   /**
-   * The versions that other members have announced. They are not part of the state, so members
+   * The versions that other members have announced, and in which term. They are not part of the state, so members
    * repeat them to each leader.
    */
-  readonly known = new Map<string, number>();
+  readonly known = new Map<string, { readonly version: number; readonly term: number }>();
   /**
    * The version to which the last switch failed because `migrate` threw. All members then keep the
    * old rules.
@@ -143,7 +143,7 @@ export class VersionedMachine<Command, Result, Query, Answer>
   apply(command: Command, context: ApplyContext): Result {
     if (!(command instanceof VersionCommand)) return this.#machine.apply(command, context);
     if (command.kind === "switch") this.#switchTo(command.version);
-    else this.known.set(command.member, command.version);
+    else this.known.set(command.member, { version: command.version, term: context.term });
     // The machine's codec for results could not encode an answer, and the sender needs none.
     throw new Rejection("a version command has no result");
   }
@@ -248,17 +248,19 @@ export class MachineUpgrade {
     // A member without a bond may return with an earlier release. If it returns with this release,
     // it announces its version again.
     for (const { id, bonded } of members) if (!bonded) known.delete(id);
+    // A leader has watched the bonds only during its own term, so it may have missed a rollback before that.
+    for (const [id, announced] of known) if (announced.term < term) known.delete(id);
     const peers = `${term} ${bonds.join()}`;
     if (peers !== this.#peers) this.#isAnnounced = false;
     this.#peers = peers;
     if (!online || this.#isPending) return undefined;
-    if (!this.#isAnnounced || known.get(me) !== latest) {
+    if (!this.#isAnnounced || known.get(me)?.version !== latest) {
       this.#isAnnounced = true;
       return this.#begin("knows", latest, me);
     }
     if (role !== "leader") return undefined;
     const needed = members.filter(({ voting, bonded }) => voting || bonded);
-    const common = Math.min(...needed.map(({ id }) => known.get(id) ?? rules.version));
+    const common = Math.min(...needed.map(({ id }) => known.get(id)?.version ?? rules.version));
     if (common <= rules.version || common === failed) return undefined;
     return this.#begin("switch", common, me);
   }
