@@ -39,7 +39,7 @@ export class VersionCommand {
 }
 
 /**
- * The prefix of such a command, and of a snapshot of a later version. No codec of structured values
+ * The prefix of such a command, and of the head of a snapshot. No codec of structured values
  * produces it.
  */
 const mark = Uint8Array.of(0xc1, 0x6d, 0x6f, 0x73, 0x61, 0x69, 0x6b, 0x76);
@@ -76,7 +76,7 @@ export function withVersionCommands<Command>(codec: Codec<Command>): Codec<Comma
   };
 }
 
-/** The error of a member whose release does not have the version that the group has switched to. */
+/** The error of a member whose release does not have the version of the group's state, or has it in another form. */
 export class UnknownVersion extends Error {
   static {
     recogniseCopies(UnknownVersion, "UnknownVersion");
@@ -89,7 +89,7 @@ export class UnknownVersion extends Error {
  * A state machine that changes its version while it runs. The rules of the first version apply until a
  * `switch` is committed: so all members change at the same position.
  *
- * A snapshot names its version in its first chunk, unless it is of the first version.
+ * A snapshot names its version and its form in its first chunk, unless it is of a hand-written first version.
  */
 export class VersionedMachine<Command, Result, Query, Answer>
   implements StateMachine<Command, Result, Query, Answer>
@@ -154,15 +154,18 @@ export class VersionedMachine<Command, Result, Query, Answer>
 
   snapshot(): Iterable<Uint8Array> {
     const chunks = this.#machine.snapshot();
-    return this.#at === 0 ? chunks : inTurn(marked(this.rules.version), chunks);
+    const { version, isPlain } = this.rules;
+    return this.#at === 0 && !isPlain ? chunks : inTurn(marked(version, isPlain), chunks);
   }
 
   restore(chunk: Uint8Array): void {
-    const head = this.#isEmpty ? unmarked(chunk) : undefined;
+    if (!this.#isEmpty) return this.#machine.restore(chunk);
     this.#isEmpty = false;
-    if (head === undefined) return this.#machine.restore(chunk);
-    this.#at = this.#indexOf(Number(head[0]));
-    this.#machine = this.#create(this.#at);
+    const head = unmarked(chunk);
+    if (head !== undefined) this.#at = this.#indexOf(Number(head[0]));
+    if ((head?.[1] === true) !== this.rules.isPlain) throw otherForm();
+    if (head === undefined) this.#machine.restore(chunk);
+    else if (this.#at > 0) this.#machine = this.#create(this.#at);
   }
 
   begins(startsOver: boolean): void {
@@ -208,6 +211,17 @@ export class VersionedMachine<Command, Result, Query, Answer>
     const { create } = this.#versions[at] as MachineVersion; // see `#indexOf`
     return create() as StateMachine<Command, Result, Query, Answer>; // same codecs
   }
+}
+
+/** Keeps a machine with `open`, which has one hand-written version, from reading any other. @throws UnknownVersion */
+export function checkFirstChunk(machine: object, chunk: Uint8Array): void {
+  if (!(machine instanceof VersionedMachine) && unmarked(chunk)) throw otherForm();
+}
+
+function otherForm(): UnknownVersion {
+  return new UnknownVersion(
+    "the state was saved by a machine of another form, and is unchanged: to change between `initial` and `create`, raise `version`, and pass `previous` and `migrate`",
+  );
 }
 
 function* copied(chunks: Iterable<Uint8Array>): Generator<Uint8Array> {

@@ -8,7 +8,12 @@ import {
 } from "@mosaik/primitives/internal";
 import { fingerprintInterval } from "../config.ts";
 import type { MachineDefinition } from "../machine-definition.ts";
-import { copyChunk, UnknownVersion, VersionedMachine } from "../machine-versions.ts";
+import {
+  checkFirstChunk,
+  copyChunk,
+  UnknownVersion,
+  VersionedMachine,
+} from "../machine-versions.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";
 import { copyPlain } from "../plain-state/copy.ts";
 import { type HashRecord, noData, type RaftEntry } from "../raft/log.ts";
@@ -402,6 +407,7 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
   readonly #hash = new RunningHash();
   #position: number | undefined;
   #sessionsLeft = 0;
+  #chunksRead = 0;
 
   constructor(machine: Machine, adopt: (state: ReplicatedState<Machine>) => void) {
     this.#machine = machine;
@@ -425,6 +431,7 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
   #record(record: Uint8Array): boolean {
     if (this.#position === undefined) return this.#head(record);
     if (this.#sessionsLeft === 0) {
+      if (this.#chunksRead++ === 0) checkFirstChunk(this.#machine, record);
       this.#machine.restore(record);
       return true;
     }
