@@ -138,6 +138,21 @@ export class Departure {
     driver.post({ kind: "leave", member: id, wish });
   }
 
+  /** On the leader, waits until the members in reach have stored all that is committed now. */
+  async awaitFollowers(withinMs: number): Promise<void> {
+    const over = Promise.withResolvers<void>();
+    const { id: me, clock, driver } = this.#init;
+    const { commit } = driver.status;
+    const hasAll = ({ id }: GroupMember): boolean => (driver.positionOf(id) ?? 0) >= commit;
+    const check = (): void => {
+      if (driver.leader !== me || this.staying.every(hasAll)) over.resolve();
+    };
+    this.#checks.add(check);
+    check();
+    await waitAtMost(clock, withinMs, over.promise);
+    this.#checks.delete(check);
+  }
+
   /** Transfers leadership to another member, and waits for it as long as one of them stays. */
   async handOver(withinMs: number): Promise<void> {
     const over = Promise.withResolvers<void>();

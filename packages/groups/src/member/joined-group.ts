@@ -347,8 +347,10 @@ export class JoinedGroup {
    * others what is committed, in case they are closing too.
    */
   async #catchUp(member: AnyMember): Promise<void> {
-    if (!hasQuorum(member.overview.value)) return;
     const { clock, lifecycle } = this.#init.context;
+    // The heartbeats of the read below tell a member only about commits that it has confirmed.
+    await member.departure.awaitFollowers(lifecycle.limitMs(member.limits.heartbeatMs));
+    if (!hasQuorum(member.overview.value)) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     using _watching = member.overview.subscribe((status) => {
       if (!hasQuorum(status)) resolve();
