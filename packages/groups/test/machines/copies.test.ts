@@ -1,0 +1,110 @@
+import { rawCodec } from "@mosaik/primitives";
+import { describe, expect, it } from "vitest";
+import { defineMachine } from "../../src/index.ts";
+import { Host, read, withHosts } from "./hosts.ts";
+
+interface Order {
+  readonly tags: string[];
+  readonly bytes: Uint8Array;
+}
+
+const order = (): Order => ({ tags: ["new"], bytes: Uint8Array.of(1) });
+
+/** It keeps the command itself, and hands out the state itself. */
+function add(orders: Order[], command: Order): Order[] {
+  orders.push(command);
+  return orders;
+}
+
+const Plain = defineMachine("orders", {
+  initial: (): Order[] => [],
+  apply: add,
+  query: (orders, _: "all") => orders,
+});
+
+const HandWritten = defineMachine("orders", {
+  create: () => {
+    const orders: Order[] = [];
+    return {
+      apply: (command: Order) => add(orders, command),
+      query: (_: "all") => orders,
+      snapshot: () => [],
+      restore: () => {},
+    };
+  },
+});
+
+describe.each([
+  ["initial", Plain],
+  ["create", HandWritten],
+])("with `%s`", (_, machine) => {
+  it("each of many concurrent commands gets what apply returned at that moment", () =>
+    withHosts(async ({ host }) => {
+      const member = await host.start(machine);
+      const numbers = Array.from({ length: 50 }, (_item, at) => at + 1);
+      const results = await Promise.all(numbers.map(() => member.execute(order())));
+      expect(results.map(({ length }) => length)).toEqual(numbers);
+      const batch = await member.executeMany([order(), order()]);
+      expect(batch.map(({ length }) => length)).toEqual([51, 52]);
+    }));
+
+  it("changing a command, a result or an answer does not change the state", () =>
+    withHosts(async ({ host }) => {
+      const spoil = (orders: Order[]): void => {
+        for (const { tags, bytes } of orders.splice(0)) {
+          tags.pop();
+          bytes.fill(0);
+        }
+      };
+      const member = await host.start(machine);
+      const command = order();
+      const result = member.execute(command);
+      spoil([command]);
+      spoil(await result);
+      spoil(await read(member));
+      expect(await read(member)).toEqual([order()]);
+    }));
+});
+
+it("with a raw codec, the caller, the log and the state share no bytes", () =>
+  withHosts(async (network) => {
+    const Blobs = defineMachine("blobs", {
+      commandCodec: rawCodec,
+      resultCodec: rawCodec,
+      initial: (): Uint8Array[] => [],
+      apply: (blobs, bytes) => {
+        blobs.push(bytes.reverse());
+        return bytes;
+      },
+      query: (blobs, _: "all") => blobs,
+    });
+    const member = await network.host.start(Blobs);
+    const command = Uint8Array.of(1, 2);
+    const result = member.execute(command);
+    command.fill(7);
+    (await result).fill(8);
+    (await read(member))[0]?.fill(9);
+    const late = await new Host(network, 2).start(Blobs);
+    for (const one of [member, late]) expect(await read(one)).toEqual([Uint8Array.of(2, 1)]);
+  }));
+
+it("an async apply is refused before it has run", () =>
+  withHosts(async ({ host }) => {
+    const rules = { apply: async () => 1, query: () => 1 };
+    expect(() => defineMachine("late", { ...rules, initial: () => ({}) })).toThrow(/synchronous/);
+    const create = () => ({ ...rules, snapshot: () => [], restore: () => {} });
+    await expect(host.start(defineMachine("late", { create }))).rejects.toThrow(/synchronous/);
+  }));
+
+it("a command is rejected if an ordinary function returns a promise for it", () =>
+  withHosts(async ({ host }) => {
+    const Late = defineMachine("late", {
+      initial: () => ({}),
+      apply: (_state, _: "go") => Promise.reject(new Error("nobody handles this")),
+      query: () => 1,
+    });
+    await expect((await host.start(Late)).execute("go")).rejects.toMatchObject({
+      code: "REJECTED",
+      message: expect.stringContaining("synchronous"),
+    });
+  }));

@@ -1,0 +1,110 @@
+import { discovery } from "@mosaik/discovery";
+import { diagnostics } from "@mosaik/transport";
+import {
+  runnerFor,
+  SimulatedNetwork,
+  type SimulatedNode,
+} from "../../../discovery/test/simulated-network.ts";
+import { type Group, groups, type JoinOptions, type MachineDefinition } from "../../src/index.ts";
+import {
+  type DiskCall,
+  type DiskCallResult,
+  MemoryDisk,
+  memoryStorage,
+} from "../../src/storage/memory/index.ts";
+import { testKey } from "../cluster.ts";
+
+const services = () => ({ discovery: discovery(), groups: groups(), diagnostics: diagnostics() });
+
+type HostOptions = Pick<
+  JoinOptions<never, never, never, never>,
+  "tuning" | "acceptChangedResults" | "preference"
+>;
+
+/** A computer whose key and disk outlive the releases that run on it. */
+export class Host {
+  /** Decides the result of each call to the disk. */
+  onCall: (call: DiskCall) => DiskCallResult | Promise<DiskCallResult> = () => "done";
+  readonly disk: MemoryDisk = new MemoryDisk({ onCall: (call) => this.onCall(call) });
+  readonly #network: SimulatedNetwork;
+  readonly #founders: number;
+  readonly #secretKey: Uint8Array;
+  #node: SimulatedNode<ReturnType<typeof services>> | undefined;
+
+  constructor(network: SimulatedNetwork, founders = 1) {
+    this.#network = network;
+    this.#founders = founders;
+    this.#secretKey = network.world.random("keys").bytes(32);
+  }
+
+  /** The node from its last start. */
+  get node(): SimulatedNode<ReturnType<typeof services>> {
+    if (this.#node === undefined) throw new Error("the host was never started");
+    return this.#node;
+  }
+
+  /** The names of the problems that its member reports. */
+  get problems(): string[] {
+    const names = this.node.status.value.problems.map(({ name }) => name);
+    return names.filter((name) => name.startsWith("group."));
+  }
+
+  /** Starts a release. If another one is running, it is closed first. */
+  async start<Command, Result, Query, Answer, Input>(
+    machine: MachineDefinition<Command, Result, Query, Answer, Input>,
+    options: HostOptions = {},
+  ): Promise<Group<Input, Result, Query, Answer>> {
+    await this.close();
+    const init = { secretKey: this.#secretKey, seededWith: "all" } as const;
+    this.#node = await this.#network.start(services(), init);
+    const storage = memoryStorage({ disk: this.disk });
+    const founders = this.#founders;
+    return this.#node.groups.join({ key: testKey(), machine, storage, founders, ...options });
+  }
+
+  async close(): Promise<void> {
+    await this.#node?.close();
+  }
+
+  /** Cuts the power, so that only synced writes survive. */
+  crash(): void {
+    this.#network.kill(this.node);
+    this.disk.crash("dropped");
+    this.#node = undefined;
+  }
+}
+
+type Three<Item> = [Item, Item, Item];
+
+class HostNetwork extends SimulatedNetwork {
+  /** The only member of a group. */
+  readonly host: Host = new Host(this);
+  /** The founders of a group of three. */
+  readonly hosts: Three<Host> = [new Host(this, 3), new Host(this, 3), new Host(this, 3)];
+
+  /** Starts a release on each of the three hosts, and waits until their members have settled. */
+  async startAll<Command, Result, Query, Answer, Input>(
+    releaseOf: (host: number) => MachineDefinition<Command, Result, Query, Answer, Input>,
+    options?: HostOptions,
+  ): Promise<Three<Group<Input, Result, Query, Answer>>> {
+    const start = (host: 0 | 1 | 2) => this.hosts[host].start(releaseOf(host), options);
+    const members = [await start(0), await start(1), await start(2)] as const;
+    await this.until(() => members.every(({ status }) => status.value.settled), 60_000);
+    return [...members];
+  }
+
+  /** The names of the problems of each of the three hosts. */
+  get problems(): string[][] {
+    return this.hosts.map(({ problems }) => problems);
+  }
+}
+
+/** Runs a test with hosts in virtual time. */
+export const withHosts = runnerFor(HostNetwork);
+
+/** Reads the latest state of a machine whose only query is "all". */
+export async function read<Answer>(
+  member: Pick<Group<never, unknown, "all", Answer>, "query">,
+): Promise<Answer> {
+  return (await member.query("all", { consistency: "strong" })).value;
+}

@@ -1,0 +1,158 @@
+import { isMosaikError } from "@mosaik/primitives";
+import { describe, expect, it } from "vitest";
+import { at } from "../cluster.ts";
+import { account, forms } from "./account.ts";
+import { read, withHosts } from "./hosts.ts";
+
+const refusal = {
+  code: "INCOMPATIBLE",
+  message: expect.stringMatching(/`version`.*`previous`/),
+};
+
+describe.each(forms)("with `%s`", (form) => {
+  const [old, changed] = [account({ form }), account({ form, fee: 1 })];
+
+  it("changed rules apply only to new commands after a member has closed", () =>
+    withHosts(async ({ host }) => {
+      await (await host.start(old)).execute(10);
+      const member = await host.start(changed);
+      expect((await member.query("all")).value).toBe(90);
+      expect(await member.execute(10)).toBe(79);
+    }));
+
+  it("changed rules are refused after a crash, as often as they are tried, and the old release runs again", () =>
+    withHosts(async (network) => {
+      const { host } = network;
+      const member = await host.start(old);
+      for (let count = 0; count < 10; count++) await member.execute(1);
+      await network.sleep(1_000);
+      host.crash();
+      // A snapshot is due in the middle of the replay.
+      const tuning = { snapshotEntries: 4 };
+      for (let count = 0; count < 4; count++)
+        await expect(host.start(changed, { tuning })).rejects.toMatchObject(refusal);
+      expect(await read(await host.start(old))).toBe(90);
+    }));
+
+  it("acceptChangedResults accepts the difference that it names, and no later one", () =>
+    withHosts(async (network) => {
+      const { host } = network;
+      await (await host.start(old)).execute(10);
+      await network.sleep(1_000);
+      host.crash();
+      const error = await host.start(changed, { acceptChangedResults: "yes" }).catch((e) => e);
+      if (!isMosaikError(error, "INCOMPATIBLE")) return expect.unreachable();
+      const options = { acceptChangedResults: String(error.data?.["difference"]) };
+      expect((await (await host.start(changed, options)).query("all")).value).toBe(89);
+      await network.sleep(1_000);
+      host.crash();
+      await expect(host.start(old, options)).rejects.toMatchObject(refusal);
+      expect(await read(await host.start(changed))).toBe(89);
+    }));
+
+  it("a member that the majority has halted runs again after a rollback", () =>
+    withHosts(async (network) => {
+      const [right, , wrong] = await network.startAll((host) => (host === 2 ? changed : old));
+      await network.sleep(6_000); // a checkpoint that was due after the start must not save the wrong state
+      await right.execute(10);
+      await network.until(() => wrong.status.value.state === "halted");
+      expect(await read(await network.hosts[2].start(old))).toBe(90);
+      await network.sleep(10_000);
+      expect(network.problems).toEqual([[], [], []]);
+    }));
+});
+
+it.each([
+  ["initial", "create"],
+  ["initial", "open"],
+  ["create", "initial"],
+] as const)("a change from `%s` to `%s` without a version is refused", (from, to) =>
+  withHosts(async ({ host }) => {
+    await (await host.start(account({ form: from }))).execute(10);
+    await expect(host.start(account({ form: to }))).rejects.toMatchObject(refusal);
+    expect(await read(await host.start(account({ form: from })))).toBe(90);
+  }),
+);
+
+it("the next write records the results, without a second of idleness", () =>
+  withHosts(async ({ host }) => {
+    const member = await host.start(account());
+    await member.execute(10);
+    await member.execute(10);
+    host.crash();
+    await expect(host.start(account({ fee: 1 }))).rejects.toMatchObject(refusal);
+  }));
+
+it("an acknowledgement waits for the sync of its command, but not for that of its result", () =>
+  withHosts(async (network) => {
+    const member = await network.host.start(account());
+    await member.execute(1);
+    await network.sleep(1_000);
+    network.host.onCall = async ({ kind }) => {
+      if (kind === "sync") await network.sleep(100);
+      return "done" as const;
+    };
+    const beforeMs = network.world.elapsedMs;
+    await member.execute(1);
+    expect(network.world.elapsedMs - beforeMs).toBeCloseTo(100);
+  }));
+
+it("a reworded rejection is a difference neither in a replay nor between members", () =>
+  withHosts(async (network) => {
+    const [member] = await network.startAll((host) => account({ refusal: `wording ${host}` }));
+    await expect(member.execute(500)).rejects.toMatchObject({ data: { reason: "wording 0" } });
+    await network.sleep(1_000);
+    network.hosts[0].crash();
+    await network.hosts[0].start(account({ refusal: "not enough money" }));
+    await network.sleep(10_000);
+    expect(network.problems).toEqual([[], [], []]);
+  }));
+
+it.each([0, 1, 2])(
+  "members that all close right after member %i has acknowledged a command keep its effect",
+  (caller) =>
+    withHosts(
+      async (network) => {
+        await at(await network.startAll(() => account()), caller).execute(10);
+        await Promise.all(network.hosts.map((host) => host.close()));
+        const members = await network.startAll(() => account({ fee: 1 }));
+        expect(await Promise.all(members.map(read))).toEqual([90, 90, 90]);
+      },
+      { latencyMs: [1, 30] },
+    ),
+);
+
+it("a follower with a slow disk that closes with its leader learns the last commit before the handover", () =>
+  withHosts(async (network) => {
+    const before = await network.startAll(() => account());
+    const leader = before.findIndex(({ status }) => status.value.role === "leader");
+    const slow = at(network.hosts, (leader + 1) % 3);
+    slow.onCall = async ({ kind }) => {
+      if (kind === "sync") await network.sleep(100);
+      return "done" as const;
+    };
+    await at(before, leader).execute(10);
+    await Promise.all([at(network.hosts, leader).close(), slow.close()]);
+    expect(await read(await slow.start(account({ fee: 1 })))).toBe(90);
+  }));
+
+it("a member that is known to differ takes no snapshot when it closes", () =>
+  withHosts(async (network) => {
+    const [member] = await network.startAll((fee) => account({ fee }));
+    await member.execute(10);
+    await network.until(() => network.hosts[1].problems.length > 0, 60_000);
+    // With a snapshot, there would be no replay to refuse.
+    await expect(network.hosts[1].start(account())).rejects.toMatchObject(refusal);
+  }));
+
+it("a full disk neither blocks closing nor loses the log", () =>
+  withHosts(async (network) => {
+    const { host } = network;
+    await (await host.start(account())).execute(10);
+    await network.sleep(1_000);
+    host.onCall = ({ kind }) => (kind === "write" ? "full" : "done");
+    await network.within(1_000, host.close());
+    host.onCall = () => "done";
+    await expect(host.start(account({ fee: 1 }))).rejects.toMatchObject(refusal);
+    expect(await read(await host.start(account()))).toBe(90);
+  }));
