@@ -2,6 +2,7 @@ import { outbox } from "../../../packages/adapters/test/postgres/simulation/work
 import { webStores } from "../../../packages/adapters/test/simulation/stores-workload.ts";
 import { webClients } from "../../../packages/adapters/test/simulation/workload.ts";
 import { verdict } from "../../../packages/cli/test/simulation/workload.ts";
+import { machines } from "../../../packages/groups/test/machines/simulation/workload.ts";
 import { definitions } from "../../../packages/store/test/bounds/simulation/workload.ts";
 import { reconnect } from "../../../packages/store/test/client/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
@@ -77,6 +78,8 @@ const solitary: readonly Workload[] = [
   webClients,
   webStores,
   groupOutput,
+  // It needs no data nodes, and some of its seeds must be free of faults.
+  machines,
   // It runs for minutes, and takes every problem that it has not caused for a false alarm.
   verdict,
 ];

@@ -1,0 +1,40 @@
+import type { Dice, FaultName } from "@mosaik/simulator";
+
+export interface Plan {
+  /**
+   * - `correct`: rules change only with `version` and `previous`, and are rolled out and back at any moment.
+   * - `orderly`: rules change without `version`, but all members of a healthy group are closed first.
+   * - `careless`: rules change without `version` at any moment. Only here may results differ.
+   */
+  readonly deploys: "correct" | "orderly" | "careless";
+  /** The probability that a member makes payments in a tenth of a second. */
+  readonly load: number;
+  readonly snapshotEntries: number;
+  readonly faults: readonly FaultName[];
+}
+
+const faults: readonly FaultName[] = [
+  "pause",
+  "short-pauses",
+  "kill",
+  "power-loss-in-write",
+  "crash-everything",
+  "restart",
+  "restart-everything",
+  "isolate",
+  "one-way",
+  "stall",
+  "reset",
+  "lossy",
+];
+
+export function drawPlan(dice: Dice, seed: number): Plan {
+  const stormy = seed % 2 === 0 ? "correct" : "careless";
+  const deploys = seed % 5 === 0 ? "orderly" : stormy;
+  return {
+    deploys,
+    load: dice.pick([0.02, 0.1, 0.3]),
+    snapshotEntries: dice.pick([20, 10_000]),
+    faults: deploys === "orderly" ? [] : dice.sample(faults, dice.between(0, 4)),
+  };
+}
