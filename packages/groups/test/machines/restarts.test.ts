@@ -131,8 +131,14 @@ it("a follower with a slow disk that closes with its leader learns the last comm
       if (kind === "sync") await network.sleep(100);
       return "done" as const;
     };
+    // Otherwise, the next leader might happen to tell it in time.
+    const stall = network.memory.stall(
+      slow.node.peer,
+      at(network.hosts, (leader + 2) % 3).node.peer,
+    );
     await at(before, leader).execute(10);
     await Promise.all([at(network.hosts, leader).close(), slow.close()]);
+    stall[Symbol.dispose]();
     expect(await read(await slow.start(account({ fee: 1 })))).toBe(90);
   }));
 
