@@ -17,9 +17,14 @@ export {
   StepDownAction,
 } from "./diagnostics.ts";
 export type { MachineVersion } from "./machine-definition.ts";
+export { VersionCommand, VersionedMachine } from "./machine-versions.ts";
 export { failureDomainOf } from "./member/failure-domains.ts";
 export { groupsMetrics } from "./member/metrics.ts";
 export { writerOf } from "./peers/frames.ts";
+export { copyPlain } from "./plain-state/copy.ts";
+export { findDifference } from "./plain-state/difference.ts";
+export { hashState } from "./plain-state/hash.ts";
+export { UnsupportedValueError } from "./plain-state/values.ts";
 export { GroupAlarmRaised, GroupHalted, GroupOffline, GroupSplit } from "./problems.ts";
 export { compareSurvivors } from "./raft/longest-log.ts";
 export { peerOf } from "./raft/membership.ts";

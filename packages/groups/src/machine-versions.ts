@@ -178,6 +178,18 @@ export class VersionedMachine<Command, Result, Query, Answer>
     return this.#machine.fingerprint?.() ?? new Uint8Array();
   }
 
+  /** Called after a member that is catching up has applied commands from the log. The test kit overrides it. */
+  replayed(): void {}
+
+  /** Replaces the state by what its snapshot restores. @throws errors of the machine, and then keeps the state. */
+  protected reload(): void {
+    const chunks = [...copied(this.#machine.snapshot())];
+    const restored = this.#create(this.#at);
+    for (const chunk of chunks) restored.restore(chunk);
+    this.#machine = restored;
+    if (this.isShown) restored.begins?.(false);
+  }
+
   #switchTo(version: number): void {
     if (version <= this.rules.version) return; // two leaders have proposed it
     const target = this.#indexOf(version);

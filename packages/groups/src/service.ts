@@ -34,9 +34,14 @@ export interface GroupsOptions {
    * The storage that `join` uses by default. Default: memory, which is lost when the process stops.
    */
   readonly storage?: LogStorage;
+  /**
+   * Replaces the definition of each member by a definition with the same types. The test kit adds its checks with it.
+   * @internal
+   */
+  readonly adaptMachine?: (definition: MachineDefinition) => MachineDefinition;
 }
 
-const optionNames: OptionNames<GroupsOptions> = { storage: true };
+const optionNames: OptionNames<GroupsOptions> = { storage: true, adaptMachine: true };
 
 /**
  * Creates the groups service, for a node that you assemble with `composeNode`. It needs the
@@ -56,7 +61,7 @@ const optionNames: OptionNames<GroupsOptions> = { storage: true };
 export function groups(
   options: GroupsOptions = {},
 ): ServiceFactory<Groups, { discovery: Discovery }> {
-  checkOptions("groups()", options, optionNames);
+  checkOptions("groups()", options, hideOptions(optionNames, ["adaptMachine"]));
   return groupsSpeaking(GroupProtocol, options);
 }
 
@@ -80,6 +85,7 @@ class GroupsService implements Groups {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
   readonly #protocol: GroupProtocol;
+  readonly #adaptMachine: GroupsOptions["adaptMachine"];
   readonly #memberships = new Map<GroupId, JoinedGroup>();
   readonly #announced = new Map<string, JoinedGroup>();
   readonly #serving: Disposable;
@@ -96,6 +102,7 @@ class GroupsService implements Groups {
     this.#context = context;
     this.#discovery = discovery;
     this.#protocol = protocol;
+    this.#adaptMachine = options.adaptMachine;
     const reception = new HelloAcceptor(context.clock, (link, hello) => {
       const membership = this.#announced.get(encodeHex(hello.announced));
       if (membership?.bonds) return membership.bonds.accept(link, hello);
@@ -210,7 +217,8 @@ class GroupsService implements Groups {
     preference: Preference,
     { givesWay, placed, answersProbes = false, logFacts }: MemberWiring,
   ): JoinedGroup {
-    const { storage, machine: definition, allow, prefer } = options;
+    const { storage, machine, allow, prefer } = options;
+    const definition: MachineDefinition = this.#adaptMachine?.(machine) ?? machine;
     const preferred = prefer === undefined ? undefined : new PreferredPeers(prefer);
     const read = allRules(definition.allow?.read, allow);
     const context = withFacts(this.#context, logFacts);

@@ -93,6 +93,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
    */
   #earlyFailures: (() => void)[] | undefined = [];
   #isBacklogFull = false;
+  /** True if commands were applied while the member was not online, and the machine has not been told yet. */
+  #hasReplayed = false;
   /**
    * Resolves once the commands of the member that this member replaced have been applied here, so
    * that handles can show this member's state.
@@ -697,6 +699,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   // Events of the apply queue.
 
   applied(applied: Applied<Result>): void {
+    this.#hasReplayed ||= !this.overview.value.online;
     this.#carryover?.applied(applied);
     this.commands.applied(applied);
   }
@@ -710,6 +713,10 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   advanced(): void {
+    if (this.#hasReplayed && !this.#replay?.isPending) {
+      this.#hasReplayed = false;
+      this.replica.versions?.replayed();
+    }
     this.#reviewBacklog();
     this.reads.advanced();
     this.#carryover?.look();

@@ -20,6 +20,7 @@ import {
   testClusterNames,
   testNodeNames,
 } from "./options.ts";
+import { StateChecks } from "./state-checks.ts";
 import type { TestNode } from "./test-node.ts";
 import { checkDuration, checkOpen, type TestTime, testTime } from "./test-time.ts";
 
@@ -206,6 +207,8 @@ export interface TestCluster extends TestTime, AsyncDisposable {
   /**
    * Ends all faults and closes all nodes as `node.close()` does, while time advances. Calling it
    * again is harmless.
+   *
+   * @throws `Error` if a check of a state machine has failed, such as for a query that changed the state.
    */
   close(options?: CloseOptions): Promise<void>;
 }
@@ -224,6 +227,7 @@ export class SimulatedCluster implements TestCluster {
   #lastNumber = 0;
   #dataNodeCount = 0;
   #closing: Promise<void> | undefined;
+  #failure: Error | undefined;
 
   static async start(
     settings: ClusterSettings,
@@ -267,7 +271,8 @@ export class SimulatedCluster implements TestCluster {
     // Nodes that close together complain of each other's absence.
     const log = whileTrue(settings.log ?? errorsOnly(libp2pLog()), () => !this.#closing);
     this.#driver = driver;
-    this.surroundings = { driver, network, settings, log, servesEverySpace: true };
+    const stateChecks = new StateChecks((error) => this.#fail(error));
+    this.surroundings = { driver, network, settings, log, stateChecks, servesEverySpace: true };
     ({ now: this.now, advance: this.advance, advanceUntil: this.advanceUntil } = testTime(driver));
   }
 
@@ -402,6 +407,18 @@ export class SimulatedCluster implements TestCluster {
     } finally {
       this.#driver.close();
     }
+    this.surroundings.stateChecks.finish();
+    if (this.#failure) throw this.#failure;
+  }
+
+  /**
+   * Fails the test in a way that the application cannot catch. `close()` throws the error too, because some runners
+   * attribute an uncaught error to no test. Only the first error counts, since every member finds the same mistake.
+   */
+  #fail(error: Error): void {
+    if (this.#failure) return;
+    this.#failure = error;
+    void Promise.reject(error);
   }
 
   async #addMachine(init: Omit<MachineInit, "number">): Promise<Machine> {

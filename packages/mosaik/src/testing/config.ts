@@ -46,3 +46,13 @@ export const skipping = {
 
 /** How long a random fault lasts, and the pause after it, in virtual milliseconds. Some outlast a worker's lease. */
 export const disturbance = { faultMsMax: 20_000, pauseMsMax: 3_000 } as const;
+
+/** How often the plain state of a machine is checked. Sizes are in the words of its hash, about 30 for a small record. */
+export const stateChecking = {
+  /** A state up to this size is checked at every command and query. */
+  smallWordsMax: 1_024,
+  /** A larger state is too, until the checks have read this much, which few tests reach. */
+  initialWords: 500_000,
+  /** From then on, the checks read this much for each call on average, which costs less than the call itself. */
+  wordsPerCall: 64,
+} as const;

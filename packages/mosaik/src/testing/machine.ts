@@ -12,6 +12,7 @@ import type { Driver, Life } from "./driver.ts";
 import { Handles } from "./handles.ts";
 import { NodeProcess } from "./node-process.ts";
 import type { ClusterSettings, OwnNodeOptions } from "./options.ts";
+import type { StateChecks } from "./state-checks.ts";
 import type { TestNode } from "./test-node.ts";
 import { checkDuration, type TestTime, testTime } from "./test-time.ts";
 
@@ -21,6 +22,7 @@ export interface Surroundings {
   readonly network: MemoryNetwork;
   readonly settings: ClusterSettings;
   readonly log: Logger;
+  readonly stateChecks: StateChecks;
   /** True until a data node is given a space other than the default. */
   servesEverySpace: boolean;
 }
@@ -144,15 +146,16 @@ export class Machine {
 
   /** Gives the services the simulated disk, and each the clock that suits it. */
   #simulated(standard: ServiceFactories, machine: Clock): ServiceFactories {
-    const { driver, settings, servesEverySpace } = this.#surroundings;
+    const { driver, settings, stateChecks, servesEverySpace } = this.#surroundings;
     const { space, hasDisk } = this.init;
     const founders = settings.dataNodes === 1 ? "this-node" : settings.dataNodes;
     const services: ServiceFactories = {
       ...standard,
       // The real key of this machine is in a file, and virtual time would run on while that is read.
       diagnostics: diagnostics({ localKey: async () => localKey }),
-      ...((hasDisk || this.isDataNode) && {
-        groups: groups({
+      groups: groups({
+        adaptMachine: (definition) => stateChecks.adapt(definition),
+        ...((hasDisk || this.isDataNode) && {
           storage: withDelay(memoryStorage(hasDisk ? { disk: this.#disk } : {}), machine),
         }),
       }),

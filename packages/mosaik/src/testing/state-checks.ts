@@ -1,0 +1,189 @@
+import { inspect } from "node:util";
+import type { ApplyContext, MachineDefinition } from "@mosaik/groups";
+import {
+  copyPlain,
+  findDifference,
+  hashState,
+  UnsupportedValueError,
+  VersionCommand,
+  VersionedMachine,
+} from "@mosaik/groups/internal";
+import { isPromise } from "@mosaik/primitives/internal";
+import { stateChecking } from "./config.ts";
+
+/** Finds the mistakes in an application's state machines that production would reveal only at a snapshot. */
+export class StateChecks {
+  readonly #findings: Findings;
+
+  constructor(fail: (error: Error) => void) {
+    this.#findings = { fail, unchecked: new Set() };
+  }
+
+  /** Returns a definition whose machines give the same results, and are checked. */
+  adapt(definition: MachineDefinition): MachineDefinition {
+    if (definition.isBuiltIn) return definition;
+    return { ...definition, create: () => new CheckedMachine(definition, this.#findings) };
+  }
+
+  /** Checks the large states that have changed since their last check. */
+  finish(): void {
+    for (const machine of this.#findings.unchecked) machine.checkedCopy();
+  }
+}
+
+interface Findings {
+  readonly fail: (error: Error) => void;
+  /** The machines that have skipped the check of their last command. */
+  readonly unchecked: Set<CheckedMachine>;
+}
+
+class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown> {
+  readonly #definition: MachineDefinition;
+  readonly #findings: Findings;
+  // The budgets are separate, so the queries of a test are checked however many commands have filled the state.
+  readonly #commands = new CheckBudget();
+  readonly #queries = new CheckBudget();
+  #lastCommand: unknown;
+
+  constructor(definition: MachineDefinition, findings: Findings) {
+    super(definition.versions);
+    this.#definition = definition;
+    this.#findings = findings;
+  }
+
+  override apply(command: unknown, context: ApplyContext): unknown {
+    if (command instanceof VersionCommand) return this.#applyVersion(command, context);
+    const state = this.plainState;
+    if (state === undefined) return super.apply(command, context);
+    const before = this.#commands.admit() ? this.checkedCopy() : undefined;
+    this.#lastCommand = command;
+    if (before === undefined) {
+      this.#findings.unchecked.add(this);
+      return super.apply(command, context);
+    }
+    let isRejected = true;
+    try {
+      const result = super.apply(command, context);
+      isRejected = !this.#canEncode(result);
+      return result;
+    } finally {
+      const path = this.#read(
+        () => `the command ${show(command)}`,
+        () => {
+          this.#commands.charge(state);
+          return isRejected ? findDifference(before, state) : undefined;
+        },
+      );
+      if (path !== undefined) {
+        this.#fail(
+          `has rejected the command ${show(command)} after changing ${path}. The change is not undone, so throw before you change anything, and return a result that can be encoded`,
+        );
+      }
+    }
+  }
+
+  override query(query: unknown): unknown {
+    const state = this.plainState;
+    const before = state && this.#queries.admit() ? this.checkedCopy() : undefined;
+    if (state === undefined || before === undefined) return super.query(query);
+    try {
+      return super.query(query);
+    } finally {
+      const path = this.#read(
+        () => `the query ${show(query)}`,
+        () => {
+          this.#queries.charge(state);
+          return findDifference(before, state);
+        },
+      );
+      if (path !== undefined) {
+        this.#fail(
+          `has changed ${path} in the query ${show(query)}. A query runs on one member only, so change the state only in \`apply\``,
+        );
+      }
+    }
+  }
+
+  /** With a longer log, the member would have got this state from a snapshot. */
+  override replayed(): void {
+    if (this.plainState !== undefined && this.checkedCopy() === undefined) return;
+    try {
+      this.reload();
+    } catch (cause) {
+      this.#fail(`cannot be restored from its own snapshot: ${String(cause)}`, { cause });
+    }
+  }
+
+  /** Copies the plain state, and fails the test if a command that was not checked has made that impossible. */
+  checkedCopy(): object | undefined {
+    this.#findings.unchecked.delete(this);
+    return this.#read(
+      () => `the command ${show(this.#lastCommand)} or an earlier command`,
+      () => copyPlain(this.plainState, "state"),
+    );
+  }
+
+  /** A switch of versions counts as rejected, although it replaces the state. */
+  #applyVersion(command: VersionCommand, context: ApplyContext): unknown {
+    try {
+      return super.apply(command, context);
+    } catch (error) {
+      if (error instanceof UnsupportedValueError)
+        this.#failToEncode(`the migration to version ${command.version}`, error);
+      throw error;
+    }
+  }
+
+  /** A member rejects a command whose result it cannot encode. */
+  #canEncode(result: unknown): boolean {
+    try {
+      if (result !== undefined) this.#definition.result.codec.encode(result);
+      return !isPromise(result);
+    } catch {
+      return false;
+    }
+  }
+
+  /** Reads the state. It never throws, since that would change the outcome of a command on this member alone. */
+  #read<Value>(suspect: () => string, read: () => Value): Value | undefined {
+    try {
+      return read();
+    } catch (error) {
+      this.#failToEncode(suspect(), error);
+      return undefined;
+    }
+  }
+
+  #failToEncode(suspect: string, cause: unknown): void {
+    const why = cause instanceof Error ? cause.message : String(cause);
+    this.#fail(`cannot encode its state after ${suspect}: ${why}`, { cause });
+  }
+
+  #fail(problem: string, options?: ErrorOptions): void {
+    this.#findings.fail(new Error(`the machine "${this.#definition.name}" ${problem}`, options));
+  }
+}
+
+/** Decides which calls are checked. It counts work instead of time, so every run of a test checks the same calls. */
+class CheckBudget {
+  #words: number = stateChecking.initialWords;
+
+  /** Counts a call, and returns true if it is to be checked. */
+  admit(): boolean {
+    this.#words += stateChecking.wordsPerCall;
+    return this.#words > 0;
+  }
+
+  /** Pays for a check. @throws `UnsupportedValueError` if the state cannot be encoded. */
+  charge(state: object): void {
+    const hashing = hashState(state);
+    let step = hashing.next();
+    while (!step.done) step = hashing.next();
+    if (step.value.words > stateChecking.smallWordsMax) this.#words -= step.value.words;
+  }
+}
+
+function show(value: unknown): string {
+  const limits = { depth: 4, maxArrayLength: 10, maxStringLength: 200 };
+  return inspect(value, { ...limits, compact: true, breakLength: Number.POSITIVE_INFINITY });
+}

@@ -1,0 +1,254 @@
+import { describe, expect, onTestFinished, test } from "vitest";
+import {
+  createGroupKey,
+  defineMachine,
+  type Group,
+  type MachineDefinition,
+  Rejection,
+  silentLogger,
+} from "../../src/index.ts";
+import { createTestCluster, createTestNode, type TestNode } from "../../src/testing.ts";
+
+type AnyGroup = Group<unknown, unknown, unknown, unknown>;
+
+const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
+const decode = (chunk: Uint8Array) => JSON.parse(new TextDecoder().decode(chunk));
+const range = (length: number) => Array.from({ length }, (_, at) => at);
+const read = async (group: AnyGroup) => (await group.query("", { consistency: "strong" })).value;
+
+async function startGroup(machine: MachineDefinition, { founders = 1, hasDisk = true } = {}) {
+  const cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
+  const key = createGroupKey();
+  const join = (node: TestNode, release = machine) =>
+    node.groups.join({ key, machine: release, founders });
+  const node = await cluster.addNode({ hasDisk });
+  const group = await join(node);
+  const nodes = [node];
+  while (nodes.length < founders) nodes.push(await cluster.addNode({ hasDisk, setup: join }));
+  await group.when.settled();
+  const restart = async (how: "close" | "crash", release = machine) => {
+    if (how === "crash") cluster.crash(node);
+    await cluster.restart(node);
+    return join(node, release);
+  };
+  return { cluster, nodes, group, join, restart, [Symbol.asyncDispose]: () => cluster.close() };
+}
+
+async function startAlone(machine: MachineDefinition) {
+  const node = await createTestNode({ log: silentLogger });
+  const group = await node.groups.join({ key: createGroupKey(), machine, founders: [node.peer] });
+  return { node, group };
+}
+
+/** Vitest leaves unhandled rejections to a listener of the test, if there is one. */
+function nextUnhandled(): Promise<unknown> {
+  return new Promise((resolve) => {
+    process.on("unhandledRejection", resolve);
+    onTestFinished(() => void process.off("unhandledRejection", resolve));
+  });
+}
+
+describe("a snapshot that loses the state", () => {
+  const Users = defineMachine("users", {
+    create: () => {
+      let users = new Map<string, unknown>();
+      return {
+        apply: (name: string) => users.set(name, true).size,
+        query: () => users.size,
+        snapshot: () => [encode(users)], // JSON writes a Map as {}
+        restore: (chunk) => {
+          users = new Map(Object.entries(decode(chunk)));
+        },
+      };
+    },
+  });
+
+  test.each([
+    { how: "close", hasDisk: true, founders: 1, idleMs: 0 },
+    { how: "crash", hasDisk: true, founders: 1, idleMs: 0 },
+    { how: "crash", hasDisk: true, founders: 3, idleMs: 2_000 },
+    { how: "close", hasDisk: false, founders: 3, idleMs: 0 },
+    { how: "crash", hasDisk: false, founders: 3, idleMs: 0 },
+  ] as const)("shows after a $how (disk: $hasDisk, members: $founders)", async (row) => {
+    await using scene = await startGroup(Users, row);
+    await scene.group.execute("ann");
+    await scene.group.execute("bob");
+    await scene.cluster.advance(row.idleMs);
+    expect(await read(scene.group)).toBe(2);
+    expect(await read(await scene.restart(row.how))).toBe(0);
+  });
+
+  test("shows on a member that is added later", async () => {
+    await using scene = await startGroup(Users);
+    await scene.group.execute("ann");
+    const later = await scene.join(await scene.cluster.addNode({ hasDisk: true }));
+    expect([await read(scene.group), await read(later)]).toEqual([1, 0]);
+  });
+});
+
+test("a snapshot that throws fails the test of a restart", async () => {
+  const failure = nextUnhandled();
+  const snapshot = () => [encode(1n)];
+  const create = () => ({ apply: () => {}, query: () => {}, snapshot, restore: () => {} });
+  const scene = await startGroup(defineMachine("totals", { create }));
+  await scene.group.execute(1);
+  await read(await scene.restart("close"));
+  expect(String(await failure)).toMatch(/"totals" cannot be restored .*BigInt/);
+  await expect(scene.cluster.close()).rejects.toBe(await failure);
+});
+
+describe("a release that changes a rule without a new version", () => {
+  const release = (limit: number) =>
+    defineMachine("account", {
+      initial: () => ({ balance: 1_000 }),
+      apply: (state, amount: number) => {
+        if (amount > limit) throw new Rejection("over the limit");
+        state.balance -= amount;
+      },
+      query: (state) => state.balance,
+    });
+
+  test("keeps an old withdrawal after a deploy", async () => {
+    await using scene = await startGroup(release(1_000));
+    await scene.group.execute(800);
+    const group = await scene.restart("close", release(500));
+    await expect(group.execute(800)).rejects.toThrow("over the limit");
+    expect(await read(group)).toBe(200);
+  });
+
+  test("is refused after a crash, and the old release runs again", async () => {
+    await using scene = await startGroup(release(1_000));
+    await scene.group.execute(800);
+    await scene.cluster.advance(2_000);
+    const refusal = { code: "INCOMPATIBLE" };
+    await expect(scene.restart("crash", release(500))).rejects.toMatchObject(refusal);
+    expect(await read(await scene.restart("close"))).toBe(200);
+  });
+});
+
+test("concurrent commands that return the state get their own results", async () => {
+  const Invoices = defineMachine("invoices", {
+    initial: () => ({ number: -1 }),
+    apply: (state) => Object.assign(state, { number: state.number + 1 }),
+    query: (state) => state.number,
+  });
+  await using scene = await startGroup(Invoices);
+  const results = await Promise.all(range(50).map(() => scene.group.execute("next")));
+  expect(results).toEqual(range(50).map((number) => ({ number })));
+});
+
+test("members that all give different results report it within a minute", async () => {
+  let lastId = 0;
+  const rules = { initial: () => ({}), apply: () => ++lastId, query: () => {} };
+  await using scene = await startGroup(defineMachine("orders", rules), { founders: 3 });
+  await scene.group.execute("a book");
+  await scene.cluster.advance(60_000);
+  for (const node of scene.nodes)
+    expect(JSON.stringify(node.status.value.problems)).toContain("results of the members differ");
+});
+
+test("a snapshot from a generator does not include the commands that follow it", async () => {
+  let snapshots = 0;
+  const machine = defineMachine("payments", {
+    create: () => {
+      const payments: string[] = [];
+      return {
+        apply: (payment: string) => void payments.push(payment),
+        query: () => payments.length,
+        *snapshot() {
+          snapshots++;
+          // The snapshot is so large that writing it takes several turns.
+          for (const payment of payments) yield encode(payment.padEnd(100_000));
+        },
+        restore: (chunk) => void payments.push(decode(chunk)),
+      };
+    },
+  });
+  await using cluster = await createTestCluster({ dataNodes: 1 });
+  const node = await cluster.addNode({ hasDisk: true });
+  const options = { key: createGroupKey(), machine, founders: 1, tuning: { snapshotEntries: 30 } };
+  const group = await node.groups.join(options);
+  await group.when.online();
+  for (const number of range(40)) await group.execute(`payment ${number}`);
+  await cluster.advance(2_000);
+  expect(snapshots).toBe(1);
+  cluster.crash(node);
+  await cluster.restart(node);
+  expect(await read(await node.groups.join(options))).toBe(40);
+});
+
+describe("the checks of a plain state", () => {
+  class Money {}
+  const Shop = defineMachine("shop", {
+    initial: () => ({ items: new Map<unknown, unknown>(), prices: [2, 1] }),
+    apply: (state, command: string | number) => {
+      state.items.set(command, command === "class" ? new Money() : { count: 1 });
+      if (command === "reject") throw new Rejection("sold out");
+      if (command === "throw") throw new Error("a bug");
+      return command === "function" ? () => {} : undefined;
+    },
+    query: (state, query: string) => (query === "sort" ? state.prices.sort() : state.items.size),
+  });
+  const fill = async (group: AnyGroup, thousands: number) => {
+    for (const batch of range(thousands * 4))
+      await group.executeMany(range(250).map((at) => batch * 250 + at));
+  };
+
+  test.each([
+    ["execute", "class", `command 'class': state.items.get("class") is an instance of Money`],
+    ["execute", "reject", `command 'reject' after changing state.items.get("reject")`],
+    ["execute", "throw", `command 'throw' after changing state.items.get("throw")`],
+    ["execute", "function", `command 'function' after changing state.items.get("function")`],
+    ["query", "sort", `"shop" has changed state.prices[0] in the query 'sort'`],
+  ] as const)("fail a test that catches the errors of %s(%j)", async (method, given, message) => {
+    const failure = nextUnhandled();
+    const { node, group } = await startAlone(Shop);
+    await group[method](given).catch(() => {});
+    expect(String(await failure)).toContain(message);
+    await expect(node.close()).rejects.toBe(await failure);
+  });
+
+  test("cover every command while the state is small", async () => {
+    const failure = nextUnhandled();
+    const { node, group } = await startAlone(Shop);
+    for (const _ of range(8)) await group.executeMany(range(250).map((at) => at % 30));
+    await expect(group.execute("reject")).rejects.toThrow("sold out");
+    await expect(node.close()).rejects.toThrow("command 'reject' after changing");
+    await failure;
+  });
+
+  test.each([
+    ["execute", "class", 11, `'class' or an earlier command: state.items.get("class") is`],
+    ["query", "sort", 1, "state.prices[0] in the query 'sort'"],
+  ] as const)("find %s(%j) after %i,000 commands", async (method, given, thousands, message) => {
+    const failure = nextUnhandled();
+    const { node, group } = await startAlone(Shop);
+    await fill(group, thousands);
+    await group[method](given);
+    await expect(node.close()).rejects.toThrow(message);
+    await failure;
+  });
+
+  const nextShop = (till: object) =>
+    defineMachine("shop", {
+      version: 2,
+      previous: Shop,
+      initial: () => ({ till: {} }),
+      migrate: () => ({ till }),
+      apply: () => {},
+      query: (state) => state.till,
+    });
+
+  test("accept a migration, which survives a crash", async () => {
+    await using scene = await startGroup(nextShop({ cents: 5 }));
+    await scene.cluster.advance(2_000);
+    expect(await read(await scene.restart("crash"))).toEqual({ cents: 5 });
+  });
+
+  test("fail a migration to a state that cannot be encoded", async () => {
+    const failure = nextUnhandled();
+    const { node } = await startAlone(nextShop(new Money()));
+    await node.advanceUntil(failure, { withinMs: 10_000 });
+    await expect(node.close()).rejects.toThrow("migration to version 2: state.till is an instance");
+  });
+});
