@@ -271,7 +271,10 @@ export class SimulatedCluster implements TestCluster {
     // Nodes that close together complain of each other's absence.
     const log = whileTrue(settings.log ?? errorsOnly(libp2pLog()), () => !this.#closing);
     this.#driver = driver;
-    const stateChecks = new StateChecks((error) => this.#fail(error));
+    const stateChecks = new StateChecks({
+      applied: () => driver.commandApplied(),
+      fail: (error) => this.#fail(error),
+    });
     this.surroundings = { driver, network, settings, log, stateChecks, servesEverySpace: true };
     ({ now: this.now, advance: this.advance, advanceUntil: this.advanceUntil } = testTime(driver));
   }

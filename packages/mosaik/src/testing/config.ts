@@ -40,6 +40,8 @@ export const skipping = {
   leadMs: { soleDataNode: 1_000, cluster: 3_000 },
   /** After a fault, every heartbeat is simulated for this long and for one lease, so that all nodes notice it. */
   afterFaultMs: 30_000,
+  /** No time is skipped for this long after a command of the application's own machine, while its members compare hashes. */
+  afterCommandMs: 10_000,
   /** Skips are multiples of this, so that they do not shift the rounds in which data nodes compare their clocks. */
   unitMs: 1_000,
 } as const;

@@ -225,6 +225,11 @@ export class Driver {
     this.timeline.acted();
   }
 
+  /** A state machine of the application has applied a command. The timers of its group do not count skipped time. */
+  commandApplied(): void {
+    this.#noSkipBeforeMs = this.timeline.world.elapsedMs + skipping.afterCommandMs;
+  }
+
   /** A fault has begun or ended. */
   disturbed(): void {
     this.#faultAtMs = this.timeline.world.elapsedMs;

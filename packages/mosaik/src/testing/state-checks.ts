@@ -11,54 +11,61 @@ import {
 import { isPromise } from "@mosaik/primitives/internal";
 import { stateChecking } from "./config.ts";
 
+interface StateChecksListener {
+  /** Called for each command on each member. */
+  readonly applied: () => void;
+  /** Called for each mistake. It must not throw. */
+  readonly fail: (error: Error) => void;
+}
+
 /** Finds the mistakes in an application's state machines that production would reveal only at a snapshot. */
 export class StateChecks {
-  readonly #findings: Findings;
+  readonly #host: CheckHost;
 
-  constructor(fail: (error: Error) => void) {
-    this.#findings = { fail, unchecked: new Set() };
+  constructor(listener: StateChecksListener) {
+    this.#host = { ...listener, unchecked: new Set() };
   }
 
   /** Returns a definition whose machines give the same results, and are checked. */
   adapt(definition: MachineDefinition): MachineDefinition {
     if (definition.isBuiltIn) return definition;
-    return { ...definition, create: () => new CheckedMachine(definition, this.#findings) };
+    return { ...definition, create: () => new CheckedMachine(definition, this.#host) };
   }
 
   /** Checks the large states that have changed since their last check. */
   finish(): void {
-    for (const machine of this.#findings.unchecked) machine.checkedCopy();
+    for (const machine of this.#host.unchecked) machine.checkedCopy();
   }
 }
 
-interface Findings {
-  readonly fail: (error: Error) => void;
+interface CheckHost extends StateChecksListener {
   /** The machines that have skipped the check of their last command. */
   readonly unchecked: Set<CheckedMachine>;
 }
 
 class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown> {
   readonly #definition: MachineDefinition;
-  readonly #findings: Findings;
+  readonly #host: CheckHost;
   // The budgets are separate, so the queries of a test are checked however many commands have filled the state.
   readonly #commands = new CheckBudget();
   readonly #queries = new CheckBudget();
   #lastCommand: unknown;
 
-  constructor(definition: MachineDefinition, findings: Findings) {
+  constructor(definition: MachineDefinition, host: CheckHost) {
     super(definition.versions);
     this.#definition = definition;
-    this.#findings = findings;
+    this.#host = host;
   }
 
   override apply(command: unknown, context: ApplyContext): unknown {
+    this.#host.applied();
     if (command instanceof VersionCommand) return this.#applyVersion(command, context);
     const state = this.plainState;
     if (state === undefined) return super.apply(command, context);
     const before = this.#commands.admit() ? this.checkedCopy() : undefined;
     this.#lastCommand = command;
     if (before === undefined) {
-      this.#findings.unchecked.add(this);
+      this.#host.unchecked.add(this);
       return super.apply(command, context);
     }
     let isRejected = true;
@@ -116,7 +123,7 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
 
   /** Copies the plain state, and fails the test if a command that was not checked has made that impossible. */
   checkedCopy(): object | undefined {
-    this.#findings.unchecked.delete(this);
+    this.#host.unchecked.delete(this);
     return this.#read(
       () => `the command ${show(this.#lastCommand)} or an earlier command`,
       () => copyPlain(this.plainState, "state"),
@@ -160,7 +167,7 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
   }
 
   #fail(problem: string, options?: ErrorOptions): void {
-    this.#findings.fail(new Error(`the machine "${this.#definition.name}" ${problem}`, options));
+    this.#host.fail(new Error(`the machine "${this.#definition.name}" ${problem}`, options));
   }
 }
 

@@ -137,14 +137,17 @@ test("concurrent commands that return the state get their own results", async ()
   expect(results).toEqual(range(50).map((number) => ({ number })));
 });
 
-test("members that all give different results report it within a minute", async () => {
+test.each(["results", "states"])("differing %s are a problem within a minute", async (subject) => {
   let lastId = 0;
-  const rules = { initial: () => ({}), apply: () => ++lastId, query: () => {} };
+  const apply = (ids: number[]) => (subject === "results" ? ++lastId : ids.push(++lastId));
+  const rules = { initial: (): number[] => [], apply, query: () => {} };
   await using scene = await startGroup(defineMachine("orders", rules), { founders: 3 });
   await scene.group.execute("a book");
   await scene.cluster.advance(60_000);
   for (const node of scene.nodes)
-    expect(JSON.stringify(node.status.value.problems)).toContain("results of the members differ");
+    expect(JSON.stringify(node.status.value.problems)).toContain(
+      `${subject} of the members differ`,
+    );
 });
 
 test("a snapshot from a generator does not include the commands that follow it", async () => {
