@@ -25,7 +25,13 @@ export { copyPlain } from "./plain-state/copy.ts";
 export { findDifference } from "./plain-state/difference.ts";
 export { hashState } from "./plain-state/hash.ts";
 export { UnsupportedValueError } from "./plain-state/values.ts";
-export { GroupAlarmRaised, GroupHalted, GroupOffline, GroupSplit } from "./problems.ts";
+export {
+  GroupAlarmRaised,
+  GroupDiverged,
+  GroupHalted,
+  GroupOffline,
+  GroupSplit,
+} from "./problems.ts";
 export { compareSurvivors } from "./raft/longest-log.ts";
 export { peerOf } from "./raft/membership.ts";
 export { Sessions, type SessionsCapture } from "./replica/sessions.ts";
