@@ -20,7 +20,8 @@ Options:
                     a few minutes on two cores.
   --case NAME       Run only the cases with this name or prefix. Can be repeated.
   --side NAME       Run only this side, such as "ours" or "nats". Can be repeated.
-  --baseline DIR    Also measure the built checkout in this folder (speed, event-logs and weight).
+  --baseline DIR    Also measure the built checkout in this folder (speed, event-logs,
+                    machines and weight).
   --json            Print one JSON object per case instead of tables.
   --profile FOLDER  Write a CPU profile of each process to this folder.
   --page            Run three times, store the figures in bench/results, and update the report

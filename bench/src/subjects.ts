@@ -3,6 +3,7 @@ import { benchCases as discoveryCases } from "./discovery/bench.ts";
 import { benchCases as failoverCases } from "./failover/bench.ts";
 import { benchCases as functionCases } from "./functions/bench.ts";
 import { benchCases as greedyCases } from "./greedy/bench.ts";
+import { benchCases as machineCases } from "./machines/bench.ts";
 import type { BenchOptions } from "./options.ts";
 import { benchCases as outboxCases } from "./outbox/bench.ts";
 import { type BenchCase, type OnOutcome, runCases } from "./run-cases.ts";
@@ -117,6 +118,17 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: { etcd: "etcd", bareEtcd: "etcd, minimal client" },
     packages: ["etcd3"],
+  },
+  machines: {
+    summary: "The usual form of a state machine, compared with hand-written snapshots",
+    ...eachOf(machineCases),
+    quick: machineCases.map(({ name }) => name),
+    titles: {
+      commands: "Small commands, 128 at a time",
+      "large-state": "Commands during the snapshots and checks of a large state",
+    },
+    sides: { handWritten: "Hand-written", baseline: "Hand-written, baseline" },
+    packages: [],
   },
   failover: {
     summary: "The gap between writes when the leader fails, compared with etcd (Linux only)",

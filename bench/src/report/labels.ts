@@ -41,6 +41,10 @@ export const labels: Readonly<Record<string, string>> = {
   emptyMegabytes: "Peak memory with an empty map (MB)",
   fullMegabytes: "Peak memory with the full map (MB)",
 
+  // machines
+  pauseMs: "Longest pause between two results (ms)",
+  elections: "Elections",
+
   // failover
   gapMs: "Longest gap between writes, median of the trials (ms)",
   bestGapMs: "In the best trial (ms)",

@@ -17,7 +17,7 @@ export interface Side {
 export type Measure = (sides: readonly Side[], quick: boolean) => Promise<Samples[]>;
 
 /** V8 would take a process that waits for its turn for an idle one, and give up speed to save memory. */
-const turnFlags = ["--no-memory-reducer"];
+export const turnFlags: readonly string[] = ["--no-memory-reducer"];
 
 /** Warms all sides up at the same time, and then lets them take turns. */
 export function inRounds(workload: Workload, { fullWarmUpMs = 4_000 } = {}): Measure {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { createProcessReaper, type ProcessReaper } from "@mosaik/testing/internal/processes";
 import { compileProgram, root } from "../build.ts";
 import { startEtcd } from "../etcd/members.ts";
+import type { CallTable } from "../processes/calls.ts";
 import type { Child } from "../processes/child.ts";
 import type { Seats } from "../run-cases.ts";
 import { startRedisReplica, startRedisServer } from "../size/redis.ts";
@@ -14,7 +15,7 @@ const diskFolder = join(root, "bench/node_modules/.cache/speed");
 const worker = join(import.meta.dirname, "worker.ts");
 
 /** The processes and the folder of one side. Disposing of it ends the processes and removes their data. */
-export class Site implements AsyncDisposable {
+export class Site<Table extends CallTable<Table> = Calls> implements AsyncDisposable {
   readonly folder: string;
   readonly reaper: ProcessReaper;
   readonly clientPids: number[] = [];
@@ -23,7 +24,7 @@ export class Site implements AsyncDisposable {
   readonly #side: string;
   readonly #seats: Seats;
   readonly #program: URL;
-  readonly #children: Child<Calls>[] = [];
+  readonly #children: Child<Table>[] = [];
 
   private constructor(side: string, program: URL, seats: Seats, folder: string) {
     this.folder = folder;
@@ -33,17 +34,22 @@ export class Site implements AsyncDisposable {
     this.reaper = createProcessReaper("bench speed", folder);
   }
 
-  /** Creates a site whose processes load the built packages of a checkout. */
-  static async create(side: string, checkout: string, seats: Seats): Promise<Site> {
+  /** Creates a site whose processes run `source` on the built packages of a checkout. */
+  static async create<Table extends CallTable<Table> = Calls>(
+    side: string,
+    checkout: string,
+    seats: Seats,
+    source: string = worker,
+  ): Promise<Site<Table>> {
     await mkdir(diskFolder, { recursive: true });
     const folder = await mkdtemp(join(diskFolder, "run-"));
-    const program = await compileProgram(worker, join(folder, "program"), checkout);
+    const program = await compileProgram(source, join(folder, "program"), checkout);
     return new Site(side, program, seats, folder);
   }
 
-  start(role: "client" | "data-node"): Child<Calls> {
+  start(role: "client" | "data-node" | "member"): Child<Table> {
     const name = `${this.#side}-${role}-${this.#children.length}`;
-    const child = this.#seats.startBuilt<Calls>(this.#program, name, this.flags);
+    const child = this.#seats.startBuilt<Table>(this.#program, name, this.flags);
     this.#children.push(child);
     if (role === "client") this.clientPids.push(child.pid);
     return child;
