@@ -37,59 +37,51 @@ type ChainStatus = {
   readonly unpublished: Block | undefined;
 };
 
-/** A full block fits into one event, and into one chunk of a snapshot. */
+/** A full block fits into one event. */
 const blockOrdersMax = 1_000;
 /** While the outbox is full, no block is sealed. Orders are then refused, and wait at their sources. */
 const outboxBlocksMax = 100;
 
-class ChainMachine {
-  #next = { height: 0, parent: "", orders: [] as PricedOrder[] };
-  readonly #nonces = new Map<string, number>();
+type State = {
+  next: Omit<Block, "hash">;
+  readonly nonces: Map<string, number>;
   /** The blocks that may be missing from the event log, oldest first. */
-  readonly #outbox: Block[] = [];
+  readonly outbox: Block[];
+};
 
-  apply(command: Command): void {
-    if (command.kind === "submit") this.#submit(command.order);
-    else if (command.kind === "seal") this.#seal();
+export const Chain = defineMachine("chain", {
+  command: Command,
+  initial: (): State => ({
+    next: { height: 0, parent: "", orders: [] },
+    nonces: new Map(),
+    outbox: [],
+  }),
+  apply(state, command) {
+    if (command.kind === "submit") submit(state, command.order);
+    else if (command.kind === "seal") seal(state);
     // Two leaders may both report the same block.
-    else if (this.#outbox[0]?.hash === command.hash) this.#outbox.shift();
-  }
+    else if (state.outbox[0]?.hash === command.hash) state.outbox.shift();
+  },
+  query: ({ next, outbox }, _: "status"): ChainStatus => ({
+    height: next.height,
+    pending: next.orders.length,
+    unpublished: outbox[0],
+  }),
+});
+export type ChainGroup = Group<Command, void, "status", ChainStatus>;
 
-  #submit(order: PricedOrder): void {
-    // Orders arrive at least once, and those of one account arrive in order.
-    if (order.nonce <= (this.#nonces.get(order.account) ?? -1)) return;
-    if (this.#next.orders.length >= blockOrdersMax) throw new Rejection("the next block is full");
-    this.#nonces.set(order.account, order.nonce);
-    this.#next.orders.push(order);
-  }
-
-  #seal(): void {
-    if (this.#next.orders.length === 0 || this.#outbox.length >= outboxBlocksMax) return;
-    const hash = createHash("sha256").update(JSON.stringify(this.#next)).digest("hex");
-    this.#outbox.push({ ...this.#next, hash });
-    this.#next = { height: this.#next.height + 1, parent: hash, orders: [] };
-  }
-
-  query(_: "status"): ChainStatus {
-    const { height, orders } = this.#next;
-    return { height, pending: orders.length, unpublished: this.#outbox[0] };
-  }
-
-  snapshot(): Uint8Array[] {
-    return [
-      { next: this.#next },
-      ...this.#outbox.map((block) => ({ block })),
-      ...Array.from(this.#nonces, ([account, nonce]) => ({ account, nonce })),
-    ].map((part) => new TextEncoder().encode(JSON.stringify(part)));
-  }
-
-  restore(chunk: Uint8Array): void {
-    const part = JSON.parse(new TextDecoder().decode(chunk));
-    if ("next" in part) this.#next = part.next;
-    else if ("block" in part) this.#outbox.push(part.block);
-    else this.#nonces.set(part.account, part.nonce);
-  }
+function submit({ next, nonces }: State, order: PricedOrder): void {
+  // Orders arrive at least once, and those of one account arrive in order.
+  if (order.nonce <= (nonces.get(order.account) ?? -1)) return;
+  if (next.orders.length >= blockOrdersMax) throw new Rejection("the next block is full");
+  nonces.set(order.account, order.nonce);
+  next.orders.push(order);
 }
 
-export const Chain = defineMachine("chain", { command: Command, create: () => new ChainMachine() });
-export type ChainGroup = Group<Command, void, "status", ChainStatus>;
+function seal(state: State): void {
+  const { next, outbox } = state;
+  if (next.orders.length === 0 || outbox.length >= outboxBlocksMax) return;
+  const hash = createHash("sha256").update(JSON.stringify(next)).digest("hex");
+  outbox.push({ ...next, hash });
+  state.next = { height: next.height + 1, parent: hash, orders: [] };
+}

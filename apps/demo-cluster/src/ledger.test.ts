@@ -41,5 +41,4 @@ test("a copy made from a snapshot goes on as the original", () => {
   for (const chunk of ledger.snapshot()) copy.restore(chunk);
   for (const one of [ledger, copy]) one.apply({ writer: "a", number: 2, readings: 6 }, context);
   expect(copy.query("state")).toEqual(ledger.query("state"));
-  expect(copy.fingerprint?.()).toEqual(ledger.fingerprint?.());
 });

@@ -1,8 +1,7 @@
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import type { Preference } from "mosaik";
 import { defineMachine, type Group, type GroupKey, lanTimings, type Node } from "mosaik";
 import { z } from "zod";
-import { add, count, Ranges } from "./ranges.ts";
+import { add, count, type Ranges } from "./ranges.ts";
 
 /** An entry of the ledger: the number of readings that an aggregator received in one window. */
 const Entry = z.object({
@@ -15,16 +14,14 @@ const Entry = z.object({
 type Entry = z.infer<typeof Entry>;
 
 /** The replicated state of the ledger. */
-export const LedgerState = z.object({
+export interface LedgerState {
   /** The numbers of each writer that were recorded. */
-  recorded: z.record(z.string(), Ranges),
-  entries: z.number().int().nonnegative(),
-  readings: z.number().int().nonnegative(),
+  readonly recorded: Map<string, Ranges>;
+  entries: number;
+  readings: number;
   /** Entries that came although their number, or a later one, had been recorded: there may be none. */
-  repeated: z.number().int().nonnegative(),
-});
-/** See {@link LedgerState}. */
-export type LedgerState = z.infer<typeof LedgerState>;
+  repeated: number;
+}
 
 /** A membership of the group that keeps the ledger. */
 export type LedgerGroup = Group<Entry, number, "state", LedgerState>;
@@ -32,28 +29,15 @@ export type LedgerGroup = Group<Entry, number, "state", LedgerState>;
 /** The replicated state machine of the aggregators. */
 export const Ledger = defineMachine("demo.ledger", {
   command: Entry,
-  create: () => {
-    let state: LedgerState = { recorded: {}, entries: 0, readings: 0, repeated: 0 };
-    return {
-      apply({ writer, number, readings }) {
-        const recorded = add(state.recorded[writer] ?? [], number);
-        state = {
-          recorded:
-            recorded === undefined ? state.recorded : { ...state.recorded, [writer]: recorded },
-          entries: state.entries + 1,
-          readings: state.readings + readings,
-          repeated: state.repeated + (recorded === undefined ? 1 : 0),
-        };
-        return state.entries;
-      },
-      query: (_: "state") => state,
-      snapshot: () => [encodeUtf8(JSON.stringify(state))],
-      restore(chunk) {
-        state = LedgerState.parse(JSON.parse(decodeUtf8(chunk)));
-      },
-      fingerprint: () => encodeUtf8(`${state.entries} ${state.readings} ${state.repeated}`),
-    };
+  initial: (): LedgerState => ({ recorded: new Map(), entries: 0, readings: 0, repeated: 0 }),
+  apply(state, { writer, number, readings }) {
+    const recorded = add(state.recorded.get(writer) ?? [], number);
+    if (recorded === undefined) state.repeated++;
+    else state.recorded.set(writer, recorded);
+    state.readings += readings;
+    return ++state.entries;
   },
+  query: (state, _: "state") => state,
 });
 
 /** Number of aggregators that must be present to bootstrap the group. */
@@ -80,7 +64,7 @@ export function discrepancies(
   { recorded, repeated }: LedgerState,
 ): string[] {
   const found = [...acknowledged].flatMap(([writer, ranges]) => {
-    const lost = count(ranges) - count(ranges, recorded[writer] ?? []);
+    const lost = count(ranges) - count(ranges, recorded.get(writer) ?? []);
     return lost === 0 ? [] : [`${lost} of ${writer} are lost`];
   });
   return repeated === 0 ? found : [...found, `${repeated} were carried out twice`];

@@ -41,7 +41,8 @@ const Sum = defineView("sum", sum);
 const OtherSum = defineView("other-sum", sum);
 const Counts = defineMap("counts", values);
 const Everyone = defineZone("everyone", { join: () => true });
-const machine = {
+const machine = { initial: () => ({}), apply: () => {}, query: () => {} };
+const handWritten = {
   create: () => ({ apply: () => {}, query: () => {}, snapshot: () => [], restore: () => {} }),
 };
 
@@ -121,6 +122,7 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => defineView("a", plus(sum, wrong)),
       (wrong) => defineZone("a", plus({ join: () => true }, wrong)),
       (wrong) => defineMachine("a", plus(machine, wrong)),
+      (wrong) => defineMachine("a", plus(handWritten, wrong)),
       (wrong) => defineMachine("a", { ...machine, allow: wrong }),
       (wrong) => defineProtocol("a", wrong),
       (wrong) => defineMap("a", plus(values, wrong)),

@@ -136,6 +136,9 @@ test("a misspelt value that would weaken a guarantee is refused", async () => {
   await expect(group.query(none, { consistency: "Strong" as never })).rejects.toThrow(
     'unknown consistency "Strong"',
   );
+  await expect(
+    node.groups.join({ ...joining, acceptChangedResults: true as never }),
+  ).rejects.toThrow("the code from the error of `join`");
   await expect(node.groups.join({ ...joining, preference: "observe" as never })).rejects.toThrow(
     'unknown preference "observe"',
   );

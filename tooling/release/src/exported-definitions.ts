@@ -48,6 +48,12 @@ export const Search = defineFunction("search", {
   errors: { TOO_SHORT: z.object({ minimum: z.number() }) },
 });
 export const Double = defineFunction<number, number>("double");
+export const Counter = defineMachine("counter", {
+  command: z.object({ add: z.number() }),
+  initial: () => ({ total: 0 }),
+  apply: (state, { add }) => (state.total += add),
+  query: (state, _: "total") => state.total,
+});
 export const Echo = defineMachine("echo", {
   create: () => ({
     apply: (command: number) => command,

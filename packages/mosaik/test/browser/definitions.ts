@@ -1,4 +1,3 @@
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import {
   defineFunction,
   defineMachine,
@@ -34,17 +33,9 @@ export const resign = "the leader goes";
 /** A sum that everybody may add to. */
 export const Sum = defineMachine("sum", {
   command: z.object({ add: z.number() }),
-  create: () => {
-    let total = 0;
-    return {
-      apply: ({ add }): number => (total += add),
-      query: (_: "total"): number => total,
-      snapshot: () => [encodeUtf8(String(total))],
-      restore: (chunk) => {
-        total = Number(decodeUtf8(chunk));
-      },
-    };
-  },
+  initial: () => ({ total: 0 }),
+  apply: (state, { add }) => (state.total += add),
+  query: (state, _: "total") => state.total,
 });
 
 /** Blocks of bytes that pages send to each other. */

@@ -4,17 +4,9 @@ import type { Context } from "../context.ts";
 
 const Counter = defineMachine("counter", {
   command: z.object({ add: z.number() }),
-  create: () => {
-    let total = 0;
-    return {
-      apply: ({ add }) => (total += add),
-      query: (_: "total") => total,
-      snapshot: () => [new TextEncoder().encode(String(total))],
-      restore: (chunk) => {
-        total = Number(new TextDecoder().decode(chunk));
-      },
-    };
-  },
+  initial: () => ({ total: 0 }),
+  apply: (state, { add }) => (state.total += add),
+  query: (state, _: "total") => state.total,
 });
 
 async function joinAlone(node: Node) {
