@@ -246,6 +246,15 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       discovery: init.discovery,
       protocol: init.protocol,
       identity,
+      machine: {
+        name: definition.name,
+        signature: definition.signature,
+        holdsState: () => this.#driver.status.instance !== noInstance || this.bringsCommands,
+        refuse: (error) => {
+          this.#log.error("the member stops", { error });
+          this.#fail(error, error.message);
+        },
+      },
       incarnation: storage.incarnation,
       memberKind: kind,
       allow: init.allow,
@@ -663,7 +672,9 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     if (this.#earlyFailures) return void this.#earlyFailures.push(() => this.broken(reason, cause));
     if (isMosaikError(cause, "STORAGE_FAILED")) return this.storageFailed(cause);
     if (cause instanceof UnknownVersion)
-      this.#started.reject(new MosaikError("INCOMPATIBLE", cause.message, { cause }));
+      this.#started.reject(
+        new MosaikError("INCOMPATIBLE", cause.message, { detail: "machine", cause }),
+      );
     const text = typeof reason === "string" ? reason : "an invariant was broken";
     this.#log.error("the member stops", { reason: text, error: cause ?? reason });
     const data = { reason: text };
