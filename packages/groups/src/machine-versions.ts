@@ -39,7 +39,7 @@ export class VersionCommand {
 }
 
 /**
- * The prefix of such a command, and of a snapshot of a later version. No codec of structured values
+ * The prefix of such a command, and of the head of a snapshot. No codec of structured values
  * produces it.
  */
 const mark = Uint8Array.of(0xc1, 0x6d, 0x6f, 0x73, 0x61, 0x69, 0x6b, 0x76);
@@ -76,7 +76,7 @@ export function withVersionCommands<Command>(codec: Codec<Command>): Codec<Comma
   };
 }
 
-/** The error of a member whose release does not have the version that the group has switched to. */
+/** The error of a member whose release does not have the version of the group's state, or has it in another form. */
 export class UnknownVersion extends Error {
   static {
     recogniseCopies(UnknownVersion, "UnknownVersion");
@@ -89,7 +89,7 @@ export class UnknownVersion extends Error {
  * A state machine that changes its version while it runs. The rules of the first version apply until a
  * `switch` is committed: so all members change at the same position.
  *
- * A snapshot names its version in its first chunk, unless it is of the first version.
+ * A snapshot names its version and its form in its first chunk, unless it is of a hand-written first version.
  */
 export class VersionedMachine<Command, Result, Query, Answer>
   implements StateMachine<Command, Result, Query, Answer>
@@ -101,10 +101,10 @@ export class VersionedMachine<Command, Result, Query, Answer>
   /** False while another machine's state is shown, until `begins` is called. */
   isShown = true;
   /**
-   * The versions that other members have announced. They are not part of the state, so members
+   * The versions that other members have announced, and in which term. They are not part of the state, so members
    * repeat them to each leader.
    */
-  readonly known = new Map<string, number>();
+  readonly known = new Map<string, { readonly version: number; readonly term: number }>();
   /**
    * The version to which the last switch failed because `migrate` threw. All members then keep the
    * old rules.
@@ -143,7 +143,7 @@ export class VersionedMachine<Command, Result, Query, Answer>
   apply(command: Command, context: ApplyContext): Result {
     if (!(command instanceof VersionCommand)) return this.#machine.apply(command, context);
     if (command.kind === "switch") this.#switchTo(command.version);
-    else this.known.set(command.member, command.version);
+    else this.known.set(command.member, { version: command.version, term: context.term });
     // The machine's codec for results could not encode an answer, and the sender needs none.
     throw new Rejection("a version command has no result");
   }
@@ -154,15 +154,18 @@ export class VersionedMachine<Command, Result, Query, Answer>
 
   snapshot(): Iterable<Uint8Array> {
     const chunks = this.#machine.snapshot();
-    return this.#at === 0 ? chunks : inTurn(marked(this.rules.version), chunks);
+    const { version, isPlain } = this.rules;
+    return this.#at === 0 && !isPlain ? chunks : inTurn(marked(version, isPlain), chunks);
   }
 
   restore(chunk: Uint8Array): void {
-    const head = this.#isEmpty ? unmarked(chunk) : undefined;
+    if (!this.#isEmpty) return this.#machine.restore(chunk);
     this.#isEmpty = false;
-    if (head === undefined) return this.#machine.restore(chunk);
-    this.#at = this.#indexOf(Number(head[0]));
-    this.#machine = this.#create(this.#at);
+    const head = unmarked(chunk);
+    if (head !== undefined) this.#at = this.#indexOf(Number(head[0]));
+    if ((head?.[1] === true) !== this.rules.isPlain) throw otherForm();
+    if (head === undefined) this.#machine.restore(chunk);
+    else if (this.#at > 0) this.#machine = this.#create(this.#at);
   }
 
   begins(startsOver: boolean): void {
@@ -222,6 +225,17 @@ export class VersionedMachine<Command, Result, Query, Answer>
   }
 }
 
+/** Keeps a machine with `open`, which has one hand-written version, from reading any other. @throws UnknownVersion */
+export function checkFirstChunk(machine: object, chunk: Uint8Array): void {
+  if (!(machine instanceof VersionedMachine) && unmarked(chunk)) throw otherForm();
+}
+
+function otherForm(): UnknownVersion {
+  return new UnknownVersion(
+    "the state was saved by a machine of another form, and is unchanged: to change between `initial` and `create`, raise `version`, and pass `previous` and `migrate`",
+  );
+}
+
 function* copied(chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
   for (const chunk of chunks) yield copyChunk(chunk);
 }
@@ -260,17 +274,19 @@ export class MachineUpgrade {
     // A member without a bond may return with an earlier release. If it returns with this release,
     // it announces its version again.
     for (const { id, bonded } of members) if (!bonded) known.delete(id);
+    // A leader has watched the bonds only during its own term, so it may have missed a rollback before that.
+    for (const [id, announced] of known) if (announced.term < term) known.delete(id);
     const peers = `${term} ${bonds.join()}`;
     if (peers !== this.#peers) this.#isAnnounced = false;
     this.#peers = peers;
     if (!online || this.#isPending) return undefined;
-    if (!this.#isAnnounced || known.get(me) !== latest) {
+    if (!this.#isAnnounced || known.get(me)?.version !== latest) {
       this.#isAnnounced = true;
       return this.#begin("knows", latest, me);
     }
     if (role !== "leader") return undefined;
     const needed = members.filter(({ voting, bonded }) => voting || bonded);
-    const common = Math.min(...needed.map(({ id }) => known.get(id) ?? rules.version));
+    const common = Math.min(...needed.map(({ id }) => known.get(id)?.version ?? rules.version));
     if (common <= rules.version || common === failed) return undefined;
     return this.#begin("switch", common, me);
   }
