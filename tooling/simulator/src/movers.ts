@@ -5,7 +5,7 @@ import type { Dice } from "./dice.ts";
 import type { FaultName } from "./faults/index.ts";
 import type { Machine } from "./machine.ts";
 import type { MovableSet, MoveStep } from "./movable-set.ts";
-import type { Period } from "./period.ts";
+import { isCalm, type Period } from "./period.ts";
 import type { Process } from "./process.ts";
 import type { Simulation } from "./simulation.ts";
 import type { Workload, WorkloadRun } from "./workload.ts";
@@ -154,8 +154,9 @@ class Moves implements WorkloadRun {
     while (!process.isClosing) {
       await sleep(process.clock, process.dice.between(100, 1_200));
       if (!this.#sim.isStormy || process.isClosing) continue;
+      const calledAt = this.#sim.now;
       const round = Promise.race([
-        this.#round(process).catch((error) => this.#failed(process, error)),
+        this.#round(process).catch((error) => this.#failed(process, calledAt, error)),
         process.ended,
       ]);
       this.#rounds.add(round);
@@ -265,6 +266,7 @@ class Moves implements WorkloadRun {
     const { drainMs, force } = this.#plan;
     let isQuiet = true;
     for (const space of sim.conditions.spaces) {
+      const calledAt = sim.now;
       try {
         const move = await readMove(client, space);
         if (move === undefined) continue;
@@ -275,13 +277,13 @@ class Moves implements WorkloadRun {
           await moveData(client, { ...move.set, from: move.from, to: move.to }, { drainMs, force });
       } catch (error) {
         isQuiet = false;
-        this.#failed(process, error);
+        this.#failed(process, calledAt, error);
       }
     }
     return isQuiet;
   }
 
-  #failed({ machine, isAlive, isClosing }: Process, error: unknown): void {
+  #failed({ machine, isAlive, isClosing }: Process, calledAt: number, error: unknown): void {
     const sim = this.#sim;
     if (!isAlive || isClosing) return;
     sim.trace(`${machine.name} fails: ${error}`);
@@ -290,7 +292,7 @@ class Moves implements WorkloadRun {
     sim.count(`failedMoves: ${error.code}`);
     if (Object.hasOwn(error.data, "busy") && !this.#plan.force) return sim.count("busyMoves");
     const isAlone = this.#plan.movers === 1 && this.#plan.impatience === 0;
-    if (isAlone && sim.faults.every(({ name }) => name === "move"))
+    if (isAlone && isCalm(sim.faultsExceptCalmMoves, calledAt, sim.now))
       sim.violation(`although there was no fault, a move has failed with ${error}`);
   }
 }

@@ -14,7 +14,6 @@ export type StartProgram = (process: Process) => Program | undefined;
 export interface Program {
   /** The process was asked to shut down. Its node is closed when this has finished. */
   close?(): unknown;
-  paused?(): void;
   /** The node has logged a warning or an error. */
   logged?(message: string, facts: LogFacts | undefined): void;
   /** The process is gone. Its promises may still settle, so the program must ignore whatever it sees from now on. */
@@ -81,10 +80,7 @@ export class Process {
   pause(): Disposable {
     const period = { from: this.#sim.now, to: Number.POSITIVE_INFINITY };
     this.pauses.push(period);
-    if (this.isAlive) {
-      this.#process.pause();
-      for (const program of this.#programs) program.paused?.();
-    }
+    if (this.isAlive) this.#process.pause();
     return {
       [Symbol.dispose]: () => {
         period.to = this.#sim.now;

@@ -8,7 +8,7 @@ import type { FaultName } from "./faults/index.ts";
 import { Machine, type MachineOptions } from "./machine.ts";
 import type { MovableSet, MoveStep } from "./movable-set.ts";
 import { type FaultRecord, type InflictOptions, Nemesis } from "./nemesis.ts";
-import type { Period } from "./period.ts";
+import { calmAfter, isCalm, type Period } from "./period.ts";
 import { balancerAddress, Routes, seedName } from "./routes.ts";
 import type { SimulatedCluster } from "./test-kit.ts";
 
@@ -115,6 +115,17 @@ export class Simulation {
   /** All faults so far, including those that workloads have asked for. */
   get faults(): readonly FaultRecord[] {
     return this.nemesis.faults;
+  }
+
+  /** The faults without the moves, except for the moves that a fault has touched, which may stay frozen long after it. */
+  get faultsExceptCalmMoves(): readonly FaultRecord[] {
+    const others = this.faults.filter(({ name }) => name !== "move");
+    return this.faults.filter(({ from, to }) => !isCalm(others, from, to));
+  }
+
+  /** Waits until no fault is an excuse any more. */
+  async untilCalm(): Promise<void> {
+    await this.expect("the faults are over", () => this.now > calmAfter(this.faults));
   }
 
   /** Calls a listener just before each fault begins. */

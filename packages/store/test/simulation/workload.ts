@@ -1,11 +1,13 @@
 import { isMosaikError } from "@mosaik/primitives";
-import type {
-  Machine,
-  Process,
-  Program as ProgramHooks,
-  Simulation,
-  Workload,
-  WorkloadRun,
+import {
+  isCalm,
+  type Machine,
+  type Period,
+  type Process,
+  type Program as ProgramHooks,
+  type Simulation,
+  type Workload,
+  type WorkloadRun,
 } from "@mosaik/simulator";
 import { endLeases, listLocks } from "../../src/server/tools/locks.ts";
 import {
@@ -58,6 +60,8 @@ class DataRun implements WorkloadRun {
   /** Whether the programs only watch, work and lead, and no longer write. */
   #isResting = false;
   readonly #endsLeases: boolean;
+  /** When the operator has asked to end a lease. */
+  readonly #revocations: Period[] = [];
 
   constructor(sim: Simulation, plan: Plan) {
     this.#sim = sim;
@@ -88,8 +92,8 @@ class DataRun implements WorkloadRun {
     const sim = this.#sim;
     for (; !this.#isResting; await sim.sleep(2_000)) {
       const process = sim.leaderOf("default")?.process;
-      // A run without faults must have no errors, and the holder of an ended lease gets one.
-      if (process === undefined || sim.faults.length === 0) continue;
+      // A calm cluster must have no errors, and the holder of an ended lease gets one.
+      if (process === undefined || isCalm(sim.faults, sim.now, sim.now)) continue;
       this.#endLease(process).catch((error: unknown) => {
         if (!isMosaikError(error)) throw error;
       });
@@ -103,6 +107,7 @@ class DataRun implements WorkloadRun {
       if (holder === undefined || kind === "schedule") continue;
       const [{ token }, force] = [holder, dice.chance(0.3)];
       if (force) this.#journal.forcedTokens.add(token);
+      this.#revocations.push({ from: this.#sim.now, to: this.#sim.now });
       const ended = await endLeases(node.data, { kind, name, token, force });
       this.#sim.count(force ? "forcedLeases" : "revokedLeases", ended);
     }
@@ -167,10 +172,11 @@ class DataRun implements WorkloadRun {
 
     const sim = this.#sim;
     const operations = [...journal.operations.values(), ...journal.structureOperations.values()];
-    for (const { outcome, error } of operations) {
+    const excuses = [...sim.faults, ...this.#revocations];
+    for (const { outcome, error, calledAt, returnedAt } of operations) {
       sim.count(error ?? (outcome === "failed" ? "notApplied" : outcome));
-      if (error !== undefined && sim.faults.length === 0)
-        yield `${error} although there was no fault`;
+      if (error !== undefined && isCalm(excuses, calledAt, returnedAt))
+        yield `${error} for a call at ${calledAt}, although there was no fault`;
     }
     sim.count("holdings", journal.holdings.size);
     sim.count("copies", journal.copies.length);

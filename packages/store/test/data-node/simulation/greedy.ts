@@ -1,12 +1,13 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
-import type {
-  Conditions,
-  Machine,
-  Process,
-  Simulation,
-  Workload,
-  WorkloadRun,
+import {
+  type Conditions,
+  isCalm,
+  type Machine,
+  type Process,
+  type Simulation,
+  type Workload,
+  type WorkloadRun,
 } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineMap } from "../../../src/collections/map/map.ts";
@@ -33,6 +34,8 @@ const burstPairs = 40;
  * so the model counts what a write has waited behind, instead of measuring for how long.
  */
 const pairsAheadMax = 20;
+/** For how long the clients work again once the cluster has recovered from its faults, in milliseconds. */
+const recoveredMs = 700;
 
 interface Plan {
   /** What each greedy client floods the data nodes with. */
@@ -42,7 +45,7 @@ interface Plan {
 
 /**
  * Greedy clients beside a polite one. However their frames are cut, their writes are applied once and
- * in order. Without faults, no call fails, nobody loses a lock, and a polite write waits behind little.
+ * in order. In a calm cluster, no call fails, nobody loses a lock, and a polite write waits behind little.
  */
 export const greedy: Workload<Plan> = {
   name: "greedy",
@@ -61,6 +64,7 @@ class GreedyRun implements WorkloadRun {
   /** The greedy clients, and then the polite client. */
   readonly #clients: readonly Machine[];
   #appliedPairs = 0;
+  #bursts = 0;
 
   constructor(sim: Simulation, plan: Plan) {
     this.#sim = sim;
@@ -75,7 +79,16 @@ class GreedyRun implements WorkloadRun {
   }
 
   async act(): Promise<void> {
-    await Promise.all(this.#clients.map(({ process }, at) => process && this.#play(process, at)));
+    const sim = this.#sim;
+    const playWhile = (goesOn: () => boolean) =>
+      Promise.all(
+        this.#clients.map(({ process }, at) => process && this.#play(process, at, goesOn)),
+      );
+    await playWhile(() => sim.isStormy);
+    if (sim.faults.length === 0) return;
+    await sim.untilCalm();
+    const endMs = sim.now + recoveredMs;
+    await playWhile(() => sim.now < endMs);
   }
 
   /** No queue is stuck, so every client can write again. */
@@ -89,29 +102,33 @@ class GreedyRun implements WorkloadRun {
     return [];
   }
 
-  async #play(process: Process, at: number): Promise<void> {
+  async #play(process: Process, at: number, goesOn: () => boolean): Promise<void> {
     const { node, machine, clock, dice } = process;
     const flood = this.#plan.floods[at];
-    const lock = await node.lock(machine.name).catch(this.#failed);
-    for (let round = 0; this.#sim.isStormy; round++) {
-      if (flood === undefined) await this.#writePolitely(process).catch(this.#failed);
+    const lockFailed = this.#failureHandler();
+    const lock = await node.lock(machine.name).catch(lockFailed);
+    while (goesOn()) {
+      const failed = this.#failureHandler();
+      if (flood === undefined) await this.#writePolitely(process).catch(failed);
       else {
         await sleep(clock, dice.between(200, 600));
-        if (flood === "writes") await this.#write(process, `${at}.${round}`).catch(this.#failed);
-        else if (flood === "reads") await this.#read(process).catch(this.#failed);
-        else await this.#watch(process).catch(this.#failed);
+        if (flood === "writes") await this.#write(process, `${at}.${this.#bursts++}`).catch(failed);
+        else if (flood === "reads") await this.#read(process).catch(failed);
+        else await this.#watch(process).catch(failed);
       }
       this.#sim.count(flood ?? "politeWrites");
     }
-    if (lock?.signal.aborted) this.#failed(lock.signal.reason);
+    if (lock?.signal.aborted) lockFailed(lock.signal.reason);
+    await lock?.release().catch(lockFailed);
   }
 
   async #writePolitely({ node }: Process): Promise<void> {
     const counts = await node.open(Counts);
+    const calledAt = this.#sim.now;
     const before = this.#appliedPairs;
     await counts.increment("polite");
     const ahead = this.#appliedPairs - before;
-    if (ahead > pairsAheadMax && this.#sim.faults.length === 0)
+    if (ahead > pairsAheadMax && isCalm(this.#sim.faults, calledAt, this.#sim.now))
       this.#sim.violation(`a polite write has waited behind ${ahead} bulk writes`);
   }
 
@@ -120,9 +137,10 @@ class GreedyRun implements WorkloadRun {
     const [map, counts] = [await node.open(Rows), await node.open(Counts)];
     // The increments that may or may not have been applied, and those that were not.
     let [inDoubt, failed] = [0n, 0n];
+    const onFailure = this.#failureHandler();
     const pairs = Array.from({ length: burstPairs }, async (_, at) => {
       const own = 1n << BigInt(at);
-      map.setMany(rows).catch(this.#failed);
+      map.setMany(rows).catch(onFailure);
       try {
         const sum = BigInt(await counts.increment(key, Number(own)));
         this.#appliedPairs++;
@@ -132,7 +150,7 @@ class GreedyRun implements WorkloadRun {
       } catch (error) {
         if (isMosaikError(error, "UNKNOWN_OUTCOME")) inDoubt |= own;
         else failed |= own;
-        this.#failed(error);
+        onFailure(error);
       }
     });
     await Promise.all(pairs);
@@ -151,10 +169,14 @@ class GreedyRun implements WorkloadRun {
     for (const watch of watches) watch[Symbol.dispose]();
   }
 
-  readonly #failed = (error: unknown): undefined => {
-    if (!isMosaikError(error)) return void this.#sim.violation(`a call has failed with ${error}`);
-    this.#sim.count(error.code);
-    if (this.#sim.faults.length === 0)
-      this.#sim.violation(`although there was no fault, ${error.message}`);
-  };
+  /** Returns the function that judges the errors of calls that begin now. */
+  #failureHandler(): (error: unknown) => undefined {
+    const calledAt = this.#sim.now;
+    return (error: unknown): undefined => {
+      if (!isMosaikError(error)) return void this.#sim.violation(`a call has failed with ${error}`);
+      this.#sim.count(error.code);
+      if (isCalm(this.#sim.faults, calledAt, this.#sim.now))
+        this.#sim.violation(`although there was no fault, ${error.message}`);
+    };
+  }
 }

@@ -1,12 +1,13 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
-import type {
-  Conditions,
-  Machine,
-  Process,
-  Simulation,
-  Workload,
-  WorkloadRun,
+import {
+  type Conditions,
+  isCalm,
+  type Machine,
+  type Process,
+  type Simulation,
+  type Workload,
+  type WorkloadRun,
 } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineCell, type SharedCell } from "../../../src/index.ts";
@@ -47,7 +48,7 @@ class Refusal extends Error {}
 /**
  * Bursts of updates of one key from several clients, among which some callbacks misbehave. Each update is applied at
  * most once and in the order of its client's calls, and no result or error rests on a value that was not committed.
- * Without faults, every well-behaved update succeeds.
+ * In a calm cluster, every well-behaved update succeeds.
  */
 export const updates: Workload<Plan> = {
   name: "updates",
@@ -84,7 +85,12 @@ class UpdatesRun implements WorkloadRun {
   }
 
   async act(): Promise<void> {
-    await Promise.all(this.#clients.map(({ process }) => process && this.#play(process)));
+    const play = () =>
+      Promise.all(this.#clients.map(({ process }) => process && this.#play(process)));
+    await play();
+    if (this.#sim.faults.length === 0) return;
+    await this.#sim.untilCalm();
+    await play();
   }
 
   /** The last update writes, so that no commit that is still in doubt can follow it. */
@@ -115,15 +121,16 @@ class UpdatesRun implements WorkloadRun {
     }
   }
 
+  /** Makes bursts while the storm lasts, and at least one. */
   async #play(process: Process): Promise<void> {
     const { node, dice, clock } = process;
     const story = await node.open(Story);
     const calls: Promise<void>[] = [];
-    while (this.#sim.isStormy) {
+    do {
       for (let left = dice.pick([1, 5, 30]); left > 0; left--)
         calls.push(this.#update(process, story));
       await sleep(clock, dice.between(10, 600));
-    }
+    } while (this.#sim.isStormy);
     await Promise.all(calls);
   }
 
@@ -147,6 +154,7 @@ class UpdatesRun implements WorkloadRun {
     if (kind === "aborts") clock.after(dice.between(1, 100), () => abort.abort());
     const timeoutMs = kind === "hangs" || kind === "is hasty" ? dice.between(1, 150) : undefined;
     const options = { initial: { text: "" }, signal: abort.signal, timeoutMs };
+    const calledAt = this.#sim.now;
     try {
       call.seen = (await story.update(change, options)).text;
       call.outcome = "applied";
@@ -154,7 +162,10 @@ class UpdatesRun implements WorkloadRun {
       if (error instanceof Refusal) call.seen = error.message;
       if (isMosaikError(error, "UNKNOWN_OUTCOME")) call.outcome = "unknown";
       const mustSucceed = kind === "behaves" || kind === "is slow";
-      if (mustSucceed && (this.#sim.faults.length === 0 || !isMosaikError(error)))
+      if (
+        mustSucceed &&
+        (isCalm(this.#sim.faults, calledAt, this.#sim.now) || !isMosaikError(error))
+      )
         this.#sim.violation(`an update that ${kind} has failed with ${error}`);
     }
   }

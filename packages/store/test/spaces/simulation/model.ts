@@ -1,5 +1,5 @@
 // What a move promises, stated over what the programs have seen. Nothing here looks inside a data node.
-import { overlaps, type Simulation } from "@mosaik/simulator";
+import { isCalm, overlaps, type Simulation } from "@mosaik/simulator";
 import { checkLinearizable, registerModel } from "@mosaik/testing";
 import type { Observer } from "./observer.ts";
 import { registers, type Tenant, type Token, type Write } from "./tenant.ts";
@@ -113,14 +113,22 @@ export function* checkTimers(
   for (const [at, [id, [first]]] of ticks.entries()) {
     if ((first?.at ?? 0) < (times[at] ?? 0) - timeToleranceMs) yield `${id} ran at ${first?.at}`;
   }
-  if (sim.faults.some(({ name }) => name !== "move")) return;
 
-  // Without faults, only a move that does not wait for a job makes it run again, and the schedule is never far behind.
+  // In a calm cluster, only a move that does not wait for a job makes it run again, and the schedule is never far behind.
+  const faults = sim.faultsExceptCalmMoves;
   for (const [id, own] of runsById) {
     const [first] = own.filter(({ isAborted }) => !isAborted).slice(0, -1);
-    if (first !== undefined && !overlaps(sim.faults, first.at, first.at + 1_000))
+    if (first === undefined || !isCalm(faults, first.at, own.at(-1)?.at ?? first.at)) continue;
+    if (!overlaps(sim.faults, first.at, first.at + 1_000))
       yield `the job ${id} has run ${own.length} times, although there was no fault`;
   }
-  const missed = (Math.max(...times) - Math.min(...times)) / tickEveryMs + 1 - times.length;
-  if (missed > 0) yield `the schedule has missed ${missed} times, although there was no fault`;
+  const sorted = times.toSorted((a, b) => a - b);
+  for (const [at, time] of sorted.entries()) {
+    const previous = sorted[at - 1] ?? time;
+    const missed = (time - previous) / tickEveryMs - 1;
+    // A fault can take the runs of a job until a later job has run.
+    const nextRanAt = ticks[times.indexOf(time)]?.[1][0]?.at ?? time;
+    if (missed > 0 && isCalm(faults, previous, nextRanAt))
+      yield `the schedule has missed ${missed} times, although there was no fault after ${previous}`;
+  }
 }

@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
-import type { Process, Program, Simulation } from "@mosaik/simulator";
+import type { Period, Process, Program, Simulation } from "@mosaik/simulator";
 import type { RegisterInput } from "@mosaik/testing";
 import type { Journal } from "../../simulation/journal.ts";
 import { defineAll, type Outcome, registers, type Tenant, type Write } from "./tenant.ts";
@@ -18,10 +18,10 @@ export interface Stage {
   readonly journal: Journal;
   /** The calls that are under way. */
   readonly pending: Set<Promise<unknown>>;
-  /** The codes of the errors that calls have failed with. */
-  readonly errors: string[];
+  /** The codes of the errors that calls have failed with, and when. */
+  readonly errors: { readonly code: string; readonly at: number }[];
   /** The jobs and locks that were cut short. */
-  readonly interrupted: string[];
+  readonly interrupted: (Period & { readonly what: string })[];
   /** The last number that was written to a register. */
   serial: number;
 }
@@ -178,7 +178,7 @@ export class Application implements Program {
     } catch (error) {
       // A forced move does not wait for a holder for ever.
       if (!isMosaikError(error, "LEASE_LOST")) throw error;
-      this.#stage.interrupted.push(`the lock ${name}`);
+      this.#stage.interrupted.push({ what: `the lock ${name}`, from: askedAt, to: sim.now });
     } finally {
       end();
       await lock.release();
@@ -201,7 +201,8 @@ export class Application implements Program {
             this.#tenant.runs.push(run);
             await this.#pause(process.dice.pick([10, 10, 800]));
             run.isAborted = signal.aborted;
-            if (signal.aborted) this.#stage.interrupted.push(`the job ${id}`);
+            if (signal.aborted)
+              this.#stage.interrupted.push({ what: `the job ${id}`, from: run.at, to: sim.now });
           },
           { concurrency: 4, leaseMs: 1_500 },
         );
@@ -241,7 +242,7 @@ export class Application implements Program {
       return "unknown";
     }
     this.#stage.sim.trace(`${this.#process.machine.name} gets ${error}`);
-    this.#stage.errors.push(error.code);
+    this.#stage.errors.push({ code: error.code, at: this.#stage.sim.now });
     return error.code === "UNKNOWN_OUTCOME" ? "unknown" : "failed";
   }
 

@@ -1,4 +1,12 @@
-import type { Dice, Machine, MoveStep, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import {
+  type Dice,
+  isCalm,
+  type Machine,
+  type MoveStep,
+  type Simulation,
+  type Workload,
+  type WorkloadRun,
+} from "@mosaik/simulator";
 import { defineMap, type Node } from "mosaik";
 import { z } from "zod";
 import { collect } from "../../jobs/setup.ts";
@@ -98,20 +106,20 @@ class Story implements WorkloadRun {
     const { spaces, faults, latencyMsMax } = sim.conditions;
     const node = this.#applications[0]?.process?.node;
     if (faults.length > 0 || node === undefined) return;
-    const isCalm = (): boolean => sim.faults.every(({ name }) => name === "move");
+    const isCalmSince = (from: number): boolean => isCalm(sim.faultsExceptCalmMoves, from, sim.now);
     const stay = async (space: string): Promise<void> => {
       const map = await node.open(defineMap(`stays-in-${space}`, { schema: z.number(), space }));
       await map.increment("count");
-      for (; sim.isStormy && isCalm(); await sim.sleep(this.#dice.between(50, 200))) {
+      for (; sim.isStormy && isCalmSince(sim.now); await sim.sleep(this.#dice.between(50, 200))) {
         const calledAt = sim.now;
         await map.increment("count");
-        if (sim.now - calledAt > 20 + delaysMax * latencyMsMax && isCalm())
+        if (sim.now - calledAt > 20 + delaysMax * latencyMsMax && isCalmSince(calledAt))
           sim.violation(`a write outside the sets has taken ${sim.now - calledAt} ms in ${space}`);
       }
     };
     const staying = spaces.slice(0, 3).map((space) =>
       stay(space).catch((error: unknown) => {
-        if (isCalm()) throw error;
+        if (isCalmSince(sim.now)) throw error;
       }),
     );
     // The calls of a process that is killed never end.
@@ -138,7 +146,7 @@ class Story implements WorkloadRun {
 
   *check(): Generator<string> {
     const { sim, journal, errors, interrupted } = this.#stage;
-    for (const code of errors) sim.count(code);
+    for (const { code } of errors) sim.count(code);
     if (!sim.areSetsIntact) return;
     for (const { processes, number } of this.#applications) {
       for (const pause of processes.flatMap(({ pauses }) => pauses))
@@ -153,10 +161,15 @@ class Story implements WorkloadRun {
       sim.count("jobRuns", tenant.runs.length);
     }
     sim.count("holdings", journal.holdings.size);
-    if (sim.faults.some(({ name }) => name !== "move")) return;
-    if (errors.length > 0) yield `a call has failed with ${errors[0]}, although there was no fault`;
-    if (interrupted.length > 0 && !this.#hasSeenForce)
-      yield `a move has interrupted ${interrupted[0]}, although it was not forced`;
+    const faults = sim.faultsExceptCalmMoves;
+    for (const { code, at } of errors) {
+      if (isCalm(faults, at, at))
+        yield `a call has failed with ${code}, although there was no fault at ${at}`;
+    }
+    for (const { what, from, to } of this.#hasSeenForce ? [] : interrupted) {
+      if (isCalm(faults, from, to))
+        yield `a move has interrupted ${what}, although it was not forced`;
+    }
   }
 
   get #node(): Node {

@@ -1,12 +1,13 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
-import type {
-  Conditions,
-  Machine,
-  Process,
-  Simulation,
-  Workload,
-  WorkloadRun,
+import {
+  type Conditions,
+  isCalm,
+  type Machine,
+  type Process,
+  type Simulation,
+  type Workload,
+  type WorkloadRun,
 } from "@mosaik/simulator";
 import { z } from "zod";
 import type { Transaction } from "../../../src/client/transaction/transaction.ts";
@@ -35,6 +36,8 @@ const latencyMsMax = 8;
 /** How long a write may take in addition to waiting for a reservation: a few passes through the log, by way of a follower. */
 const slackMs = 30 * latencyMsMax;
 const attemptsMax = 10;
+/** For how long the clients compete again once the cluster has recovered from its faults, in milliseconds. */
+const recoveredMs = 1_500;
 
 interface Plan {
   /** How many short transactions each of two clients keeps running. */
@@ -48,7 +51,7 @@ interface Plan {
 
 /**
  * Transactions that compete with each other and with plain writes. No count is ever lost or doubled, and the writes of a
- * client keep their order. Without faults, a short transaction commits within ten attempts, a plain write waits for one
+ * client keep their order. In a calm cluster, a short transaction commits within ten attempts, a plain write waits for one
  * reservation at most, nobody loses a lock, and no client holds keys for more than half of the time.
  */
 export const contention: Workload<Plan> = {
@@ -108,6 +111,17 @@ class ContentionRun implements WorkloadRun {
 
   async act(): Promise<void> {
     const sim = this.#sim;
+    await this.#playWhile(() => sim.isStormy);
+    for (const stall of this.#stalls) stall[Symbol.dispose]();
+    if (sim.faults.length === 0) return;
+    await sim.untilCalm();
+    const endMs = sim.now + recoveredMs;
+    await this.#playWhile(() => sim.now < endMs);
+  }
+
+  async #playWhile(goesOn: () => boolean): Promise<void> {
+    this.#hoardedMs = 0;
+    const sim = this.#sim;
     const { competitors, hog } = this.#plan;
     const loops: Promise<unknown>[] = [];
     const repeat = (
@@ -116,7 +130,7 @@ class ContentionRun implements WorkloadRun {
       step: (process: Process) => Promise<unknown>,
     ): void => {
       for (let left = count; process !== undefined && left > 0; left--)
-        loops.push(this.#repeat(process, step));
+        loops.push(this.#repeat(process, goesOn, step));
     };
     for (const writer of this.#writers) {
       repeat(writer, 2, (process) => this.#view(process));
@@ -131,11 +145,10 @@ class ContentionRun implements WorkloadRun {
     if (hog !== "none") repeat(this.#hog, 12, (process) => this.#hoard(process));
     const startedAt = sim.now;
     await Promise.all(loops);
-    for (const stall of this.#stalls) stall[Symbol.dispose]();
     // Its last reservations are charged only when they end.
     const allowedMs =
       (sim.now - startedAt + reservationMs) / 2 + reservationLimits.perClient * reservationMs;
-    if (this.#isCalm && this.#hoardedMs > allowedMs)
+    if (this.#isCalmSince(startedAt) && this.#hoardedMs > allowedMs)
       sim.violation(`a client has held keys for ${this.#hoardedMs} of ${sim.now - startedAt} ms`);
   }
 
@@ -162,15 +175,22 @@ class ContentionRun implements WorkloadRun {
   }
 
   /** The crash of the hog is no fault of the cluster, and excuses nothing. */
-  get #isCalm(): boolean {
-    return this.#sim.faults.length === 0;
+  #isCalmSince(startedAt: number): boolean {
+    return isCalm(this.#sim.faults, startedAt, this.#sim.now);
   }
 
-  async #repeat(process: Process, step: (process: Process) => Promise<unknown>): Promise<void> {
+  async #repeat(
+    process: Process,
+    goesOn: () => boolean,
+    step: (process: Process) => Promise<unknown>,
+  ): Promise<void> {
     let isDone = false;
     const run = async (): Promise<void> => {
-      while (this.#sim.isStormy && process.isAlive) {
-        await step(process).catch((error: unknown) => process.isAlive && this.#failed(error));
+      while (goesOn() && process.isAlive) {
+        const startedAt = this.#sim.now;
+        await step(process).catch(
+          (error: unknown) => process.isAlive && this.#failed(startedAt, error),
+        );
         await sleep(process.clock, process.dice.between(1, 10));
       }
       isDone = true;
@@ -193,13 +213,13 @@ class ContentionRun implements WorkloadRun {
       await this.#sim.sleep(0);
       if (!hasEnded) this.#sim.violation("a write has overtaken a write that was held up");
     });
-    following.catch(this.#failed);
+    following.catch((error: unknown) => this.#failed(startedAt, error));
     await counting;
     this.#views.inDoubt--;
     this.#views.confirmed++;
     const tookMs = this.#sim.now - startedAt;
     this.#sim.count(tookMs > slackMs ? "longWaits" : "views");
-    if (this.#isCalm && tookMs > reservationMs + slackMs)
+    if (this.#isCalmSince(startedAt) && tookMs > reservationMs + slackMs)
       this.#sim.violation(`a plain write has taken ${tookMs} ms`);
   }
 
@@ -218,11 +238,12 @@ class ContentionRun implements WorkloadRun {
   async #compete(process: Process): Promise<void> {
     const { dice, node } = process;
     const kind = dice.pick(["moves", "moves", "ranges", "orders", "rereads"] as const);
+    const startedAt = this.#sim.now;
     const id = `${++this.#orders}`;
     let attempts = 0;
     await node.transaction(async (tx) => {
       const limit = kind === "orders" ? 1 : attemptsMax;
-      if (++attempts > limit && this.#isCalm)
+      if (++attempts > limit && this.#isCalmSince(startedAt))
         this.#sim.violation(`one of the ${kind} has needed ${attempts} attempts`);
       if (kind === "moves") return moveViews(tx);
       const counts = tx.open(Counts);
@@ -264,11 +285,12 @@ class ContentionRun implements WorkloadRun {
     });
   }
 
-  readonly #failed = (error: unknown): void => {
+  #failed(startedAt: number, error: unknown): void {
     if (!isMosaikError(error)) return this.#sim.violation(`a call has failed with ${error}`);
     this.#sim.count(error.code);
-    if (this.#isCalm) this.#sim.violation(`although there was no fault, ${error.message}`);
-  };
+    if (this.#isCalmSince(startedAt))
+      this.#sim.violation(`although there was no fault, ${error.message}`);
+  }
 }
 
 async function moveViews(tx: Transaction): Promise<void> {

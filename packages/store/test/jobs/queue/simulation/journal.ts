@@ -68,7 +68,8 @@ export interface WorkerFacts {
   /** The job that has killed it. */
   killedBy: number | undefined;
   isClosing: boolean;
-  hasStoodStill: boolean;
+  /** When its process was paused. */
+  readonly pauses: readonly Period[];
   /** The number of warnings that name a failed attempt with its reason. */
   failuresLogged: number;
   /** What `worker.events()` has yielded, and whether that iteration has ended. */

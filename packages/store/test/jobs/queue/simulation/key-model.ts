@@ -1,5 +1,5 @@
 // What a queue promises about keys, stated over the journal of a seed. Nothing here looks inside the queue.
-import { calmAfter, overlaps } from "@mosaik/simulator";
+import { calmAfter, isCalm, overlaps } from "@mosaik/simulator";
 import type { JobStatus } from "../../../../src/work/jobs/index.ts";
 import { isDeadlineFailure, type Journal, type Step } from "./journal.ts";
 import { type KeyPlan, settings } from "./plan.ts";
@@ -118,10 +118,14 @@ function endOfCalmHold(step: Step, journal: Journal): number {
   const start = journal.stepsOf(serial).findLast((one) => one.version < version && isStart(one));
   const run = journal.runOf(serial, before?.attempt ?? 0, version);
   const ownRun = run !== undefined && run.token >= (start?.version ?? 0) ? run : undefined;
-  const { leaseMs = settings.longLeaseMs, killedMs, hasStoodStill } = ownRun?.worker ?? {};
+  const { leaseMs = settings.longLeaseMs, killedMs, pauses = [] } = ownRun?.worker ?? {};
   if ((after?.losses ?? 0) > (before?.losses ?? 0)) return seenMs + leaseMs + reportMs;
   // A worker that is dead or stands still learns of the abort only with the end of its lease.
-  if (ownRun === undefined || killedMs !== undefined || hasStoodStill)
+  if (
+    ownRun === undefined ||
+    killedMs !== undefined ||
+    !isCalm(pauses, seenMs, seenMs + leaseMs + reportMs)
+  )
     return Number.POSITIVE_INFINITY;
   const returnedMs = ownRun.worker.isClosing ? undefined : ownRun.returnedMs;
   const goneMs = Math.min(returnedMs ?? Number.POSITIVE_INFINITY, seenMs + leaseMs);
@@ -135,9 +139,10 @@ function* checkHandlers(journal: Journal, { concurrency }: KeyPlan): Generator<s
     for (const [at, { serial, startedMs }] of key === undefined ? [] : runs.entries()) {
       const others = runs.slice(0, at).filter((other) => {
         const { worker, returnedMs, abortedMs } = other;
-        const isCalm = journal.isCalm(other.startedMs, startedMs);
+        const isClusterCalm = journal.isCalm(other.startedMs, startedMs);
         // A process that stands still aborts nothing, and one that does not listen can be taken for dead.
-        if (worker.hasStoodStill || !(worker.isListening || isCalm)) return false;
+        if (!isCalm(worker.pauses, other.startedMs, startedMs)) return false;
+        if (!(worker.isListening || isClusterCalm)) return false;
         // The data nodes agree on the time only nearly.
         const fencedMs = abortedMs === undefined ? undefined : abortedMs + worker.leaseMs - 20;
         const ends = [returnedMs, worker.killedMs, fencedMs];

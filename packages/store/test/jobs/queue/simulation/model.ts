@@ -1,6 +1,6 @@
 // What a queue promises, stated over the journal of a seed. Nothing here looks inside the queue.
 import { isDeepStrictEqual } from "node:util";
-import { overlaps } from "@mosaik/simulator";
+import { isCalm, overlaps } from "@mosaik/simulator";
 import { checkAdding, isSuperseded } from "./adding-model.ts";
 import { checkEvents } from "./event-model.ts";
 import {
@@ -199,11 +199,12 @@ function* checkRuns(journal: Journal): Generator<string> {
       yield `${nameOf(run)} was replaced before it had finished`;
     const lateMs = run.startedMs - lastStep.seenMs;
     if (lateMs > staleStartMs) yield `${nameOf(run)} started ${lateMs} ms after it was taken away`;
-    const { hasStoodStill } = run.worker;
+    const { pauses } = run.worker;
     const abortByMs = lastStep.seenMs + 100;
-    if (journal.isCalm(run.startedMs, abortByMs) && !hasStoodStill && endOf(run) > abortByMs)
+    if (isCalm([...journal.outages, ...pauses], run.startedMs, abortByMs) && endOf(run) > abortByMs)
       yield `${nameOf(run)} was not aborted`;
-    if (!hasStoodStill && endOf(run) > run.startedMs + settings.timeoutMs + 10)
+    const timeoutByMs = run.startedMs + settings.timeoutMs + 10;
+    if (!overlaps(pauses, run.startedMs, timeoutByMs) && endOf(run) > timeoutByMs)
       yield `${nameOf(run)} did not time out`;
   }
   for (const worker of journal.workers) {
@@ -219,18 +220,19 @@ function* checkLosses(journal: Journal): Generator<string> {
   for (const run of journal.runs) {
     const { before, after, seenMs = 0 } = lastStepOf(run, journal) ?? {};
     if (before === undefined) continue;
-    const { killedMs, killedBy, isClosing, leaseMs, isListening, hasStoodStill } = run.worker;
+    const { killedMs, killedBy, isClosing, leaseMs, isListening, pauses } = run.worker;
     if (before.losses >= lossesMax) yield `${nameOf(run)} started after ${before.losses} lost runs`;
     if (before.losses >= suspectLosses) suspects.push(run);
     const isLost = after !== undefined && after.losses > before.losses;
     const isAlive =
       killedMs === undefined && !isClosing && !overlaps(journal.moves, run.startedMs, seenMs);
-    const isCalm = journal.isCalm(run.startedMs, seenMs);
+    const isClusterCalm = journal.isCalm(run.startedMs, seenMs);
     // A worker that does not listen looks dead if its connection is closed and it cannot come back.
-    if (isLost && isAlive && leaseMs === settings.longLeaseMs && (isListening || isCalm)) {
+    if (isLost && isAlive && leaseMs === settings.longLeaseMs && (isListening || isClusterCalm)) {
       yield `${nameOf(run)} was taken from a living worker within its lease`;
     }
-    if (isCalm && !hasStoodStill && killedMs !== undefined && seenMs > killedMs + crashMs) {
+    const isUndisturbed = isClusterCalm && isCalm(pauses, run.startedMs, seenMs);
+    if (isUndisturbed && killedMs !== undefined && seenMs > killedMs + crashMs) {
       yield `${nameOf(run)} was given back ${seenMs - killedMs} ms after its worker was killed`;
     }
     const hasDiedWithWorker =

@@ -1,7 +1,13 @@
 import { inspect } from "node:util";
 import type { LogFacts } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
-import type { Dice, Process, Program, Simulation } from "@mosaik/simulator";
+import {
+  type Dice,
+  overlaps,
+  type Process,
+  type Program,
+  type Simulation,
+} from "@mosaik/simulator";
 import { z } from "zod";
 import {
   defineQueue,
@@ -93,7 +99,7 @@ export class WorkerProcess implements Program {
       killedMs: undefined,
       killedBy: undefined,
       isClosing: false,
-      hasStoodStill: false,
+      pauses: process.pauses,
       failuresLogged: 0,
       events: [],
       hasEventsEnded: false,
@@ -110,16 +116,14 @@ export class WorkerProcess implements Program {
 
   async close(): Promise<void> {
     this.facts.isClosing = true;
+    const { sim } = this.#stage;
+    const calledMs = sim.now;
     const overdue = this.#process.clock.after(settings.closeMs + 2_050, () => {
-      if (!this.facts.hasStoodStill)
+      if (!overlaps(this.facts.pauses, calledMs, sim.now))
         this.#stage.journal.violations.push("a worker did not close by its deadline");
     });
     await this.#worker.close({ timeoutMs: settings.closeMs });
     overdue.cancel();
-  }
-
-  paused(): void {
-    this.facts.hasStoodStill = true;
   }
 
   logged(_message: string, about: LogFacts | undefined): void {

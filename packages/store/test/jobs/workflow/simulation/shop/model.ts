@@ -8,7 +8,7 @@ import { type Numbered, numberOf } from "./shop.ts";
 
 type End = NonNullable<Books["end"]>;
 
-/** All promises that were broken for an order. In a calm seed, no fault has reached the shop. */
+/** All promises that were broken for an order. `isCalm` says that no fault has reached the shop during the order. */
 export function* checkOrder(
   order: Order,
   books: Books,

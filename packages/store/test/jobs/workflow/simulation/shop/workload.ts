@@ -1,25 +1,27 @@
 import { isMosaikError } from "@mosaik/primitives";
-import type {
-  Dice,
-  Machine,
-  Process,
-  Program,
-  Simulation,
-  Workload,
-  WorkloadRun,
+import {
+  type Dice,
+  isCalm,
+  type Machine,
+  type Period,
+  type Process,
+  type Program,
+  type Simulation,
+  type Workload,
+  type WorkloadRun,
 } from "@mosaik/simulator";
 import type { JobWorker } from "../../../../../src/work/jobs/index.ts";
 import { affects, insist } from "../../../simulation/expectations.ts";
 import { Books } from "./books.ts";
 import { checkOrder } from "./model.ts";
-import { busyMs, type Order, type Plan, planOf, type Release } from "./plan.ts";
+import { busyMs, drawOrder, type Order, type Plan, planOf, type Release } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { definitionsOf, docks, Fulfilment, type Host, Limiter, numberOf } from "./shop.ts";
 import { idOf, Website } from "./website.ts";
 
 /** How long the orders may take after the last fault and the last deploy, in milliseconds. */
 const endingMsMax = 300_000;
-/** Without faults, a worker closes within this time, because it only finishes its running steps. In milliseconds. */
+/** In a calm cluster, a worker closes within this time, because it only finishes its running steps. In milliseconds. */
 const closeMsMax = 3_000;
 
 /**
@@ -49,27 +51,29 @@ class Story implements WorkloadRun {
   readonly #sim: Simulation;
   readonly #plan: Plan;
   readonly #dice: Dice;
-  readonly #books: Map<Order, Books>;
+  readonly #books = new Map<Order, Books>();
   /** The machine that takes the orders and sends the signals. */
   readonly #website: Machine;
   /** The machines of the workers, each with the release that its next process will run. */
   readonly #installed = new Map<Machine, Release>();
   readonly #hosts: SimulatedHost[] = [];
-  #isCalm = true;
+  /** The faults that have reached the shop. */
+  readonly #faults: Period[] = [];
+  /** When the customer of each order has arrived. */
+  readonly #arrivals = new Map<Order, number>();
   #isOver = false;
 
   constructor(sim: Simulation, plan: Plan, dice: Dice) {
     this.#sim = sim;
     this.#plan = plan;
     this.#dice = dice;
-    this.#books = new Map(plan.orders.map((order) => [order, new Books()]));
     this.#website = sim.addMachine({ name: "shop website", isSpared: true });
     for (let slot = 0; slot < plan.workers; slot++) {
       const program = (process: Process) => this.#work(process);
       this.#installed.set(sim.addMachine({ name: `shop worker ${slot}`, program }), "old");
     }
     sim.onFault((fault) => {
-      if (!this.#isOver && affects(fault, [...this.#installed.keys()])) this.#isCalm = false;
+      if (!this.#isOver && affects(fault, [...this.#installed.keys()])) this.#faults.push(fault);
     });
   }
 
@@ -80,8 +84,16 @@ class Story implements WorkloadRun {
 
   async act(): Promise<void> {
     const website = this.#openWebsite();
-    const customers = [...this.#books].map(([order, books]) => website.buy(order, books));
-    await Promise.all([...customers, this.#deploy()]);
+    const buy = (order: Order): Promise<void> => {
+      const books = new Books();
+      this.#books.set(order, books);
+      this.#arrivals.set(order, this.#sim.now);
+      return website.buy(order, books);
+    };
+    await Promise.all([...this.#plan.orders.map(buy), this.#deploy()]);
+    if (this.#faults.length === 0) return;
+    await this.#sim.untilCalm();
+    await buy(drawOrder(this.#dice, this.#books.size));
   }
 
   async settle(): Promise<void> {
@@ -106,7 +118,8 @@ class Story implements WorkloadRun {
   *check(): Generator<string> {
     if (!this.#isOver) return;
     for (const [order, books] of this.#books) {
-      for (const problem of checkOrder(order, books, this.#plan, this.#isCalm))
+      const wasCalm = isCalm(this.#faults, this.#arrivals.get(order) ?? 0, this.#sim.now);
+      for (const problem of checkOrder(order, books, this.#plan, wasCalm))
         yield `${idOf(order)} ${problem}`;
     }
   }
@@ -183,8 +196,12 @@ class Story implements WorkloadRun {
     const closing = worker.close().then(() => {
       isClosed = true;
     });
-    for (let sinceMs = sim.now; !isClosed && this.#isCalm && !this.#isOver; await sim.sleep(20)) {
-      if (host.lockWaits > 0) sinceMs = sim.now;
+    for (
+      let sinceMs = sim.now;
+      !isClosed && host.process.isAlive && !this.#isOver;
+      await sim.sleep(20)
+    ) {
+      if (host.lockWaits > 0 || !isCalm(this.#faults, sim.now, sim.now)) sinceMs = sim.now;
       if (sim.now - sinceMs > closeMsMax)
         return sim.violation(`${host.process.machine.name} does not hand its jobs over`);
     }
