@@ -173,7 +173,7 @@ export const fingerprintInterval = 256;
 export const stateHashing = {
   /** The least number of entries between two hashes. It must be a power of two. */
   intervalMin: 64,
-  /** How many words (about one for each character) may be hashed for each entry. That takes a few per cent of the entry's time. */
+  /** How many words (about two characters each) may be hashed for each entry. That takes a few per cent of the entry's time. */
   wordsPerEntry: 128,
   /** For how long the log must have been idle before the state at its end is hashed, in milliseconds. */
   idleMs: 1_000,

@@ -133,7 +133,7 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
   readonly grant?: Grant;
   /**
    * Lets a member start although its stored commands now give other results than callers were given. **That changes
-   * the past.** Pass the code from the error of `join` (`data.difference`), which accepts only that one difference. The
+   * the past.** Pass the code from the error of `join` (`data.difference`), which covers only the commands stored so far. The
    * member still halts if it then differs from the majority. Default: no difference is accepted.
    */
   readonly acceptChangedResults?: string | undefined;

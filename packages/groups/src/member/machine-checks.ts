@@ -59,7 +59,7 @@ export class MachineChecks implements Disposable {
     });
   }
 
-  /** False while the state may be wrong. A snapshot would then remove the log from which the right one can be had. */
+  /** False while the state may be wrong. A snapshot at closing would then keep a rollback from correcting it. */
   get isTrusted(): boolean {
     const { results, states } = this.#comparisons;
     return !this.#init.replay?.isPending && !results.differs && !states.differs;

@@ -36,8 +36,9 @@ export class ReplayCheck {
   applied(results: HashRecord): MosaikError | undefined {
     if (this.#isPending) {
       if (results.position !== this.#results.position) return undefined;
-      // The code names this one difference, so an option that is left in place accepts no later one.
-      const code = [this.#results, results].map(({ hash }) => hash.toString(36)).join("-");
+      // The code names the stored results, so an option that is left in place accepts no change of later results. It
+      // leaves out the new hash, which a machine that is not deterministic would change at every start.
+      const code = `${results.position}-${this.#results.hash.toString(36)}`;
       if (results.hash !== this.#results.hash && code !== this.#accepted)
         return this.#refusal(code);
       this.#isPending = false;
