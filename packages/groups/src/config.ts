@@ -197,7 +197,7 @@ export const undecidedReportMs = 5_000;
 export const resultsWriteMs = 500;
 
 /** How many state hashes a member remembers, to compare them with those of members that lag. */
-export const stateHashesMax = 64;
+export const stateHashesMax = 128;
 
 /**
  * The longest time that a leader holds back an append that nobody is waiting for, in milliseconds. A write takes this

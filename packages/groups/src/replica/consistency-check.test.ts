@@ -107,3 +107,18 @@ it("hashes from before a restore do not count against the restored state", async
   await world.run(60_000);
   expect(seen.verdicts).toEqual([]);
 });
+
+it("a member that has long been busy, and is always the first to send, learns that it differs", async () => {
+  const { world, check, seen, hear } = member();
+  for (let second = 1; second <= 300; second++) {
+    const shared = 256 * second;
+    check.own({ position: shared, hash: second < 300 ? 1 : 2 });
+    check.own({ position: shared + 1, hash: 1 });
+    await world.run(1_000);
+    for (const [ahead, other] of ["b", "c"].entries()) {
+      hear(other, shared, 1);
+      hear(other, shared + 2 + ahead, 1);
+    }
+  }
+  expect(seen.verdicts).toEqual(["wrong"]);
+});

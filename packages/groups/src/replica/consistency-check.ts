@@ -68,7 +68,10 @@ export class ConsistencyCheck implements Disposable {
   /** Handles another member's hash. */
   other(from: MemberId, record: HashRecord): void {
     this.#followInstance();
-    this.#compare.other(this.#init.isObserver ? majority : from, record);
+    const { isObserver, voters } = this.#init;
+    // Only voters count, and the hashes of many learners would displace theirs.
+    if (!isObserver && !voters().includes(from)) return;
+    this.#compare.other(isObserver ? majority : from, record);
     this.#judge(record.position);
   }
 
@@ -157,9 +160,6 @@ export class StateComparison {
   }
 
   other(member: string, { position, hash }: HashRecord): void {
-    const latest = Math.max(0, ...this.#own.keys());
-    const isRoom = this.#others.size < stateHashesMax || this.#others.has(position);
-    if (!isRoom && position < latest) return;
     const said = this.#others.get(position) ?? new Map<string, number>();
     said.set(member, hash);
     this.#others.set(position, said);
