@@ -125,9 +125,9 @@ export class VersionedMachine<Command, Result, Query, Answer>
     return this.#versions[this.#at] as MachineVersion; // the version exists, see `#create`
   }
 
-  /** How many times the version has changed. */
-  get switches(): number {
-    return this.#at;
+  /** The version that the group has switched to, if it has left its first version. */
+  get switchedTo(): number | undefined {
+    return this.#at === 0 ? undefined : this.rules.version;
   }
 
   /** The state itself, if the version whose rules apply has `initial`. */

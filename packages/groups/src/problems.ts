@@ -59,6 +59,7 @@ export const StateUnsupported = defineProblem<{ group: string; machine: string }
   {
     severity: "error",
     title: ({ machine }) => `The state of ${machine} cannot be saved`,
-    remedy: "let `apply` store plain data at the path that the evidence names",
+    remedy:
+      "let `apply` store plain data at the named path, with the same `version` and results, and restart the members",
   },
 );

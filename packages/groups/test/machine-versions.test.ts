@@ -102,6 +102,9 @@ it("the previous version applies until all members know the next one; then all s
     await cluster.within(20_000, late.when.online());
     expect((await late.query("total", { consistency: "strong" })).value).toBe(711);
     const outdated = await n4.groups.join({ ...options(), machine: First });
+    await expect(cluster.within(30_000, outdated.when.online())).rejects.toMatchObject({
+      code: "INCOMPATIBLE",
+    });
     const isHalted = ({ state }: GroupStatus) => state === "halted";
     await cluster.until(() => isHalted(outdated.status.value), 30_000);
     expect(outdated.status.value.reason).toMatch(

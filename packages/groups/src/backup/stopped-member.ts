@@ -2,6 +2,7 @@ import { type Clock, type GroupId, MosaikError, silentLogger } from "@mosaik/pri
 import type { MachineDefinition } from "../machine-definition.ts";
 import { Checkpoints, type SnapshotLoader } from "../replica/checkpoints.ts";
 import { CrashNote } from "../replica/crash-note.ts";
+import { ReplayCheck } from "../replica/replay-check.ts";
 import { Replica } from "../replica/replica.ts";
 import { openStoredMachine, type StoredMachine } from "../replica/stored-state.ts";
 import {
@@ -81,9 +82,11 @@ async function* snapshotOf(
   } else if (stored?.checkpoint) replica.adopt(replica.state);
 
   const fatal = found.entries.find((entry) => note?.isFatal(entry));
+  const replay = new ReplayCheck(definition.name, found, undefined);
   for (const entry of found.entries) {
     if (entry === fatal) break;
-    replica.apply(entry);
+    const refusal = replica.apply(entry) && replay.applied(replica.results);
+    if (refusal) throw refusal;
   }
   replica.settle();
 

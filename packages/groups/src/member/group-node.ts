@@ -214,7 +214,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       replica: this.replica,
       queue: this.#queue,
       replay: this.#replay,
-      refuse: (error) => this.#refuseToStart(error),
+      refuse: (error) => this.#refuse(error),
       halt: (reason) => this.broken(reason),
     });
     const timeoutMs = requestTimeoutMsOf(limits);
@@ -252,10 +252,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         name: definition.name,
         signature: definition.signature,
         holdsState: () => this.#driver.status.instance !== noInstance || this.bringsCommands,
-        refuse: (error) => {
-          this.#log.error("the member stops", { error });
-          this.#fail(error, error.message);
-        },
+        refuse: (error) => this.#refuse(error),
       },
       incarnation: storage.incarnation,
       memberKind: kind,
@@ -674,7 +671,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     if (this.#earlyFailures) return void this.#earlyFailures.push(() => this.broken(reason, cause));
     if (isMosaikError(cause, "STORAGE_FAILED")) return this.storageFailed(cause);
     if (cause instanceof UnknownVersion)
-      this.#started.reject(
+      return this.#refuse(
         new MosaikError("INCOMPATIBLE", cause.message, { detail: "machine", cause }),
       );
     const text = typeof reason === "string" ? reason : "an invariant was broken";
@@ -683,10 +680,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#fail(new MosaikError("HALTED", text, { cause: cause ?? reason, data }), text);
   }
 
-  #refuseToStart(error: MosaikError): void {
+  /** Stops a member whose release cannot continue the state. If it is still starting, `join` rejects. */
+  #refuse(error: MosaikError): void {
     this.#queue.close();
     this.#started.reject(error);
-    this.broken(error.message, error);
+    if (this.#earlyFailures) return void this.#earlyFailures.push(() => this.#refuse(error));
+    this.#log.error("the member stops", { error });
+    this.#fail(error, error.message);
   }
 
   storageFailed(cause: unknown): void {

@@ -221,6 +221,7 @@ export class RaftDriver {
       this.#status = undefined;
       this.#perform(effects);
     } catch (error) {
+      this.#mailbox.close(); // nothing more is written after a step that has failed half-way
       this.close();
       listener.broken(error);
     }
@@ -280,8 +281,9 @@ export class RaftDriver {
     const { storage, replay } = this.#init;
     const [before, results] = [this.#hard, replay?.results];
     if (before === undefined || results === undefined || results === before.results) return;
-    // During a write, applied entries may still wait for the next batch. Those up to the stored commit index do not.
-    if (this.#writingSinceMs !== undefined && results.position > before.commit) return;
+    // During a write or after a halt, the storage may lack applied entries, but none up to the stored commit index.
+    const hasAllEntries = this.#writingSinceMs === undefined && this.status.halted === undefined;
+    if (!hasAllEntries && results.position > before.commit) return;
     const hard = { ...before, commit: Math.max(before.commit, results.position), results };
     this.#hard = hard;
     const unchanged = { snapshot: undefined, truncateFrom: undefined, compactTo: undefined };

@@ -277,7 +277,7 @@ export class Replica<Command, Result, Query, Answer> {
       this.#hash.number(kind);
       if (outcome.kind === "result") this.#hash.bytes(body);
       // A release may reword a rejection. A switch of versions counts as rejected whether it succeeds or not.
-      else this.#hash.number(this.versions?.switches ?? 0);
+      else this.#hash.number(this.versions?.switchedTo ?? 0);
       if (!isSentOnce) remembered.push(concatBytes(Uint8Array.of(kind), body));
       const isMutable = outcome.kind === "result" && Object(outcome.result) === outcome.result;
       return isMutable && !this.#definition.isBuiltIn ? this.#decodeResult(body) : outcome;

@@ -1,5 +1,8 @@
 import { isMosaikError } from "@mosaik/primitives";
+import { systemSha256 } from "@mosaik/primitives/system";
 import { describe, expect, it } from "vitest";
+import { snapshotOfStopped } from "../../src/backup/stopped-member.ts";
+import { memoryStorage } from "../../src/storage/memory/index.ts";
 import { at } from "../cluster.ts";
 import { account, forms } from "./account.ts";
 import { read, withHosts } from "./hosts.ts";
@@ -32,6 +35,29 @@ describe.each(forms)("with `%s`", (form) => {
       for (let count = 0; count < 4; count++)
         await expect(host.start(changed, { tuning })).rejects.toMatchObject(refusal);
       expect(await read(await host.start(old))).toBe(90);
+    }));
+
+  it("changed rules cannot make a backup from the folder of a crashed member", () =>
+    withHosts(async (network) => {
+      const { host } = network;
+      const member = await host.start(old);
+      await member.execute(10);
+      await network.sleep(1_000);
+      const opening = {
+        group: member.id,
+        peer: host.node.peer,
+        signature: old.signature,
+        freshIncarnation: "unused",
+      };
+      host.crash();
+      const backup = snapshotOfStopped({
+        group: member.id,
+        definition: changed,
+        openLog: () => memoryStorage({ disk: host.disk }).open(opening),
+        clock: network.world.clock(),
+        hash: systemSha256,
+      });
+      await expect(backup.next()).rejects.toMatchObject(refusal);
     }));
 
   it("acceptChangedResults accepts the difference that it names, and no later one", () =>
