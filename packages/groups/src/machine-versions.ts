@@ -125,9 +125,9 @@ export class VersionedMachine<Command, Result, Query, Answer>
     return this.#versions[this.#at] as MachineVersion; // the version exists, see `#create`
   }
 
-  /** How many times the version has changed. */
-  get switches(): number {
-    return this.#at;
+  /** The version that the group has switched to, if it has left its first version. */
+  get switchedTo(): number | undefined {
+    return this.#at === 0 ? undefined : this.rules.version;
   }
 
   /** The state itself, if the version whose rules apply has `initial`. */
@@ -179,6 +179,18 @@ export class VersionedMachine<Command, Result, Query, Answer>
 
   fingerprint(): Uint8Array {
     return this.#machine.fingerprint?.() ?? new Uint8Array();
+  }
+
+  /** Called after a member that is catching up has applied commands from the log. The test kit overrides it. */
+  replayed(): void {}
+
+  /** Replaces the state by what its snapshot restores. @throws errors of the machine, and then keeps the state. */
+  protected reload(): void {
+    const chunks = [...copied(this.#machine.snapshot())];
+    const restored = this.#create(this.#at);
+    for (const chunk of chunks) restored.restore(chunk);
+    this.#machine = restored;
+    if (this.isShown) restored.begins?.(false);
   }
 
   #switchTo(version: number): void {

@@ -40,9 +40,21 @@ export const skipping = {
   leadMs: { soleDataNode: 1_000, cluster: 3_000 },
   /** After a fault, every heartbeat is simulated for this long and for one lease, so that all nodes notice it. */
   afterFaultMs: 30_000,
+  /** No time is skipped for this long after a command of the application's own machine, while its members compare hashes. */
+  afterCommandMs: 10_000,
   /** Skips are multiples of this, so that they do not shift the rounds in which data nodes compare their clocks. */
   unitMs: 1_000,
 } as const;
 
 /** How long a random fault lasts, and the pause after it, in virtual milliseconds. Some outlast a worker's lease. */
 export const disturbance = { faultMsMax: 20_000, pauseMsMax: 3_000 } as const;
+
+/** How often the plain state of a machine is checked. Sizes are in the words of its hash, about 30 for a small record. */
+export const stateChecking = {
+  /** A state up to this size is checked at every command and query. */
+  smallWordsMax: 1_024,
+  /** A larger state is too, until the checks have read this much, which few tests reach. */
+  initialWords: 500_000,
+  /** From then on, the checks read this much for each call on average, which costs less than the call itself. */
+  wordsPerCall: 64,
+} as const;
