@@ -261,6 +261,14 @@ function spoil(value: unknown): void {
 
 /** Lets the errors pass that faults and halts cause. */
 function tolerate(error: unknown): undefined {
-  const codes = ["CLOSED", "HALTED", "NO_QUORUM", "UNKNOWN_OUTCOME", "TIMEOUT", "UNAVAILABLE"];
+  const codes = [
+    "CLOSED",
+    "HALTED",
+    "INCOMPATIBLE",
+    "NO_QUORUM",
+    "UNKNOWN_OUTCOME",
+    "TIMEOUT",
+    "UNAVAILABLE",
+  ];
   if (!isMosaikError(error) || !codes.includes(error.code)) throw error;
 }
