@@ -30,8 +30,8 @@ interface CommonMachineOptions<Command, Result, Input, Previous> {
   /**
    * The definition of the previous version, for a rolling upgrade. Members of both releases form
    * one group. They follow the previous rules until all of them know this version, and then switch
-   * at the same log position. Commands of the previous version must remain valid, because some may
-   * be in flight at the switch.
+   * at the same log position. A command is validated by the schema of the version that applies it. A new
+   * group begins with the latest version that its members know.
    */
   readonly previous?: Previous;
   /**
@@ -80,7 +80,7 @@ export interface PlainMachineOptions<
 /** Demands `migrate` if the previous state lacks something that the new state has. */
 type NeededMigration<Previous, State> = [StateOf<Previous>] extends [State]
   ? unknown
-  : { readonly migrate: unknown };
+  : { readonly migrate: (previous: StateOf<Previous>) => State };
 
 /** Options of {@link defineMachine} for a machine that writes its own snapshots. */
 export interface MachineOptions<
@@ -156,37 +156,6 @@ const machineOptions: OptionNames<AnyOptions> = {
 };
 
 /**
- * Defines a state machine. This starts nothing: all members import the definition and pass it to
- * {@link Groups.join}.
- *
- * @throws `RangeError` if the name does not have 1 to 128 characters, or the version is not an
- * integer from 0 to 65,535 that is higher than the previous version.
- * @throws `TypeError` if a function is missing, `apply` is asynchronous, or the previous version has another name or
- * codec.
- * @example
- * ```ts
- * const Counter = defineMachine("counter", {
- *   command: z.object({ add: z.number() }),
- *   initial: () => ({ total: 0 }),
- *   apply: (state, { add }) => (state.total += add),
- *   query: (state, _: "total") => state.total,
- * });
- * ```
- */
-export function defineMachine<
-  State extends object,
-  Command,
-  Result,
-  Query,
-  Answer,
-  Input = Command,
-  Previous extends PreviousMachine | undefined = undefined,
->(
-  name: string,
-  options: PlainMachineOptions<State, Command, Result, Query, Answer, Input, Previous> &
-    NoInfer<NeededMigration<Previous, State>>,
-): PlainMachineDefinition<State, Command, Result, Query, Answer, Input>;
-/**
  * Defines a state machine that writes its own snapshots, for a state that is very large or is not plain data.
  *
  * @throws The errors of the usual form, or `TypeError` if `open` is combined with `previous`.
@@ -217,6 +186,37 @@ export function defineMachine<
   name: string,
   options: MachineOptions<Command, Result, Query, Answer, Input, Previous>,
 ): MachineDefinition<Command, Result, Query, Answer, Input>;
+/**
+ * Defines a state machine. This starts nothing: all members import the definition and pass it to
+ * {@link Groups.join}.
+ *
+ * @throws `RangeError` if the name does not have 1 to 128 characters, or the version is not an
+ * integer from 0 to 65,535 that is higher than the previous version.
+ * @throws `TypeError` if a function is missing, `apply` is asynchronous, or the previous version has another name or
+ * codec.
+ * @example
+ * ```ts
+ * const Counter = defineMachine("counter", {
+ *   command: z.object({ add: z.number() }),
+ *   initial: () => ({ total: 0 }),
+ *   apply: (state, { add }) => (state.total += add),
+ *   query: (state, _: "total") => state.total,
+ * });
+ * ```
+ */
+export function defineMachine<
+  State extends object,
+  Command,
+  Result,
+  Query,
+  Answer,
+  Input = Command,
+  Previous extends PreviousMachine | undefined = undefined,
+>(
+  name: string,
+  options: PlainMachineOptions<State, Command, Result, Query, Answer, Input, Previous> &
+    NoInfer<NeededMigration<Previous, State>>,
+): PlainMachineDefinition<State, Command, Result, Query, Answer, Input>;
 export function defineMachine(name: string, given: object): MachineDefinition {
   const options: AnyOptions = given;
   const known = hideOptions(machineOptions, ["authorOf", "isBuiltIn"]);

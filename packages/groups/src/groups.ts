@@ -411,6 +411,7 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * command that was already sent.
    *
    * @throws `REJECTED` if the machine threw. `data.reason` says why.
+   * @throws `HANDLER_FAILED` if the command was applied, but the codec cannot encode its result.
    * @throws `NO_QUORUM` if there was no leader in time. The command was not applied, and you can
    * retry.
    * @throws `UNKNOWN_OUTCOME` if the command was sent but not confirmed. It is applied at most

@@ -39,6 +39,7 @@ function createMachine(definition: {
   readonly versions: ConstructorParameters<typeof VersionedMachine>[0];
 }) {
   const machine = new VersionedMachine<unknown, unknown, "version", unknown>(definition.versions);
+  machine.beginWith(1);
   const switchTo = (version: number) => () =>
     machine.apply(new VersionCommand("switch", version, "a"), at);
   return { machine, switchTo };

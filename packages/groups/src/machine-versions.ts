@@ -3,6 +3,7 @@ import { checkType, concatBytes, equalBytes } from "@mosaik/primitives/internal"
 import type { GroupStatus } from "./groups.ts";
 import type { MachineVersion } from "./machine-definition.ts";
 import { copyPlain } from "./plain-state/copy.ts";
+import { UnsupportedValueError } from "./plain-state/values.ts";
 import type { MemberId } from "./raft/membership.ts";
 import { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
 
@@ -86,8 +87,8 @@ export class UnknownVersion extends Error {
 }
 
 /**
- * A state machine that changes its version while it runs. The rules of the first version apply until a
- * `switch` is committed: so all members change at the same position.
+ * A state machine that changes its version while it runs. The group's first command decides the version with which
+ * it begins. Those rules apply until a `switch` is committed, so all members change at the same position.
  *
  * A snapshot names its version and its form in its first chunk, unless it is of a hand-written first version.
  */
@@ -111,13 +112,40 @@ export class VersionedMachine<Command, Result, Query, Answer>
    */
   failed: number | undefined;
   readonly #versions: readonly MachineVersion[];
-  #at = 0;
+  #at: number;
+  #hasBegun = false;
   #machine: StateMachine<Command, Result, Query, Answer>;
   #isEmpty = true;
 
   constructor(versions: readonly MachineVersion[]) {
     this.#versions = versions;
-    this.#machine = this.#create(0);
+    this.#at = versions.length - 1;
+    this.#machine = this.#create(this.#at);
+  }
+
+  /** False before the group's first command. The machine has the initial state of its latest version until then. */
+  get hasBegun(): boolean {
+    return this.#hasBegun;
+  }
+
+  /**
+   * Begins with the initial state of a version, by default the first, unless the machine has begun already.
+   *
+   * @returns True if that has replaced the state.
+   * @throws UnknownVersion
+   */
+  beginWith(version?: number): boolean {
+    if (this.#hasBegun) return false;
+    this.#hasBegun = true;
+    return this.#reset(version);
+  }
+
+  #reset(version: number | undefined): boolean {
+    const at = version === undefined ? 0 : this.#indexOf(version);
+    if (at === this.#at) return false;
+    this.#machine = this.#create(at);
+    this.#at = at;
+    return true;
   }
 
   /** The version whose rules apply. */
@@ -162,10 +190,9 @@ export class VersionedMachine<Command, Result, Query, Answer>
     if (!this.#isEmpty) return this.#machine.restore(chunk);
     this.#isEmpty = false;
     const head = unmarked(chunk);
-    if (head !== undefined) this.#at = this.#indexOf(Number(head[0]));
+    this.#reset(head && Number(head[0]));
     if ((head?.[1] === true) !== this.rules.isPlain) throw otherForm();
     if (head === undefined) this.#machine.restore(chunk);
-    else if (this.#at > 0) this.#machine = this.#create(this.#at);
   }
 
   begins(startsOver: boolean): void {
@@ -200,8 +227,7 @@ export class VersionedMachine<Command, Result, Query, Answer>
     while (this.#at < target) {
       const next = this.#versions[this.#at + 1] as MachineVersion; // the target is not before it
       const { plainState } = this;
-      // `migrate` gets a copy, because the old state stays in use if it throws half-way.
-      const old = plainState ? copyPlain(plainState, "state") : copied(this.#machine.snapshot());
+      const old = plainState ? copyForMigration(plainState) : copied(this.#machine.snapshot());
       this.#machine = next.migrate(old) as StateMachine<Command, Result, Query, Answer>; // same codecs
       this.#at++;
     }
@@ -222,6 +248,17 @@ export class VersionedMachine<Command, Result, Query, Answer>
   #create(at: number): StateMachine<Command, Result, Query, Answer> {
     const { create } = this.#versions[at] as MachineVersion; // see `#indexOf`
     return create() as StateMachine<Command, Result, Query, Answer>; // same codecs
+  }
+}
+
+/** The old state stays in use if `migrate` throws half-way, so that gets a copy. */
+function copyForMigration(state: object): object {
+  try {
+    return copyPlain(state, "state");
+  } catch (error) {
+    // Such a state has never been saved, and the migration may be what repairs it.
+    if (error instanceof UnsupportedValueError) return state;
+    throw error;
   }
 }
 

@@ -60,6 +60,17 @@ export const StateUnsupported = defineProblem<{ group: string; machine: string }
     severity: "error",
     title: ({ machine }) => `The state of ${machine} cannot be saved`,
     remedy:
-      "let `apply` store plain data at the named path, with the same `version` and results, and restart the members",
+      "let `apply` store plain data at the named path, and convert what is there in `migrate`",
+  },
+);
+
+/** The group could not switch to a new version of its machine. */
+export const MigrationFailed = defineProblem<{ group: string; machine: string }>(
+  "group.migration-failed",
+  {
+    severity: "error",
+    title: ({ machine }) => `The migration of ${machine} has failed`,
+    remedy:
+      "close each member gracefully and start the old release, and only then release a corrected `migrate`",
   },
 );

@@ -26,6 +26,8 @@ const Introduction = v.object({
   signature: v.string(),
   /** True if the sender has founded or joined an instance of the group. */
   holdsState: v.boolean(),
+  /** The latest version of the machine that the sender knows. */
+  latestVersion: v.number(),
 });
 
 /** Peers that the sender has bonds with, sent after each change. */

@@ -55,6 +55,7 @@ export async function bondByHand(
     memberKind,
     signature: machine.signature,
     holdsState: false,
+    latestVersion: 1,
   });
   const { promise, resolve } = Promise.withResolvers<void>();
   const talk = listen(link, (message) => {

@@ -32,6 +32,7 @@ export const layers: Layers = {
       "persistent-machine.ts",
       "plain-machine.ts",
       "signature.ts",
+      "versioned-command.ts",
       "state-machine.ts",
       "version.ts",
       "wire.ts",

@@ -169,7 +169,7 @@ function areSame(
   other: Outcome<unknown> | undefined,
   { codec }: MachineDefinition["result"],
 ): boolean {
-  if (one.kind === "rejected" || other?.kind !== "result") return one.kind === other?.kind;
+  if (one.kind !== "result" || other?.kind !== "result") return one.kind === other?.kind;
   if (one.result === undefined || other.result === undefined) return one.result === other.result;
   return equalBytes(codec.encode(one.result), codec.encode(other.result));
 }

@@ -18,7 +18,7 @@ import type { Refusal } from "../raft/node.ts";
 import type { Applied } from "../replica/replica.ts";
 import {
   type AppliedLookup,
-  commandRejected,
+  commandFailed,
   noQuorum,
   type Sender,
   type SenderInit,
@@ -108,7 +108,7 @@ export class Proposer<Result> implements Sender<Result> {
       this.#init.recordDuration(tookMs);
       const outcome = outcomes[at];
       if (outcome?.kind === "result") call.resolve(outcome.result);
-      else call.reject(outcome ? commandRejected({ reason: outcome.reason }) : unknownOutcome());
+      else call.reject(outcome ? commandFailed(outcome) : unknownOutcome());
     });
   }
 

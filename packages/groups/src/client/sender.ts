@@ -1,7 +1,7 @@
 import { type Clock, MosaikError, type PeerId, type Random } from "@mosaik/primitives";
 import { commandsBytesMax, commandsMax } from "../config.ts";
 import type { Refusal } from "../raft/node.ts";
-import type { Applied } from "../replica/replica.ts";
+import type { Applied, Outcome } from "../replica/replica.ts";
 
 /** What the replicated state remembers of a frame. */
 export type AppliedLookup<Result> = Applied<Result> | "forgotten" | "unseen";
@@ -75,9 +75,16 @@ export function tooManyPending(method: string): MosaikError {
   return new MosaikError("OVERLOADED", message);
 }
 
-export function commandRejected(data: {
-  readonly reason: string;
-  readonly outcomes?: unknown;
-}): MosaikError {
+/** The error of a command without a result. `outcomes` are those of its whole batch. */
+export function commandFailed(
+  outcome: Exclude<Outcome<unknown>, { kind: "result" }>,
+  outcomes?: readonly unknown[],
+): MosaikError {
+  if (outcome.kind === "lost-result") {
+    const message =
+      "the command was applied, but its result cannot be encoded, so do not repeat it: the log of the node says what `apply` must not return";
+    return new MosaikError("HANDLER_FAILED", message, { data: { ...(outcomes && { outcomes }) } });
+  }
+  const data = { reason: outcome.reason, ...(outcomes && { outcomes }) };
   return new MosaikError("REJECTED", `the command was rejected: ${data.reason}`, { data });
 }

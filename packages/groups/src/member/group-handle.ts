@@ -10,12 +10,11 @@ import {
 import {
   abortable,
   checkOptions,
-  encodeOutput,
   type OptionNames,
   waitOptions,
 } from "@mosaik/primitives/internal";
 import type { ClientSession, PendingCommand } from "../client/client-sessions.ts";
-import { commandRejected } from "../client/sender.ts";
+import { commandFailed } from "../client/sender.ts";
 import { batchCommandsMax } from "../config.ts";
 import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from "../groups.ts";
 import type { MachineDefinition } from "../machine-definition.ts";
@@ -26,6 +25,7 @@ import type { GroupSettings } from "../raft/limits.ts";
 import { type MemberId, peerOf } from "../raft/membership.ts";
 import type { Placement } from "../raft/node.ts";
 import type { Outcome } from "../replica/replica.ts";
+import { encodeCommand } from "../versioned-command.ts";
 import type { GroupNode } from "./group-node.ts";
 import type { JoinedGroup } from "./joined-group.ts";
 
@@ -105,14 +105,14 @@ export class GroupHandle<Command, Result, Query, Answer>
   async execute(command: Command, options?: Wait): Promise<Result> {
     const outcome = (await this.#send("execute()", [command], options, awaitOutcomes<Result>))[0];
     if (outcome?.kind === "result") return outcome.result;
-    throw commandRejected({ reason: outcome?.reason ?? "no outcome" });
+    throw commandFailed(outcome ?? { kind: "lost-result" });
   }
 
   async executeMany(commands: readonly Command[], options?: Wait): Promise<Result[]> {
     const outcomes = await this.#send("executeMany()", commands, options, awaitOutcomes<Result>);
     return outcomes.map((outcome) => {
       if (outcome.kind === "result") return outcome.result;
-      throw commandRejected({ reason: outcome.reason, outcomes });
+      throw commandFailed(outcome, outcomes);
     });
   }
 
@@ -311,23 +311,9 @@ export class GroupHandle<Command, Result, Query, Answer>
   }
 
   #encode(command: Command): Uint8Array {
-    const { codec } = this.#init.definition.command;
-    const { rules } = this.#member.replica.versions ?? {};
-    // A persistent machine has only one version.
-    const inForce = rules ?? this.#init.definition.command;
-    const schema = command instanceof VersionCommand ? undefined : inForce.schema;
-    try {
-      return encodeOutput(schema, codec, command);
-    } catch (cause) {
-      const { name, versions } = this.#init.definition;
-      const isEarlier = rules !== undefined && rules !== versions.at(-1);
-      const which = isEarlier
-        ? `version ${rules.version} of '${name}', which applies until all members have the new release`
-        : `'${name}'`;
-      const why = isMosaikError(cause) ? `: ${cause.message}` : "";
-      const message = `the command does not match the schema or codec of ${which}${why}`;
-      throw new MosaikError("INVALID_VALUE", message, { cause, data: { command } });
-    }
+    const { definition, expectedVersions } = this.#member;
+    if (command instanceof VersionCommand) return definition.command.codec.encode(command);
+    return encodeCommand(definition, command, expectedVersions);
   }
 
   #checkMayWrite(): void {

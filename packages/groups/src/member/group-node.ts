@@ -36,6 +36,7 @@ import { ReplayCheck } from "../replica/replay-check.ts";
 import { type Applied, Replica } from "../replica/replica.ts";
 import type { StoredMachine } from "../replica/stored-state.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
+import type { ExpectedVersions } from "../versioned-command.ts";
 import { Departure, type Predecessor } from "./departure.ts";
 import { FailureDomains } from "./failure-domains.ts";
 import { type Conflict, DepartedNodes, DuplicateWatch, mayBeMember } from "./instances.ts";
@@ -132,7 +133,6 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       this.#startPosition = Math.max(snapshotIndex, this.#replay.results.position);
     }
     if (!this.#startPosition) this.#started.resolve();
-    const isOnHold = (): boolean => this.#replay?.isPending === true;
     this.replica = new Replica(
       definition,
       (error, position) => this.#log.warn("the machine threw", { position, error }),
@@ -150,7 +150,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         clock,
         hash: init.hash,
         log: this.#log,
-        isOnHold,
+        isOnHold: () => this.#replay?.isPending === true,
         saved: (meta, bytes) => post({ kind: "snapshot-saved", meta, bytes }),
         failed: (error) => this.broken("a checkpoint cannot be taken", error),
       });
@@ -189,7 +189,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       log: this.#log,
       listener: this,
       snapshots: {
-        isOnHold,
+        isOnHold: () => !definition.isBuiltIn && !this.#checks.isTrusted,
         saved: (meta, bytes) => {
           this.#statusSource.clearAlarm("snapshots");
           post({ kind: "snapshot-saved", meta, bytes });
@@ -251,6 +251,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       machine: {
         name: definition.name,
         signature: definition.signature,
+        latestVersion: definition.versions.at(-1)?.version ?? 0,
         holdsState: () => this.#driver.status.instance !== noInstance || this.bringsCommands,
         refuse: (error) => this.#refuse(error),
       },
@@ -340,6 +341,19 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
    */
   get started(): Promise<void> {
     return this.#started.promise;
+  }
+
+  /** The versions of the machine that may apply a command which is sent now. */
+  get expectedVersions(): ExpectedVersions {
+    const machine = this.replica.versions;
+    const { versions } = this.definition;
+    const oldest = (machine?.hasBegun ? machine.rules : versions[0])?.version ?? 0;
+    if (machine === undefined || machine.hasBegun) return { oldest, present: oldest };
+    // A group begins with the latest version that its members know. One that reaches none of them cannot tell.
+    const ofOthers = this.bonds.machineVersions;
+    const isCutOff = ofOthers.length === 0 && this.overview.value.members.length > 1;
+    const common = versions.findLast(({ version }) => ofOthers.every((known) => known >= version));
+    return { oldest, present: isCutOff ? oldest : (common?.version ?? oldest) };
   }
 
   /** True if the next release may find commands in this member's log, unless the member saves its state first. */

@@ -1,7 +1,7 @@
 import type { GroupId, MosaikError } from "@mosaik/primitives";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import type { HashSubject } from "../peers/frames.ts";
-import { GroupDiverged, StateUnsupported } from "../problems.ts";
+import { GroupDiverged, MigrationFailed, StateUnsupported } from "../problems.ts";
 import type { HashRecord } from "../raft/log.ts";
 import type { MemberId } from "../raft/membership.ts";
 import type { ApplyQueue } from "../replica/apply-queue.ts";
@@ -16,7 +16,7 @@ interface MachineChecksInit {
   readonly peers: ConsistencyPeers;
   readonly replica: Pick<
     Replica<unknown, unknown, unknown, unknown>,
-    "position" | "results" | "plainState" | "scans" | "fingerprint"
+    "position" | "versions" | "results" | "plainState" | "scans" | "fingerprint"
   >;
   readonly queue: Pick<ApplyQueue<unknown>, "push" | "waitingBytes">;
   /** Present if the member stores the hash of its results. */
@@ -59,7 +59,10 @@ export class MachineChecks implements Disposable {
     });
   }
 
-  /** False while the state may be wrong. A snapshot at closing would then keep a rollback from correcting it. */
+  /**
+   * False while the state may be wrong. A snapshot would keep a rollback from correcting it, and a member that was sent
+   * that snapshot would count as a second opinion.
+   */
   get isTrusted(): boolean {
     const { results, states } = this.#comparisons;
     return !this.#init.replay?.isPending && !results.differs && !states.differs;
@@ -72,7 +75,9 @@ export class MachineChecks implements Disposable {
     const refusal = hasAppliedCommands ? replay?.applied(results) : undefined;
     if (refusal) return refuse(refusal);
     if (replay?.isPending) return;
-    this.#hasher.advanced();
+    // Before the first command, members with different releases have different initial states.
+    if (replica.versions?.hasBegun !== false) this.#hasher.advanced();
+    this.#reportMigration(replica.versions?.failed);
     this.#comparisons.results.own(results);
   }
 
@@ -88,6 +93,12 @@ export class MachineChecks implements Disposable {
   [Symbol.dispose](): void {
     for (const part of [...Object.values(this.#comparisons), this.#hasher, this.#problems])
       part[Symbol.dispose]();
+  }
+
+  #reportMigration(failed: number | undefined): void {
+    if (failed === undefined) return this.#problems.clear(MigrationFailed);
+    const message = `\`migrate\` has failed on the way to version ${failed}, so the old rules still apply; the log of the node has its error`;
+    this.#problems.set(MigrationFailed, this.#init.facts, message);
   }
 
   #compare(subject: HashSubject): ConsistencyCheck {

@@ -27,6 +27,7 @@ const shared = {
   memberKind: "data",
   signature: "first",
   holdsState: true,
+  latestVersion: 1,
 } as const satisfies Partial<PeerHandshakeInit>;
 
 function end(role: PeerHandshakeInit["role"], local: PeerId, remote: PeerId): PeerHandshakeInit {

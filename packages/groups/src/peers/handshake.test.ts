@@ -21,6 +21,7 @@ const dialler = (): PeerHandshakeInit => ({
   memberKind: "data",
   signature: "first",
   holdsState: true,
+  latestVersion: 1,
 });
 const acceptor = (): PeerHandshakeInit => ({
   ...dialler(),
@@ -31,6 +32,7 @@ const acceptor = (): PeerHandshakeInit => ({
   memberKind: "observer",
   signature: "second",
   holdsState: false,
+  latestVersion: 1,
 });
 
 interface Run {
@@ -77,12 +79,14 @@ describe("a bond session", () => {
       memberKind: "observer",
       signature: "second",
       holdsState: false,
+      latestVersion: 1,
     });
     expect(right.at(-1)?.established).toEqual({
       incarnation: "one",
       memberKind: "data",
       signature: "first",
       holdsState: true,
+      latestVersion: 1,
     });
     expect(said.map(({ kind }) => kind)).toEqual([
       "hello",

@@ -71,8 +71,8 @@ export class PeerHandshake {
       case "introduction": {
         if (this.#state !== "awaiting-introduction") return outOfOrder;
         this.#state = "established";
-        const { incarnation, memberKind, signature, holdsState } = message;
-        const established = { incarnation, memberKind, signature, holdsState };
+        const { incarnation, memberKind, signature, holdsState, latestVersion } = message;
+        const established = { incarnation, memberKind, signature, holdsState, latestVersion };
         return role === "acceptor" ? { send: [this.#introduction], established } : { established };
       }
       case "bonds":
@@ -97,8 +97,8 @@ export class PeerHandshake {
   }
 
   get #introduction(): BondMessage {
-    const { incarnation, memberKind, signature, holdsState } = this.#init;
-    return { kind: "introduction", incarnation, memberKind, signature, holdsState };
+    const { incarnation, memberKind, signature, holdsState, latestVersion } = this.#init;
+    return { kind: "introduction", incarnation, memberKind, signature, holdsState, latestVersion };
   }
 
   #proof(prover: BondRole, key: Uint8Array = this.#init.keys[0]): Uint8Array {

@@ -325,6 +325,12 @@ export class PeerLinks {
     for (const { link } of [...this.#pending, ...this.#bonds.values()]) link.close(reason);
   }
 
+  /** The latest version of the machine at each member that this node has a bond with. */
+  get machineVersions(): number[] {
+    const members = [...this.#bonds.values()].filter(({ memberKind }) => memberKind !== "observer");
+    return members.map(({ machineVersion }) => machineVersion);
+  }
+
   /** Handles a link whose other end is authenticated now. */
   established(bond: PeerLink, other: Introduction): void {
     const { peer } = bond.link;
@@ -513,6 +519,7 @@ export class PeerLinks {
       memberKind,
       signature: machine.signature,
       holdsState: machine.holdsState(),
+      latestVersion: machine.latestVersion,
     });
     const bond = new PeerLink(context, link, session, this, hello);
     if (link.closed) this.#plan.failed(link.peer, this.#now);
@@ -603,6 +610,8 @@ export class PeerLink {
   isHalted = false;
   #member: MemberId | undefined;
   #memberKind: MemberKind = "data";
+  /** The latest version of the machine that the other end knows. */
+  machineVersion = 0;
   readonly #session: PeerHandshake;
   readonly #owner: PeerLinks;
   readonly #deadline: Timer;
@@ -658,6 +667,7 @@ export class PeerLink {
     const { incarnation, memberKind } = step.established;
     this.#member = memberId(this.link.peer, incarnation);
     this.#memberKind = memberKind;
+    this.machineVersion = step.established.latestVersion;
     this.#owner.established(this, step.established);
   }
 

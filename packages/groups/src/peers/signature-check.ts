@@ -9,6 +9,7 @@ import type { Introduction } from "./handshake.ts";
 export interface LocalMachine {
   readonly name: string;
   readonly signature: string;
+  readonly latestVersion: number;
   /** True once this member belongs to an instance of the group. */
   readonly holdsState: () => boolean;
   /** Stops this member, which has no state and cannot continue the state of another member. */

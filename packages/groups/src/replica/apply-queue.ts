@@ -35,7 +35,7 @@ interface ApplyListener<Result> {
 
 /** Events of snapshots of the own state. */
 interface SnapshotListener {
-  /** True while no snapshot may be taken, because the replay may yet be refused. */
+  /** True while no snapshot may be taken, because the state may be wrong. */
   isOnHold(): boolean;
   /** A snapshot of this many bytes is durable and current. */
   saved(meta: SnapshotMeta, bytes: number): void;

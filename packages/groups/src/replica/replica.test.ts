@@ -81,7 +81,7 @@ describe("a replica", () => {
     expect(outcomes).toEqual([
       { kind: "rejected", reason: "no" },
       { kind: "rejected", reason: "the machine threw" },
-      { kind: "rejected", reason: "the result cannot be encoded" },
+      { kind: "lost-result" },
       { kind: "result", result: { at: 1 } },
     ]);
   });

@@ -12,6 +12,7 @@ import {
   checkFirstChunk,
   copyChunk,
   UnknownVersion,
+  VersionCommand,
   VersionedMachine,
 } from "../machine-versions.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";
@@ -20,6 +21,7 @@ import { type HashRecord, noData, type RaftEntry } from "../raft/log.ts";
 import { cutRecords, RecordJoiner } from "../snapshots/snapshot-file.ts";
 import { asynchronousApply, Rejection, type StateMachine } from "../state-machine.ts";
 import { snapshotChunkBytesMax } from "../storage/port.ts";
+import { decodeVersionedCommand } from "../versioned-command.ts";
 import type {
   AnyPersistentMachine,
   FailureLatch,
@@ -32,10 +34,12 @@ import { StateScans } from "./state-scans.ts";
 /** The result of a command: the same on every member. */
 export type Outcome<Result> =
   | { readonly kind: "result"; readonly result: Result }
-  | { readonly kind: "rejected"; readonly reason: string };
+  | { readonly kind: "rejected"; readonly reason: string }
+  /** The command was applied, but the codec cannot carry its result. */
+  | { readonly kind: "lost-result" };
 
 /** The first byte of an encoded outcome. */
-const outcomeKinds = { result: 0, rejected: 1, nothing: 2 } as const;
+const outcomeKinds = { result: 0, rejected: 1, nothing: 2, lostResult: 3 } as const;
 
 /** The result of applying an entry with commands. */
 export interface Applied<Result> {
@@ -66,8 +70,7 @@ export type OnThrow = (error: unknown, position: number) => void;
  *
  * 1. Entries are applied in order, each once; the same entries give the same state, outcomes and
  * hash.
- * 2. Never throws for a command: one that cannot be decoded, throws, or has a result that cannot be
- * encoded is rejected, on every member alike.
+ * 2. Never throws for a command: one that cannot be decoded or throws is rejected, on every member alike.
  * 3. Throws once the files of a persistent machine have failed. That happens at one member only, so it
  * must never decide the outcome of a command.
  * 4. Results and answers are copies, so that neither a caller nor a later command can change the other's objects.
@@ -289,10 +292,19 @@ export class Replica<Command, Result, Query, Answer> {
   }
 
   #run(bytes: Uint8Array, { index: position, term }: RaftEntry, session: string): Outcome<Result> {
+    const { versions } = this;
+    const versioned = decodeVersionedCommand(bytes);
+    if (versions?.beginWith(versioned?.startVersion) && versions.isShown) versions.begins(false);
+    // A machine in files has only one version.
+    const version = (versions?.rules ?? this.#definition.versions[0])?.version ?? 0;
+    const own = versioned ? versioned.encodings.get(version) : bytes;
+    if (own === undefined) return notValidFor(version);
     // The schema was checked where the command was executed. Checking again could make members
     // diverge, because they may have different schemas.
-    const decoded = this.#definition.command.codec.decode(bytes);
+    const decoded = this.#definition.command.codec.decode(own);
     if (!decoded.ok) return rejected("the command cannot be decoded");
+    const isOfFirstVersion = !versioned && !(decoded.value instanceof VersionCommand);
+    if (isOfFirstVersion && versions?.switchedTo !== undefined) return notValidFor(version);
     try {
       const context = { position, term, session };
       // The commands of many requests are applied in one turn.
@@ -316,13 +328,15 @@ export class Replica<Command, Result, Query, Answer> {
       const body = new ByteWriter().text(outcome.reason).finish();
       return { outcome, kind: outcomeKinds.rejected, body };
     }
+    if (outcome.kind === "lost-result")
+      return { outcome, kind: outcomeKinds.lostResult, body: noData };
     if (outcome.result === undefined) return { outcome, kind: outcomeKinds.nothing, body: noData };
     try {
       const body = this.#definition.result.codec.encode(outcome.result);
       return { outcome, kind: outcomeKinds.result, body };
     } catch (error) {
       this.#onThrow(error, this.#position);
-      return this.#encoded(rejected("the result cannot be encoded"));
+      return this.#encoded({ kind: "lost-result" });
     }
   }
 
@@ -330,17 +344,24 @@ export class Replica<Command, Result, Query, Answer> {
     const outcome = decodeTotal<Outcome<Result>>(bytes, (reader) => {
       const kind = reader.u8();
       if (kind === outcomeKinds.rejected) return rejected(reader.text(0xffff));
+      if (kind === outcomeKinds.lostResult) return { kind: "lost-result" };
       if (kind === outcomeKinds.nothing) return { kind: "result", result: undefined as Result }; // it was undefined
       return this.#decodeResult(reader.raw(reader.left));
     });
-    return outcome ?? rejected("the result cannot be decoded");
+    return outcome ?? { kind: "lost-result" };
   }
 
   #decodeResult(body: Uint8Array): Outcome<Result> {
     const decoded = this.#definition.result.codec.decode(body);
     if (decoded.ok) return { kind: "result", result: decoded.value };
-    return rejected("the result cannot be decoded");
+    return { kind: "lost-result" };
   }
+}
+
+function notValidFor(version: number): Outcome<never> {
+  return rejected(
+    `the group runs version ${version} of its machine, whose schema has not accepted the command`,
+  );
 }
 
 function isPromise(value: unknown): value is PromiseLike<unknown> {
@@ -431,6 +452,7 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
   #record(record: Uint8Array): boolean {
     if (this.#position === undefined) return this.#head(record);
     if (this.#sessionsLeft === 0) {
+      if (this.#machine instanceof VersionedMachine && !this.#machine.hasBegun) return true;
       if (this.#chunksRead++ === 0) checkFirstChunk(this.#machine, record);
       this.#machine.restore(record);
       return true;
@@ -448,6 +470,9 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
       this.#sessionsLeft = reader.u32();
       return position;
     });
+    // Before the first command, the state is the initial state of whichever version, and its chunks are skipped.
+    const hasCommands = this.#hash.value !== new RunningHash().value;
+    if (hasCommands && this.#machine instanceof VersionedMachine) this.#machine.beginWith();
     return this.#position !== undefined;
   }
 }

@@ -105,6 +105,7 @@ it("a migrate that throws half-way leaves the old state and the old rules", () =
     const member = await network.host.start(Broken);
     await network.until(() => hasRun, 10_000);
     expect(await read(member)).toEqual({ version: 1, total: 7 });
+    expect(network.host.problems).toEqual(["group.migration-failed"]);
   }));
 
 it("a member that was rolled back holds up the switch, although the log has its announcement", () =>

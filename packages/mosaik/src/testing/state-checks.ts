@@ -141,7 +141,7 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
     }
   }
 
-  /** A member rejects a command whose result it cannot encode. */
+  /** A command whose result cannot be encoded fails for its caller, although it has changed the state. */
   #canEncode(result: unknown): boolean {
     try {
       if (result !== undefined) this.#definition.result.codec.encode(result);

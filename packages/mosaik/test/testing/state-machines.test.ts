@@ -243,15 +243,22 @@ describe("the checks of a plain state", () => {
     });
 
   test("accept a migration, which survives a crash", async () => {
-    await using scene = await startGroup(nextShop({ cents: 5 }));
-    await scene.cluster.advance(2_000);
-    expect(await read(await scene.restart("crash"))).toEqual({ cents: 5 });
+    await using scene = await startGroup(Shop);
+    await scene.group.execute("nail");
+    const next = nextShop({ cents: 5 });
+    await scene.restart("close", next);
+    await scene.cluster.advance(10_000);
+    expect(await read(await scene.restart("crash", next))).toEqual({ cents: 5 });
   });
 
   test("fail a migration to a state that cannot be encoded", async () => {
     const failure = nextUnhandled();
-    const { node } = await startAlone(nextShop(new Money()));
-    await node.advanceUntil(failure, { withinMs: 10_000 });
-    await expect(node.close()).rejects.toThrow("migration to version 2: state.till is an instance");
+    const { cluster, group, restart } = await startGroup(Shop);
+    await group.execute("nail");
+    await restart("close", nextShop(new Money()));
+    await cluster.advanceUntil(failure, { withinMs: 10_000 });
+    await expect(cluster.close()).rejects.toThrow(
+      "migration to version 2: state.till is an instance",
+    );
   });
 });

@@ -15,7 +15,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "hashed-rejection",
     bug: "the text of a rejection counts as a result, so a release that rewords it is stopped",
     patches: [
-      { from: "this.#hash.number(this.versions?.switches ?? 0);", to: "this.#hash.bytes(body);" },
+      { from: "this.#hash.number(this.versions?.switchedTo ?? 0);", to: "this.#hash.bytes(body);" },
     ],
     violation: /a false alarm/,
     needs: ({ deploys }) => deploys === "correct",
