@@ -145,3 +145,33 @@ test.each([
     expect(scheduler.admit(() => {})).toBe(!rests);
   }),
 );
+
+test.each([
+  { bytes: 250, isBusy: true },
+  { bytes: 60_000, isBusy: false },
+])(
+  "after a cheap write of $bytes bytes, a peer that sends 60 kB is busy: $isBusy",
+  ({ bytes, isBusy }) =>
+    inCluster(async (cluster) => {
+      const clock = cluster.world.clock();
+      using scheduler = new FairScheduler(clock);
+      const writeScheduler = new WriteScheduler(clock, scheduler);
+      const peer = new PeerLoad(clock);
+      const source: FrameSource = {
+        isFull: false,
+        isHeld: () => false,
+        notWritten: () => {},
+        written: () => {},
+        propose: async () => ({ cost: 1, outcomes: joinParts([Uint8Array.of(1)]) }),
+      };
+      const send = (sequence: number, size: number): void => {
+        const writes = joinParts([new Uint8Array(size)]);
+        peer.writes.add(source, 0, { session: new Uint8Array(8), sequence, writes } as WriteFrame); // all that the queue reads
+        writeScheduler.serve(peer);
+      };
+      send(1, bytes);
+      await cluster.sleep(2 * turnLimits.busyMs);
+      send(2, 60_000);
+      expect(scheduler.isBusy(peer)).toBe(isBusy);
+    }),
+);

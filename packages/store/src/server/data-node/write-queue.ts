@@ -7,6 +7,12 @@ import { renewLeases } from "../../engine/lock/lease-operations.ts";
 import { readCallCount, readTarget } from "../../engine/requests.ts";
 import { RequestRate } from "./request-rate.ts";
 
+/**
+ * The estimate of a peer's cost counts these writes too, if that raises it. A few cheap bytes, such as the request for a
+ * lock, say little about a flood that follows them, which would otherwise pass for polite.
+ */
+const assumedWrites = { cost: 128, bytes: 256 } as const;
+
 /** The link over which frames have come. */
 export interface FrameSource {
   /** True while the client is behind with reading its answers. */
@@ -175,7 +181,8 @@ export class PeerWriteQueue {
   }
 
   get #costPerByte(): number {
-    return this.#recent.cost / this.#recent.bytes;
+    const { cost, bytes } = this.#recent;
+    return Math.max(cost / bytes, (cost + assumedWrites.cost) / (bytes + assumedWrites.bytes));
   }
 
   get #bytes(): number {
