@@ -28,6 +28,8 @@ export default defineConfig({
         include: [named(".test.ts")],
         exclude: [smoke, integration, nightly],
         setupFiles: ["tooling/scripts/guard.ts"],
+        // Optimising the WebAssembly of PGlite takes longer than all the queries that it would speed up.
+        execArgv: ["--liftoff-only"],
       }),
       project({ name: "smoke", include: [smoke] }),
       // Real nodes change what a whole process shares, such as the namespaces of the default log,

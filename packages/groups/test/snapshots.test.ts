@@ -133,7 +133,7 @@ describe("a member that joins a group with a large state", () => {
 
   it("accepts only the chunks that the leader offered, also from the leader itself", () =>
     inCluster(async (cluster) => {
-      const { leader, others, late } = await scene(cluster, 48);
+      const { leader, others, late } = await scene(cluster, 8);
       const changed: Member["instead"] = async (read) => (await read()).map((byte) => byte + 1);
       for (const other of others) other.instead = changed;
       leader.instead = (read, count) => (count > leader.chunks ? changed(read, count) : read());

@@ -33,9 +33,10 @@ class Counter implements ChannelListener {
 
   received(bytes: Uint8Array): void {
     if (this.ends > 0) this.#wrong.push("bytes after the end");
-    for (const byte of bytes) {
-      if (byte !== (this.count++ & 0xff)) this.#wrong.push(`not byte ${this.count} in order`);
-    }
+    const period = numbers.subarray(this.count & 0xff).subarray(0, 256);
+    if (!Buffer.alloc(bytes.length, period).equals(bytes))
+      this.#wrong.push(`bytes out of order after byte ${this.count}`);
+    this.count += bytes.length;
   }
 
   drained(): void {

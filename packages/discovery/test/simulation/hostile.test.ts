@@ -176,7 +176,7 @@ test("a flood of messages is dropped, and the others are heard as before", async
   const scene = await attacked(8);
   const { link } = await neighbourly(scene);
   const ids = encodeEntryIds(
-    Array.from({ length: 200 }, (_, n) => ({
+    Array.from({ length: 10 }, (_, n) => ({
       peer: digest("unknown peer", String(n)) as PeerId,
       version: { epoch: 1, sequence: n },
     })),

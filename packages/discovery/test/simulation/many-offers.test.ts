@@ -27,7 +27,10 @@ test("a node can offer 10,000 ids, and others find each until it is withdrawn", 
   const all = Array.from({ length: 10_000 }, (_, at) => stream(at));
   const isFound = (id: Digest) => offerers(b, id).includes(a.peer);
   let missing = all; // to look for all again after each event takes long
+  let searched: unknown;
   const areFound = () => {
+    if (searched === b.discovery.catalog.value) return false;
+    searched = b.discovery.catalog.value;
     missing = missing.filter((id) => !isFound(id));
     return missing.length === 0;
   };

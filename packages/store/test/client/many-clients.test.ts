@@ -1,6 +1,7 @@
 /** @module-tag slow */
 
 import { expect, test } from "vitest";
+import { sessionsMax } from "../../../groups/src/config.ts";
 import { KeyspaceClient } from "../../src/client/client.ts";
 import { putEntry } from "../../src/engine/entry-operations.ts";
 import { call } from "../../src/internal.ts";
@@ -8,9 +9,11 @@ import { inCluster } from "../cluster.ts";
 
 const visits = { name: "visits", kind: "map", codec: "raw" };
 const put = (key: string) => call(visits, putEntry, { key, value: new Uint8Array() });
+/** Enough rounds of 100 clients that the oldest sessions are forgotten. */
+const rounds = Math.ceil(sessionsMax / 100) + 4;
 
 test(
-  "no write is applied twice or fails needlessly while 10,000 short-lived clients come and go",
+  "no write is applied twice or fails needlessly while thousands of short-lived clients come and go",
   () =>
     inCluster(async (cluster) => {
       const [server] = await cluster.dataNodes(1);
@@ -37,15 +40,15 @@ test(
         [steady, idle, cutOff].map((node, at) => node.data.client.run(put(`first ${at}`))),
       );
 
-      // This write is applied, but its answer is held back until its session has long been forgotten.
+      // This write is applied, but its answer is held back until its session has been forgotten.
       const oneWay = cluster.memory.partitionOneWay([server?.peer ?? steady.peer], [cutOff.peer]);
       const inDoubt = cutOff.data.client.run(put("in doubt")).catch((error: unknown) => error);
       await cluster.until(() => applied.has("in doubt"));
 
-      // Each client has sessions of its own. They share a node here, which spares the test 10,000 handshakes.
+      // Each client has sessions of its own. They share a node here, which spares the test thousands of handshakes.
       const host = await cluster.manual({ seededWith: "all" });
       await host.discovery.when.discovered({ atLeast: 4 });
-      for (let round = 0; round < 100; round++) {
+      for (let round = 0; round < rounds; round++) {
         const scripts = Array.from({ length: 100 }, async (_, at) => {
           const client = new KeyspaceClient(host.context, host.discovery);
           await client.run(put(`script ${round} ${at}`));
@@ -62,7 +65,7 @@ test(
       await idle.data.client.run(put("after a long rest"));
       await cutOff.data.client.run(put("back again"));
       await cluster.until(() => applied.has("back again"));
-      expect(applied.size).toBe(3 + 1 + 10_000 + 100 + 2);
+      expect(applied.size).toBe(3 + 1 + rounds * 101 + 2);
       expect(new Set(applied.values())).toEqual(new Set([1]));
     }),
   120_000,

@@ -2,9 +2,10 @@
 
 import { ByteReader, decodeTotal, layout } from "@mosaik/primitives/internal";
 import fc from "fast-check";
-import { expect, inject, test } from "vitest";
+import { beforeEach, expect, inject, test } from "vitest";
 import { insertListItems } from "../../src/collections/list/operations.ts";
 import { getValues, incrementEntry, setEntries } from "../../src/collections/map/operations.ts";
+import { changeLogLimits } from "../../src/config.ts";
 import { commandLayout } from "../../src/engine/commands.ts";
 import {
   commonOperations,
@@ -24,6 +25,10 @@ import {
 } from "../../src/engine/transaction/reservation-operations.ts";
 import { type KeyspaceMessage, keyspaceProtocol } from "../../src/engine/wire.ts";
 import { builtInKinds } from "../../src/server/kinds.ts";
+import { lowerLimits } from "../lower-limits.ts";
+
+// Each case starts a machine, whose change log would otherwise allocate megabytes.
+beforeEach(() => lowerLimits(changeLogLimits, { segmentBytes: 16_384 }));
 
 const numRuns = inject("fuzzCases");
 const registry = new Registry(builtInKinds);
