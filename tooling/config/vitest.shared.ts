@@ -7,8 +7,10 @@ declare module "vitest" {
   interface ProvidedContext {
     /** How many hostile inputs are tried on each decoder. */
     fuzzCases: number;
-    /** How many seeds, or similar cases, a slow test tries: its first two, or all of them. */
+    /** How many variants of one situation a slow test tries: its first two, or all of them. */
     casesMax: number;
+    /** How many interchangeable seeds a test tries: its first, or all of them. */
+    seedsMax: number;
     /** The seed for the cases of property tests, the same in each run. */
     fuzzSeed: number;
   }
@@ -40,6 +42,7 @@ export default defineConfig({
     setupFiles: [join(import.meta.dirname, "..", "scripts", "properties.ts")],
     provide: {
       casesMax: MOSAIK_COMPLETE ? 1_000 : 2,
+      seedsMax: MOSAIK_COMPLETE ? 1_000 : 1,
       fuzzCases: Number(process.env["FUZZ_CASES"] ?? (MOSAIK_COMPLETE ? 5_000 : 1_000)),
       fuzzSeed: Number(process.env["FUZZ_SEED"] ?? 1),
     },

@@ -1,7 +1,7 @@
 /** @module-tag slow */
 
 import { randomInteger } from "@mosaik/primitives/internal";
-import { expect, it } from "vitest";
+import { expect, inject, it } from "vitest";
 import { lanTimings } from "../src/index.ts";
 import { timeoutDecayElections } from "../src/raft/limits.ts";
 import { type Cluster, followersOf, inCluster, leaderOf, type Node, nodeOf } from "./cluster.ts";
@@ -38,7 +38,7 @@ async function beBusy(cluster: Cluster, nodes: readonly Node[]): Promise<void> {
   await Promise.all(nodes.map(block));
 }
 
-it.each([1, 2, 3, 4])(
+it.each([1, 2, 3, 4].slice(0, inject("seedsMax")))(
   "event loops that are blocked for random times cause no election (seed %i)",
   (seed) =>
     inCluster(

@@ -1,6 +1,6 @@
 /** @module-tag slow */
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import { groupTimings } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, followersOf, inCluster, leaderOf, nodeOf } from "./cluster.ts";
@@ -14,8 +14,6 @@ const groups = [
   ["durable", 3],
   ["durable", 5],
 ] as const;
-
-const seeds = [5, 6, 7, 8, 9, 10];
 
 /** A group with default timings, at a random moment after its spares have become steady. */
 async function steadyGroup(cluster: Cluster, kind: (typeof groups)[number][0], count: number) {
@@ -33,6 +31,9 @@ async function steadyGroup(cluster: Cluster, kind: (typeof groups)[number][0], c
 }
 
 describe.each(groups)("close() waits for no timer: %s, %i members", (kind, count) => {
+  // The small groups are cheap enough to be closed at many moments.
+  const seeds = [5, 6, 7, 8, 9, 10].slice(0, count === 3 ? undefined : inject("seedsMax"));
+
   it("at the leader, while the others stay", async () => {
     for (const seed of seeds) {
       const test = async (cluster: Cluster): Promise<void> => {

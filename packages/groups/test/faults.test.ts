@@ -248,7 +248,7 @@ const Registers = defineMachine("registers", {
 });
 
 describe("under partitions, stalls, lost connections and slow links", () => {
-  it.each([4, 5, 1, 2, 3, 6].slice(0, inject("casesMax")))(
+  it.each([4, 5, 1, 2, 3, 6].slice(0, inject("seedsMax")))(
     "what clients see is linearizable (seed %i)",
     { tags: "slow" },
     (seed) =>

@@ -353,7 +353,7 @@ describe("a member whose folder is removed while it runs", () => {
 });
 
 describe("a cloned machine", () => {
-  it.each([1, 2, 3, 4, 5, 6, 7, 8].slice(0, inject("casesMax")))(
+  it.each([1, 2, 3, 4, 5, 6, 7, 8].slice(0, inject("seedsMax")))(
     "is one member: one of the two stops until the other is gone (seed %i)",
     { tags: "slow" },
     (seed) =>

@@ -1,11 +1,11 @@
 /** @module-tag slow */
 
 import { movers, simulate } from "@mosaik/simulator";
-import { expect, it } from "vitest";
+import { expect, inject, it } from "vitest";
 import { webStores } from "./stores-workload.ts";
 import { webClients } from "./workload.ts";
 
-it.each([1, 2, 3])(
+it.each([2, 1, 3].slice(0, inject("seedsMax")))(
   "web clients that move between failing servers miss nothing in silence (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([webClients], seed);
@@ -15,7 +15,7 @@ it.each([1, 2, 3])(
   },
 );
 
-it.each([1, 2, 3])(
+it.each([2, 1, 3].slice(0, inject("seedsMax")))(
   "no logout is undone, and no cache serves a value that was to be replaced (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([webStores], seed);

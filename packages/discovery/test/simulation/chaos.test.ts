@@ -58,7 +58,7 @@ function agree(nodes: readonly ClusterNode[]): boolean {
 // A longer search: DISCOVERY_SEED=100 DISCOVERY_SEEDS=50 vitest run test/simulation/chaos
 const { DISCOVERY_SEED, DISCOVERY_SEEDS } = process.env;
 const from = Number(DISCOVERY_SEED ?? 1);
-const count = Number(DISCOVERY_SEEDS ?? Math.min(4, inject("casesMax")));
+const count = Number(DISCOVERY_SEEDS ?? Math.min(4, inject("seedsMax")));
 
 test.each(Array.from({ length: count }, (_, index) => from + index))(
   "whatever happened before, ten nodes all know each other again (seed %d)",

@@ -301,7 +301,7 @@ test("an unknown kind of catalog is refused", () => {
   );
 });
 
-test.each(Array.from({ length: 200 }, (_, at) => at + 1).slice(0, inject("casesMax")))(
+test.each(Array.from({ length: 200 }, (_, at) => at + 1).slice(0, inject("seedsMax")))(
   "after restarts, crashes and partitions of all kinds of nodes, each has what it looks for (seed %i)",
   { tags: "slow" },
   async (seed) => {

@@ -118,7 +118,7 @@ function faultOf({ definition, runs, outcome = "none", lateMs = 0 }: Account): s
 }
 
 describe("no call runs twice unless it is idempotent, and each is settled by its deadline", () => {
-  for (const seed of [3, 4, 1, 2].slice(0, inject("casesMax"))) {
+  for (const seed of [3, 4, 1, 2].slice(0, inject("seedsMax"))) {
     it(`whatever happens to handlers and network (seed ${seed})`, () =>
       inCluster(
         async (cluster) => {
@@ -145,7 +145,7 @@ describe("no call runs twice unless it is idempotent, and each is settled by its
 });
 
 describe("patient idempotent calls are all answered, whatever happens to their only handler", () => {
-  for (const seed of [1, 2, 3, 4].slice(0, inject("casesMax"))) {
+  for (const seed of [1, 2, 3, 4].slice(0, inject("seedsMax"))) {
     it(`and however many impatient calls time out (seed ${seed})`, () =>
       inCluster(
         async (cluster) => {

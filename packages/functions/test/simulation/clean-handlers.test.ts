@@ -188,7 +188,7 @@ describe.each([
   ["processes pause", false],
   ["processes pause and die, and the network fails", true],
 ])("handlers run cleanly while %s", (_, hasFaults) => {
-  for (const seed of [1, 2, 3].slice(0, inject("casesMax"))) {
+  for (const seed of [1, 2, 3].slice(0, inject("seedsMax"))) {
     it(`seed ${seed}`, () =>
       inCluster(
         async (cluster) => {

@@ -38,7 +38,7 @@ function aborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
 }
 
-test.each([1, 2, 3, 4, 5, 6].slice(0, inject("casesMax")))(
+test.each([1, 2, 3, 4, 5, 6].slice(0, inject("seedsMax")))(
   "a leading data node under load stops taking work, finishes it, hands over and leaves, in silence (seed %i)",
   { tags: "slow" },
   async (seed) => {

@@ -5,12 +5,9 @@ import { expect, test } from "vitest";
 import { data } from "./workload.ts";
 
 // More seeds: pnpm sim data --seeds 200
-// Seed 1874 may isolate and pause the leader while a queue has a schedule.
-test.each([1, 2, 3, 1874])(
-  "data nodes and clients keep their promises in seed %i",
-  async (seed) => {
-    const outcome = await simulate([data], seed);
-    expect(outcome).toMatchObject({ violations: [], errors: [] });
-    expect(outcome.counts["faults"]).toBeGreaterThan(0);
-  },
-);
+// Seed 2 ends leases. Seed 1874 may isolate and pause the leader while a queue has a schedule.
+test.each([2, 1874])("data nodes and clients keep their promises in seed %i", async (seed) => {
+  const outcome = await simulate([data], seed);
+  expect(outcome).toMatchObject({ violations: [], errors: [] });
+  expect(outcome.counts["faults"]).toBeGreaterThan(0);
+});

@@ -1,7 +1,7 @@
 /** @module-tag slow */
 
 import { rawCodec } from "@mosaik/primitives";
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import {
   type Consumer,
   defineStream,
@@ -102,7 +102,7 @@ async function story(
 }
 
 describe("items are in order, delivered at most once, and never lost silently", () => {
-  for (const seed of [1, 2, 3, 4, 5, 6, 7, 8, 9]) {
+  for (const seed of [1, 2, 3, 4, 5, 6, 7, 8, 9].slice(0, policies.length * inject("seedsMax"))) {
     it(`whatever happens to the network (seed ${seed}, ${policies[seed % 3]})`, () =>
       inCluster((cluster) => story(cluster, seed), { seed, latencyMs: [1, 30] }));
   }

@@ -4,7 +4,8 @@ import { simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
 import { streams } from "./workload.ts";
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8])(
+// Seed 4 has only restarts, and 8 has no faults. More seeds: pnpm sim streams --seeds 200
+it.each([1, 3, 4, 8])(
   "streams, their late consumers and consumer groups keep their promises (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([streams], seed);

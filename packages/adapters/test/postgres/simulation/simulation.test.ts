@@ -1,10 +1,10 @@
 /** @module-tag slow */
 
 import { movers, simulate } from "@mosaik/simulator";
-import { expect, it } from "vitest";
+import { expect, inject, it } from "vitest";
 import { outbox } from "./workload.ts";
 
-it.each([2, 3, 4])(
+it.each([2, 3, 4].slice(0, inject("seedsMax")))(
   "exactly the committed rows arrive, once and in the order of their keys (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([outbox], seed);
@@ -26,8 +26,11 @@ it.each([2, 3, 4])(
   },
 );
 
-it.each([8, 12])("each row is added once while its target moves (seed %i)", async (seed) => {
-  const { violations, errors, counts } = await simulate([movers(), outbox], seed);
-  expect([...errors, ...violations]).toEqual([]);
-  for (const name of ["arrivals", "moves"]) expect(counts[name], name).toBeGreaterThan(0);
-});
+it.each([8, 12].slice(0, inject("seedsMax")))(
+  "each row is added once while its target moves (seed %i)",
+  async (seed) => {
+    const { violations, errors, counts } = await simulate([movers(), outbox], seed);
+    expect([...errors, ...violations]).toEqual([]);
+    for (const name of ["arrivals", "moves"]) expect(counts[name], name).toBeGreaterThan(0);
+  },
+);

@@ -38,7 +38,7 @@ test.each([1, 2, 3, 4, 5, 6])(
   },
 );
 
-test.each([1, 2, 3, 4].slice(0, inject("casesMax")))(
+test.each([2, 1, 3, 4].slice(0, inject("seedsMax")))(
   "a name has one owner in seed %i",
   async (seed) => {
     const outcome = await simulate([names], seed);
