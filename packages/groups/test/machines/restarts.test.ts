@@ -1,5 +1,8 @@
 import { isMosaikError } from "@mosaik/primitives";
+import { systemSha256 } from "@mosaik/primitives/system";
 import { describe, expect, it } from "vitest";
+import { snapshotOfStopped } from "../../src/backup/stopped-member.ts";
+import { memoryStorage } from "../../src/storage/memory/index.ts";
 import { at } from "../cluster.ts";
 import { account, forms } from "./account.ts";
 import { read, withHosts } from "./hosts.ts";
@@ -32,6 +35,29 @@ describe.each(forms)("with `%s`", (form) => {
       for (let count = 0; count < 4; count++)
         await expect(host.start(changed, { tuning })).rejects.toMatchObject(refusal);
       expect(await read(await host.start(old))).toBe(90);
+    }));
+
+  it("changed rules cannot make a backup from the folder of a crashed member", () =>
+    withHosts(async (network) => {
+      const { host } = network;
+      const member = await host.start(old);
+      await member.execute(10);
+      await network.sleep(1_000);
+      const opening = {
+        group: member.id,
+        peer: host.node.peer,
+        signature: old.signature,
+        freshIncarnation: "unused",
+      };
+      host.crash();
+      const backup = snapshotOfStopped({
+        group: member.id,
+        definition: changed,
+        openLog: () => memoryStorage({ disk: host.disk }).open(opening),
+        clock: network.world.clock(),
+        hash: systemSha256,
+      });
+      await expect(backup.next()).rejects.toMatchObject(refusal);
     }));
 
   it("acceptChangedResults accepts the difference that it names, and no later one", () =>
@@ -131,8 +157,14 @@ it("a follower with a slow disk that closes with its leader learns the last comm
       if (kind === "sync") await network.sleep(100);
       return "done" as const;
     };
+    // Otherwise, the next leader might happen to tell it in time.
+    const stall = network.memory.stall(
+      slow.node.peer,
+      at(network.hosts, (leader + 2) % 3).node.peer,
+    );
     await at(before, leader).execute(10);
     await Promise.all([at(network.hosts, leader).close(), slow.close()]);
+    stall[Symbol.dispose]();
     expect(await read(await slow.start(account({ fee: 1 })))).toBe(90);
   }));
 
