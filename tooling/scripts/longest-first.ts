@@ -1,7 +1,10 @@
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
-/** The test files that run for a minute or more, although most of them are short texts. */
-const longRunning = /demo-cluster|doctest|examples|planted-bugs|soak|reach|\/site\/|\/sim\//;
+/**
+ * The test files that run for long, although they are short texts. The tests with many processes, such as the demo's,
+ * are not listed, because they would starve each other if they all started together.
+ */
+const longRunning = /planted-bugs|simulator\/src|\/reach\./;
 
 /**
  * Starts the long tests first, so that no processor idles while the last of them ends. In a new clone, Vitest knows no

@@ -6,7 +6,9 @@ import { simulate } from "./simulate.ts";
 
 const all = scenarios.get("all") ?? [];
 
-test("the workloads keep their promises together, and a seed always takes the same course", async () => {
+test("the workloads keep their promises together, and a seed always takes the same course", {
+  timeout: 600_000,
+}, async () => {
   const outcome = await simulate(all, 16);
   expect(outcome).toMatchObject({ violations: [], errors: [] });
   expect(outcome.counts["faults"]).toBeGreaterThan(0);
