@@ -3,7 +3,6 @@ import { checkType, concatBytes, equalBytes } from "@mosaik/primitives/internal"
 import type { GroupStatus } from "./groups.ts";
 import type { MachineVersion } from "./machine-definition.ts";
 import { copyPlain } from "./plain-state/copy.ts";
-import { UnsupportedValueError } from "./plain-state/values.ts";
 import type { MemberId } from "./raft/membership.ts";
 import { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
 
@@ -189,6 +188,7 @@ export class VersionedMachine<Command, Result, Query, Answer>
   restore(chunk: Uint8Array): void {
     if (!this.#isEmpty) return this.#machine.restore(chunk);
     this.#isEmpty = false;
+    this.#hasBegun = true;
     const head = unmarked(chunk);
     this.#reset(head && Number(head[0]));
     if ((head?.[1] === true) !== this.rules.isPlain) throw otherForm();
@@ -227,7 +227,11 @@ export class VersionedMachine<Command, Result, Query, Answer>
     while (this.#at < target) {
       const next = this.#versions[this.#at + 1] as MachineVersion; // the target is not before it
       const { plainState } = this;
-      const old = plainState ? copyForMigration(plainState) : copied(this.#machine.snapshot());
+      // `migrate` gets a copy, because the old state stays in use if it throws half-way. Its task may be to replace an
+      // instance of a class, which cannot be copied.
+      const old = plainState
+        ? copyPlain(plainState, "state", "share")
+        : copied(this.#machine.snapshot());
       this.#machine = next.migrate(old) as StateMachine<Command, Result, Query, Answer>; // same codecs
       this.#at++;
     }
@@ -248,17 +252,6 @@ export class VersionedMachine<Command, Result, Query, Answer>
   #create(at: number): StateMachine<Command, Result, Query, Answer> {
     const { create } = this.#versions[at] as MachineVersion; // see `#indexOf`
     return create() as StateMachine<Command, Result, Query, Answer>; // same codecs
-  }
-}
-
-/** The old state stays in use if `migrate` throws half-way, so that gets a copy. */
-function copyForMigration(state: object): object {
-  try {
-    return copyPlain(state, "state");
-  } catch (error) {
-    // Such a state has never been saved, and the migration may be what repairs it.
-    if (error instanceof UnsupportedValueError) return state;
-    throw error;
   }
 }
 

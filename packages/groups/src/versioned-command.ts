@@ -5,14 +5,8 @@
 //     mark 8 | start version 2 | for each version: version 2 | is like the one before 1 | [length 4 | bytes]
 
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
-import {
-  ByteWriter,
-  decodeTotal,
-  encodeOutput,
-  equalBytes,
-  invariant,
-} from "@mosaik/primitives/internal";
-import type { MachineDefinition, MachineVersion } from "./machine-definition.ts";
+import { ByteWriter, decodeTotal, encodeOutput, equalBytes } from "@mosaik/primitives/internal";
+import type { MachineDefinition } from "./machine-definition.ts";
 
 /** No codec of structured values produces this prefix. */
 const mark = Uint8Array.of(0xc1, 0x6d, 0x6f, 0x73, 0x61, 0x69, 0x6b, 0x63);
@@ -24,44 +18,79 @@ interface VersionedCommand {
   readonly encodings: ReadonlyMap<number, Uint8Array>;
 }
 
-/** What the sender of a command knows about the version that will apply it. */
-export interface ExpectedVersions {
-  /** The oldest version that may still apply it. */
-  readonly oldest: number;
-  /** The version that would apply it now. */
-  readonly present: number;
-}
+type Definition = Pick<MachineDefinition, "name" | "command" | "versions">;
 
-/** Validates and encodes a command. @throws `INVALID_VALUE` if the present version does not accept all of it. */
-export function encodeCommand(
-  definition: Pick<MachineDefinition, "name" | "command" | "versions">,
-  command: unknown,
-  { oldest, present }: ExpectedVersions,
-): Uint8Array {
-  const { versions, name } = definition;
-  const { codec } = definition.command;
-  const decoded = (bytes: Uint8Array): unknown => Reflect.get(codec.decode(bytes), "value");
-  let writer: ByteWriter | undefined;
-  let newer: Uint8Array | undefined;
-  for (const rules of versions.toReversed()) {
-    if (rules.version < oldest) break;
-    try {
-      const bytes = encodeOutput(rules.schema, codec, command);
-      if (versions.length === 1) return bytes;
-      const isRepeated = newer !== undefined && equalBytes(bytes, newer);
-      const path = newer && !isRepeated && droppedField(command, decoded(newer), decoded(bytes));
-      if (path) throw new MosaikError("INVALID_VALUE", `it would ignore command${path}`);
-      writer ??= new ByteWriter().raw(mark).u16(present);
-      writer.u16(rules.version).u8(Number(isRepeated));
-      if (!isRepeated) writer.bytes(bytes);
-      newer = bytes;
-    } catch (cause) {
-      if (rules.version !== present) continue;
-      throw invalidCommand(name, rules === versions.at(-1) ? undefined : rules, command, cause);
+/** A command as it was at the call, for each version that may apply it. */
+export class PreparedCommand {
+  readonly #definition: Definition;
+  readonly #command: unknown;
+  /** The newest version first. */
+  readonly #variants: {
+    readonly version: number;
+    readonly bytes?: Uint8Array;
+    readonly refusal?: unknown;
+  }[] = [];
+
+  /** @param oldest - The oldest version that may still apply the command. */
+  constructor(definition: Definition, command: unknown, oldest: number) {
+    this.#definition = definition;
+    this.#command = command;
+    let newer: Uint8Array | undefined;
+    for (const { version, schema } of definition.versions.toReversed()) {
+      if (version < oldest) break;
+      try {
+        const bytes = encodeOutput(schema, definition.command.codec, command);
+        if (newer && !equalBytes(bytes, newer)) this.#checkNothingIsIgnored(bytes, newer);
+        this.#variants.push({ version, bytes });
+        newer = bytes;
+      } catch (refusal) {
+        this.#variants.push({ version, refusal });
+      }
     }
   }
-  invariant(writer !== undefined, "the present version is one of the definition");
-  return writer.finish();
+
+  /**
+   * Encodes the command for the log.
+   *
+   * @param present - The version that would apply it now.
+   * @param only - True to leave out the other versions, which then reject the command.
+   * @throws `INVALID_VALUE` if the present version does not accept all of the command.
+   */
+  encode(present: number, only = false): Uint8Array {
+    const own = this.#variants.find(({ version }) => version === present);
+    if (own?.bytes === undefined) throw this.#invalid(present, own?.refusal);
+    if (this.#definition.versions.length === 1) return own.bytes;
+    const writer = new ByteWriter().raw(mark).u16(present);
+    let last: Uint8Array | undefined;
+    for (const { version, bytes } of only ? [own] : this.#variants) {
+      if (bytes === undefined) continue;
+      const isRepeated = last !== undefined && equalBytes(bytes, last);
+      writer.u16(version).u8(Number(isRepeated));
+      if (!isRepeated) writer.bytes(bytes);
+      last = bytes;
+    }
+    return writer.finish();
+  }
+
+  /** An old schema strips a field that it does not know, such as a new `dryRun`, and the command then means something else. */
+  #checkNothingIsIgnored(bytes: Uint8Array, newer: Uint8Array): void {
+    const { codec } = this.#definition.command;
+    const decoded = (from: Uint8Array): unknown => Reflect.get(codec.decode(from), "value");
+    const path = droppedField(this.#command, decoded(newer), decoded(bytes));
+    if (path !== undefined)
+      throw new MosaikError("INVALID_VALUE", `it would ignore command${path}`);
+  }
+
+  #invalid(version: number, cause: unknown): MosaikError {
+    const { name, versions } = this.#definition;
+    const which =
+      version === versions.at(-1)?.version
+        ? `'${name}'`
+        : `version ${version} of '${name}', which applies until all members have the new release`;
+    const why = isMosaikError(cause) ? `: ${cause.message}` : "";
+    const message = `the command does not match the schema or codec of ${which}${why}`;
+    return new MosaikError("INVALID_VALUE", message, { cause, data: { command: this.#command } });
+  }
 }
 
 /** Returns `undefined` for a bare command. */
@@ -98,18 +127,4 @@ function fieldsOf(value: unknown): ReadonlyMap<unknown, unknown> | undefined {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return undefined;
   if (value instanceof Map) return value;
   return new Map(Object.entries(value instanceof Set ? [...value] : value));
-}
-
-function invalidCommand(
-  name: string,
-  earlier: MachineVersion | undefined,
-  command: unknown,
-  cause: unknown,
-): MosaikError {
-  const which = earlier
-    ? `version ${earlier.version} of '${name}', which applies until all members have the new release`
-    : `'${name}'`;
-  const why = isMosaikError(cause) ? `: ${cause.message}` : "";
-  const message = `the command does not match the schema or codec of ${which}${why}`;
-  return new MosaikError("INVALID_VALUE", message, { cause, data: { command } });
 }

@@ -115,7 +115,11 @@ it("the previous version applies until all members know the next one; then all s
 it("a member with too many commands in flight announces its version later", () =>
   inCluster(async (cluster) => {
     const node = await cluster.node();
-    const group = await node.groups.join({ ...options(), founders: 1, machine: Second });
+    const alone = { ...options(), founders: 1 };
+    const old = await node.groups.join({ ...alone, machine: First });
+    await old.execute({ add: 0 });
+    await old.close();
+    const group = await node.groups.join({ ...alone, machine: Second });
     const sent = Array.from({ length: 4_096 }, () => group.execute({ add: 1 }));
     await cluster.within(20_000, Promise.all(sent));
     while ((await group.execute({ times: 2 }).catch(() => 0)) === 0) await cluster.sleep(100);

@@ -81,7 +81,11 @@ export async function runScenario(): Promise<string> {
     if (double !== 8) throw new Error(`a handler in a thread has returned ${double}`);
 
     // The member of a group is loaded on first use, and must understand the versions of a machine.
-    const group = await server.groups.join({ key: createGroupKey(), machine: Second, founders: 1 });
+    const key = createGroupKey();
+    const old = await server.groups.join({ key, machine: First, founders: 1 });
+    await old.execute(null);
+    await old.close();
+    const group = await server.groups.join({ key, machine: Second, founders: 1 });
     const giveUpAt = Date.now() + 60_000;
     while ((await group.query(null)).value !== 2) {
       if (Date.now() > giveUpAt)

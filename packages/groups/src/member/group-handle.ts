@@ -14,18 +14,18 @@ import {
   waitOptions,
 } from "@mosaik/primitives/internal";
 import type { ClientSession, PendingCommand } from "../client/client-sessions.ts";
-import { commandFailed } from "../client/sender.ts";
-import { batchCommandsMax } from "../config.ts";
+import { commandFailed, tooManyPending } from "../client/sender.ts";
+import { batchCommandsMax, commandsMax } from "../config.ts";
 import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from "../groups.ts";
 import type { MachineDefinition } from "../machine-definition.ts";
-import { MachineUpgrade, VersionCommand } from "../machine-versions.ts";
+import { MachineUpgrade, type VersionCommand } from "../machine-versions.ts";
 import { commandFrameSize } from "../peers/frames.ts";
 import { UnsupportedValueError } from "../plain-state/values.ts";
 import type { GroupSettings } from "../raft/limits.ts";
 import { type MemberId, peerOf } from "../raft/membership.ts";
 import type { Placement } from "../raft/node.ts";
 import type { Outcome } from "../replica/replica.ts";
-import { encodeCommand } from "../versioned-command.ts";
+import { PreparedCommand } from "../versioned-command.ts";
 import type { GroupNode } from "./group-node.ts";
 import type { JoinedGroup } from "./joined-group.ts";
 
@@ -73,6 +73,8 @@ export class GroupHandle<Command, Result, Query, Answer>
    */
   #shown: GroupNode<Command, Result, Query, Answer>;
   #closing: Promise<void> | undefined;
+  /** The commands that wait until the member knows the version of its group, in the order of their calls. */
+  readonly #held: { readonly send: () => void; readonly failed: (error: unknown) => void }[] = [];
   readonly #machineUpgrade = new MachineUpgrade();
 
   constructor(init: GroupHandleInit<Command, Result, Query, Answer>) {
@@ -87,6 +89,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     this.#session = member.commands.open();
     this.when = conditions(this.#status, () => this.#member.failure);
     this.#follow(member);
+    this.#upgrade(); // a member that has replayed its log may be online already
     this.#replacing = init.group.onReplaced((next) => this.#follow(next));
   }
 
@@ -127,7 +130,7 @@ export class GroupHandle<Command, Result, Query, Answer>
   propose(command: Command, options?: { readonly startsEntry?: boolean }): Promise<Result> {
     try {
       this.#checkMayWrite();
-      const encoded = this.#encode(command);
+      const encoded = this.#prepare(command).encode(this.#member.presentVersion);
       this.#checkSize([encoded]);
       return this.#member.commands.proposer.propose(encoded, options?.startsEntry);
     } catch (error) {
@@ -273,7 +276,11 @@ export class GroupHandle<Command, Result, Query, Answer>
   async #executeUpgrade(command: VersionCommand): Promise<void> {
     let isApplied = true;
     try {
-      await this.#send("execute()", [command as Command], undefined, awaitOutcomes<Result>);
+      this.#checkMayWrite();
+      const encoded = this.#member.definition.command.codec.encode(command as Command); // the codec takes both
+      await new Promise((resolve, failed) =>
+        this.#session.send([encoded], awaitOutcomes(resolve, failed)),
+      );
     } catch {
       isApplied = false; // tried again after the next change of the status
     }
@@ -296,9 +303,16 @@ export class GroupHandle<Command, Result, Query, Answer>
       if (commands.length === 0 || commands.length > batchCommandsMax) {
         throw new RangeError(`a batch must have 1 to ${batchCommandsMax} commands`);
       }
-      const encoded = commands.map((command) => this.#encode(command));
-      this.#checkSize(encoded);
-      this.#session.send(encoded, awaits(resolve, failed));
+      const prepared = commands.map((command) => this.#prepare(command));
+      const send = (): void => this.#session.send(this.#encode(prepared), awaits(resolve, failed));
+      if (this.#held.length === 0 && this.#member.knowsVersion) return send();
+      if (this.#held.length >= commandsMax) throw tooManyPending(method);
+      if (this.#held.push({ send, failed }) > 1) return;
+      // A read ends when the member has caught up, or fails as a command would without a leader.
+      this.#member.reads.read(
+        () => this.#releaseHeld(),
+        (error) => this.#releaseHeld(error),
+      );
     });
     return signal === undefined || signal.aborted ? done : abortable(done, signal);
   }
@@ -310,10 +324,31 @@ export class GroupHandle<Command, Result, Query, Answer>
     throw new MosaikError("TOO_LARGE", message, { data: { bytes } });
   }
 
-  #encode(command: Command): Uint8Array {
-    const { definition, expectedVersions } = this.#member;
-    if (command instanceof VersionCommand) return definition.command.codec.encode(command);
-    return encodeCommand(definition, command, expectedVersions);
+  #releaseHeld(failure?: MosaikError): void {
+    for (const { send, failed } of this.#held.splice(0)) {
+      try {
+        if (failure) throw failure;
+        this.#checkMayWrite();
+        send();
+      } catch (error) {
+        failed(error);
+      }
+    }
+  }
+
+  #prepare(command: Command): PreparedCommand {
+    const { definition, oldestVersion } = this.#member;
+    return new PreparedCommand(definition, command, oldestVersion);
+  }
+
+  #encode(commands: readonly PreparedCommand[]): Uint8Array[] {
+    const { presentVersion } = this.#member;
+    const complete = commands.map((command) => command.encode(presentVersion));
+    if (commandFrameSize(complete) <= this.#init.commandBytesMax) return complete;
+    // An upgrade must not halve the limit, so large commands go without their variants for other versions.
+    const reduced = commands.map((command) => command.encode(presentVersion, true));
+    this.#checkSize(reduced);
+    return reduced;
   }
 
   #checkMayWrite(): void {

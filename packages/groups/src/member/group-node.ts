@@ -36,7 +36,6 @@ import { ReplayCheck } from "../replica/replay-check.ts";
 import { type Applied, Replica } from "../replica/replica.ts";
 import type { StoredMachine } from "../replica/stored-state.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
-import type { ExpectedVersions } from "../versioned-command.ts";
 import { Departure, type Predecessor } from "./departure.ts";
 import { FailureDomains } from "./failure-domains.ts";
 import { type Conflict, DepartedNodes, DuplicateWatch, mayBeMember } from "./instances.ts";
@@ -343,17 +342,33 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return this.#started.promise;
   }
 
-  /** The versions of the machine that may apply a command which is sent now. */
-  get expectedVersions(): ExpectedVersions {
+  /** The oldest version of the machine that may apply a command which is sent now. */
+  get oldestVersion(): number {
     const machine = this.replica.versions;
-    const { versions } = this.definition;
-    const oldest = (machine?.hasBegun ? machine.rules : versions[0])?.version ?? 0;
-    if (machine === undefined || machine.hasBegun) return { oldest, present: oldest };
-    // A group begins with the latest version that its members know. One that reaches none of them cannot tell.
-    const ofOthers = this.bonds.machineVersions;
-    const isCutOff = ofOthers.length === 0 && this.overview.value.members.length > 1;
-    const common = versions.findLast(({ version }) => ofOthers.every((known) => known >= version));
-    return { oldest, present: isCutOff ? oldest : (common?.version ?? oldest) };
+    // A young group in memory may still bring its commands into an instance with an older version.
+    const hasLeftFirst =
+      machine?.hasBegun && machine.switchedTo && !(this.#init.isVolatile && this.hasCompleteLog);
+    return (hasLeftFirst ? machine.rules : this.definition.versions[0])?.version ?? 0;
+  }
+
+  /** The version that would apply a command now. A group begins with the latest one that all its voters are known to have. */
+  get presentVersion(): number {
+    const machine = this.replica.versions;
+    if (machine === undefined) return this.oldestVersion;
+    if (machine.hasBegun) return machine.rules.version;
+    if (this.overview.value.members.some(({ voting, bonded }) => voting && !bonded))
+      return this.oldestVersion;
+    const common = Math.min(...this.bonds.machineVersions);
+    return (
+      this.definition.versions.findLast(({ version }) => version <= common)?.version ??
+      this.oldestVersion
+    );
+  }
+
+  /** False while the member has seen neither a command nor a leader, and so cannot tell which of its versions applies. */
+  get knowsVersion(): boolean {
+    const hasChoice = this.definition.versions.length > 1 && !this.replica.versions?.hasBegun;
+    return !hasChoice || this.overview.value.online;
   }
 
   /** True if the next release may find commands in this member's log, unless the member saves its state first. */

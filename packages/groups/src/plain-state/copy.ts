@@ -1,14 +1,19 @@
 import { Builder } from "./builder.ts";
 import { Cursor, end, hasUnsupportedType, isObject } from "./cursor.ts";
 import { LargeMap } from "./large-map.ts";
-import { integrityLevels, integrityOf, UnsupportedValueError } from "./values.ts";
+import { integrityLevels, integrityOf, kindOf, UnsupportedValueError } from "./values.ts";
 
 /**
  * Returns what encoding and decoding a value would give.
  *
+ * @param instances - What happens to the instances of classes within the value.
  * @throws {@link UnsupportedValueError} with a path that begins with `rootName`.
  */
-export function copyPlain<T>(value: T, rootName: string): T {
+export function copyPlain<T>(
+  value: T,
+  rootName: string,
+  instances: "refuse" | "share" = "refuse",
+): T {
   if (hasUnsupportedType(value)) throw new UnsupportedValueError(rootName, `a ${typeof value}`);
   if (!isObject(value)) return value;
   let cursor: Cursor | string = new Cursor(value, rootName);
@@ -21,7 +26,7 @@ export function copyPlain<T>(value: T, rootName: string): T {
       integrityLevels[integrityOf(cursor.source)]?.(builder.target);
       cursor = cursor.parent;
       builder = builder.parent;
-    } else if (isObject(item)) {
+    } else if (isObject(item) && (instances === "refuse" || kindOf(item) !== undefined)) {
       copies ??= new LargeMap();
       const known = item === value ? root : copies.get(item);
       if (known) builder.add(known);

@@ -69,8 +69,8 @@ export class ConsistencyCheck implements Disposable {
   other(from: MemberId, record: HashRecord): void {
     this.#followInstance();
     const { isObserver, voters } = this.#init;
-    // Only voters count, and the hashes of many learners would displace theirs.
-    if (!isObserver && !voters().includes(from)) return;
+    // Only voters count, and the hashes of many learners would displace theirs. A newcomer knows no voters yet.
+    if (!isObserver && voters().length > 0 && !voters().includes(from)) return;
     this.#compare.other(isObserver ? majority : from, record);
     this.#judge(record.position);
   }

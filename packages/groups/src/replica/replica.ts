@@ -445,6 +445,8 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
     const position = this.#position;
     if (position === undefined || this.#sessionsLeft > 0 || !this.#records.isBetweenRecords)
       return false;
+    // A hand-written first version may have no chunks.
+    if (this.#machine instanceof VersionedMachine && !this.#hash.isEmpty) this.#machine.beginWith();
     this.#adopt({ machine: this.#machine, sessions: this.#sessions, hash: this.#hash, position });
     return true;
   }
@@ -452,7 +454,8 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
   #record(record: Uint8Array): boolean {
     if (this.#position === undefined) return this.#head(record);
     if (this.#sessionsLeft === 0) {
-      if (this.#machine instanceof VersionedMachine && !this.#machine.hasBegun) return true;
+      // Before the first command, each member has the initial state of its own latest version.
+      if (this.#machine instanceof VersionedMachine && this.#hash.isEmpty) return true;
       if (this.#chunksRead++ === 0) checkFirstChunk(this.#machine, record);
       this.#machine.restore(record);
       return true;
@@ -470,9 +473,6 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
       this.#sessionsLeft = reader.u32();
       return position;
     });
-    // Before the first command, the state is the initial state of whichever version, and its chunks are skipped.
-    const hasCommands = this.#hash.value !== new RunningHash().value;
-    if (hasCommands && this.#machine instanceof VersionedMachine) this.#machine.beginWith();
     return this.#position !== undefined;
   }
 }
@@ -513,6 +513,11 @@ class RunningHash {
   set words([a, b]: readonly [number, number]) {
     this.#a = a >>> 0;
     this.#b = b >>> 0;
+  }
+
+  /** True if nothing was added. */
+  get isEmpty(): boolean {
+    return this.value === new RunningHash().value;
   }
 
   /** The hash as a number of 53 bits. */

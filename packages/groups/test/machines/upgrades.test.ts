@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { defineMachine } from "../../src/index.ts";
+import { raftLimits } from "../../src/raft/limits.ts";
 import { account } from "./account.ts";
 import { read, withHosts } from "./hosts.ts";
 
@@ -124,4 +125,40 @@ it("a command whose result cannot be encoded is not reported as rejected", () =>
       message: expect.stringContaining("was applied"),
     });
     expect(await read(member)).toBe(1);
+  }));
+
+it.each([
+  { others: First, total: 0 },
+  { others: Second, total: 50 },
+])(
+  "commands that are sent before the members have met begin the group with their common version ($total)",
+  ({ others, total }) =>
+    withHosts(async ({ hosts }) => {
+      const member = await hosts[0].start(Second);
+      const results = [1, 2].map((add) => member.execute({ add }));
+      for (const host of hosts.slice(1)) await host.start(others);
+      expect(await Promise.all(results)).toEqual([total + 1, total + 3]);
+    }),
+);
+
+it("the largest commands still fit while two versions would encode them differently", () =>
+  withHosts(async (network) => {
+    const Old = defineMachine("length", {
+      command: z.object({ text: z.string() }),
+      initial: () => ({}),
+      apply: (_, { text }) => text.length,
+      query: () => {},
+    });
+    const New = defineMachine("length", {
+      version: 2,
+      previous: Old,
+      command: z.object({ text: z.string(), unit: z.string().default("characters") }),
+      initial: () => ({}),
+      apply: (_, { text }) => -text.length,
+      query: () => {},
+    });
+    await network.startAll(() => Old);
+    const member = await network.hosts[0].start(New);
+    const length = raftLimits.commandBytesMax - 1_000;
+    expect(await member.execute({ text: "x".repeat(length) })).toBe(length);
   }));
