@@ -1,20 +1,17 @@
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { readRepository } from "./src/repository.ts";
 import { rules } from "./src/rules.ts";
 import { formatViolation } from "./src/violation.ts";
 
-const repository = await readRepository(join(import.meta.dirname, "..", ".."));
-
-it("this repository is read: its packages, its sources and the rest", () => {
+// This is one test, because the parsed sources take 400 MB. In a variable of the module, they would stay in the worker,
+// and slow down the garbage collection of every later test.
+it("this repository follows all rules", async () => {
+  const repository = await readRepository(join(import.meta.dirname, "..", ".."));
   const { files, modules, packages } = repository;
   expect(packages.get("@mosaik/primitives")?.folder).toBe("packages/primitives");
   expect(modules.get("packages/primitives/src/index.ts")?.kind).toBe("source");
   expect(files.has("LICENSE")).toBe(true);
-});
-
-describe("in this repository", () => {
-  it.each(Object.entries(rules))("%s", (_demand, rule) => {
-    expect(rule(repository).map(formatViolation)).toEqual([]);
-  });
+  for (const [demand, rule] of Object.entries(rules))
+    expect.soft(rule(repository).map(formatViolation), demand).toEqual([]);
 });

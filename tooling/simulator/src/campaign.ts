@@ -1,5 +1,4 @@
 // Runs of many seeds in one process.
-import { getEventListeners } from "node:events";
 import { type Outcome, simulate } from "./simulate.ts";
 import type { Workload } from "./workload.ts";
 
@@ -32,7 +31,7 @@ export async function runSeeds(
   const failedSeeds: number[] = [];
   const before = process.cpuUsage();
   for (let seed = from; seed < from + count; seed++) {
-    const outcome = await simulateAndForget(workloads, seed);
+    const outcome = await simulate(workloads, seed);
     for (const [what, times] of Object.entries(outcome.counts))
       counts[what] = (counts[what] ?? 0) + times;
     const [problem] = problemsOf(outcome);
@@ -46,30 +45,4 @@ export async function runSeeds(
   const { user, system } = process.cpuUsage(before);
   const cpuMsPerSeed = Math.round((user + system) / 1_000 / count);
   return { seeds: count, cpuMsPerSeed, counts, failedSeeds };
-}
-
-/**
- * A seed leaves its nodes running, and Node.js keeps a combined signal alive for as long as it has a listener. That would
- * keep every seed in memory, about a megabyte each, so this removes the listeners afterwards.
- */
-export async function simulateAndForget(
-  workloads: readonly Workload[],
-  seed: number,
-): Promise<Outcome> {
-  const combined: AbortSignal[] = [];
-  const { any } = AbortSignal;
-  AbortSignal.any = (signals) => {
-    const signal = any.call(AbortSignal, signals);
-    combined.push(signal);
-    return signal;
-  };
-  try {
-    return await simulate(workloads, seed);
-  } finally {
-    AbortSignal.any = any;
-    for (const signal of combined) {
-      for (const listener of getEventListeners(signal, "abort"))
-        signal.removeEventListener("abort", listener as () => void);
-    }
-  }
 }

@@ -1,7 +1,7 @@
 // Searches for a seed in which a model catches a planted bug.
-import { problemsOf, simulateAndForget } from "./campaign.ts";
+import { problemsOf } from "./campaign.ts";
 import { scenarios } from "./scenarios.ts";
-import { planSeed } from "./simulate.ts";
+import { planSeed, simulate } from "./simulate.ts";
 import type { PlantedBug, Workload } from "./workload.ts";
 
 /** A seed in which the model has reported the violation that a bug should cause. */
@@ -35,7 +35,7 @@ export async function hunt(
     const { plans, conditions } = planSeed(workloads, seed);
     if (bug.needs?.(plans[owner], conditions) === false) continue;
     runs++;
-    const outcome = await simulateAndForget(workloads, seed);
+    const outcome = await simulate(workloads, seed);
     const violation = outcome.violations.find((text) => bug.violation.test(text));
     if (violation !== undefined) return { seed, violation };
     note(`seed ${seed}: ${problemsOf(outcome)[0] ?? "no violation"}`);

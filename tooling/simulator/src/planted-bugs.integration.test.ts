@@ -2,10 +2,11 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { problemsOf, simulateAndForget } from "./campaign.ts";
+import { problemsOf } from "./campaign.ts";
 import { type Detection, scenarioOf } from "./hunt.ts";
 import { withSources } from "./plant.ts";
 import { listBugs } from "./planted-bugs.ts";
+import { simulate } from "./simulate.ts";
 
 /** A change of timing gives the listed seed another course, so the search may go on to the next few. */
 const seedsMax = 12;
@@ -28,7 +29,7 @@ for (const bug of await listBugs()) {
     const { seed, violation } = await detect(bug.name, signal);
     expect(violation).toMatch(bug.violation);
     expect(
-      problemsOf(await simulateAndForget(workloads, seed)),
+      problemsOf(await simulate(workloads, seed)),
       `the seed fails without the bug: replay it with \`pnpm sim ${scenario} --seed ${seed} --trace\``,
     ).toEqual([]);
   });

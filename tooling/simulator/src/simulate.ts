@@ -1,3 +1,4 @@
+import { getEventListeners } from "node:events";
 import { World } from "@mosaik/testing";
 import { type Conditions, combineConditions } from "./conditions.ts";
 import { Dice } from "./dice.ts";
@@ -50,6 +51,7 @@ export async function simulate(
   print?: (line: string) => void,
   stackFrames = 0,
 ): Promise<Outcome> {
+  using _signals = trackCombinedSignals();
   using _stacks = limitStacks(stackFrames);
   const { plans, conditions } = planSeed(workloads, seed);
   const settings = readClusterSettings({
@@ -108,4 +110,27 @@ async function play(sim: Simulation, runs: readonly WorkloadRun[]): Promise<void
     await sim.untilSettled();
     await run.settle();
   }
+}
+
+/**
+ * A seed leaves its nodes running, and Node.js keeps a combined signal alive for as long as it has a listener. That would
+ * keep every seed in memory, so disposing of the result removes the listeners.
+ */
+function trackCombinedSignals(): Disposable {
+  const combined: AbortSignal[] = [];
+  const { any } = AbortSignal;
+  AbortSignal.any = (signals) => {
+    const signal = any.call(AbortSignal, signals);
+    combined.push(signal);
+    return signal;
+  };
+  return {
+    [Symbol.dispose]() {
+      AbortSignal.any = any;
+      for (const signal of combined) {
+        for (const listener of getEventListeners(signal, "abort"))
+          signal.removeEventListener("abort", listener as () => void);
+      }
+    },
+  };
 }

@@ -3,8 +3,8 @@
 import { inBatches } from "@mosaik/primitives/internal";
 import { expect, test } from "vitest";
 import { data } from "../../../../packages/store/test/simulation/workload.ts";
-import { simulateAndForget } from "../campaign.ts";
 import type { Conditions } from "../conditions.ts";
+import { simulate } from "../simulate.ts";
 import type { Workload } from "../workload.ts";
 import { type FaultName, faultCountKey, faultNames } from "./index.ts";
 
@@ -68,7 +68,7 @@ test.each(clusters)(
   "data nodes and clients keep their promises under %s",
   async (_, { names, needs, seed }) => {
     const conditions = () => ({ snapshotEntries: 40, stormMs: 0, ...needs });
-    const outcome = await simulateAndForget([inflicting(names), { ...data, conditions }], seed);
+    const outcome = await simulate([inflicting(names), { ...data, conditions }], seed);
     expect(outcome).toMatchObject({ violations: [], errors: [] });
     const missing = names.filter((name) => !outcome.counts[faultCountKey(name)]);
     expect(missing).toEqual([]);

@@ -4,9 +4,10 @@ import { healthySummary, watchHealthy } from "../../../../packages/cli/test/plan
 import "../../../../packages/groups/src/member/index.ts";
 import { runCampaign } from "../../../../packages/groups/test/sim/campaign.ts";
 import { goalsExpected } from "../../../../packages/groups/test/sim/goals.ts";
-import { problemsOf, simulateAndForget } from "../campaign.ts";
+import { problemsOf } from "../campaign.ts";
 import { faultCountKey, faultNames } from "../faults/index.ts";
 import { scenarios } from "../scenarios.ts";
+import { simulate } from "../simulate.ts";
 import type { Workload } from "../workload.ts";
 import type { SeedResult } from "./seed-process.ts";
 import type { SweepTarget } from "./sweep.ts";
@@ -21,7 +22,7 @@ function ofScenario(name: string, workloads: readonly Workload[]): RunnableTarge
     faults: faultNames,
     replayCommand: (seed) => `pnpm sim ${name} --seed ${seed} --trace`,
     async run(seed) {
-      const outcome = await simulateAndForget(workloads, seed);
+      const outcome = await simulate(workloads, seed);
       const faults = faultNames.filter((fault) => faultCountKey(fault) in outcome.counts);
       return { problem: problemsOf(outcome)[0], faults };
     },
