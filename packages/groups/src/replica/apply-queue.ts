@@ -174,7 +174,7 @@ export class ApplyQueue<Result> {
       await this.#write(meta, new TimeSlicer(this.#init.clock), () => false);
     } catch (error) {
       const message = "the last snapshot failed; the next start applies the log again";
-      this.#init.log.error(message, { error });
+      this.#init.log.warn(message, { error });
     }
   }
 
