@@ -8,7 +8,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "the target does not raise its version above that of the source",
     patches: [{ from: "head.version = Math.max(head.version, version);", to: "" }],
     violation: /gets version \d+ after/,
-    seed: 24,
+    seed: 26,
   },
 ];
 
