@@ -12,17 +12,24 @@ function withBug(name: string, ...options: readonly string[]): string {
   return spawnSync(process.execPath, args, { encoding: "utf8", env: withSources() }).stdout;
 }
 
+const faultsOf = (output: string): number =>
+  JSON.parse(output.trimEnd().split("\n").at(-1) ?? "").injections;
+
+/** Many seeds show the bug before their first fault, which leaves nothing to shrink. */
+function shrinkFirstWithFaults(from: number): string {
+  expect(from, "a seed shows the bug after a fault").toBeLessThan(200);
+  const { seed } = JSON.parse(withBug("7", "--from", `${from}`, "--seeds", "50"));
+  const report = withBug("7", "--seed", `${seed}`, "--shrink");
+  return faultsOf(report) > 0 ? report : shrinkFirstWithFaults(seed + 1);
+}
+
 describe("the simulation of a deployment", () => {
   it("finds a planted bug, and shrinks the run", () => {
-    // Many seeds show it before their first fault, which leaves nothing to shrink.
-    const { seed, violation } = JSON.parse(withBug("7", "--from", "11", "--seeds", "20"));
-    expect(violation).toContain("a committed entry is never cut");
-    const report = withBug("7", "--seed", `${seed}`, "--shrink");
+    const report = shrinkFirstWithFaults(16);
+    expect(report).toContain("a committed entry is never cut");
     const [, plan = ""] = /for regressions.ts: (.*),/.exec(report) ?? [];
     const shrunk = withBug("7", "--plan", plan);
     expect(shrunk).toContain("a committed entry is never cut");
-    const faultsOf = (output: string): number =>
-      JSON.parse(output.trimEnd().split("\n").at(-1) ?? "").injections;
     expect(faultsOf(shrunk)).toBeLessThan(faultsOf(report));
   });
 });
