@@ -70,7 +70,8 @@ export function arrange(
   }
   // Of the internal types, only plain data that a public signature mentions is shown.
   for (const each of shown) {
-    if (internalNames.has(each.name) && hasMethods(each)) shown.delete(each);
+    if (!exportedBy.has(each) && internalNames.has(each.name) && hasMethods(each))
+      shown.delete(each);
   }
 
   const order = [...entryPoints.values()];
