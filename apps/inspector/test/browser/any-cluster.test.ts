@@ -35,7 +35,7 @@ it("mosaik inspect shows the nodes and the queue of the unchanged quickstart", a
   // Another test checks that this file is the program in the README, letter for letter.
   const quickstart = join(import.meta.dirname, "../../../../examples/quickstart.ts");
   // Other tests run the same program, so this one has its own mDNS port and its own register of data nodes.
-  const env = { HOME: home, USERPROFILE: home, MOSAIK_MDNS: "45362" };
+  const env = { HOME: home, USERPROFILE: home, MOSAIK_MDNS: "45372" };
   const programs = [[], ["worker"]].map((args) => startProgram(quickstart, args, env));
   for (const { child } of programs) killAfterTest(child);
   await Promise.all(programs.map(({ lines }) => once(lines, "line")));
@@ -49,7 +49,7 @@ it("mosaik inspect shows the nodes and the queue of the unchanged quickstart", a
 
 describe("mosaik inspect on a program with one stream", () => {
   const program = join(import.meta.dirname, "../../../../examples/hello-stream.ts");
-  const env = { MOSAIK_MDNS: "45361" }; // a port of its own, since other tests run the same program
+  const env = { MOSAIK_MDNS: "45371" }; // a port of its own, since other tests run the same program
 
   async function startPrograms(count: number): Promise<ChildProcess[]> {
     const programs = Array.from({ length: count }, () => startProgram(program, [], env));
