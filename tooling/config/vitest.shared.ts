@@ -30,7 +30,14 @@ export default defineConfig({
     // not use.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     env: processEnv,
-    tags: [{ name: "slow", description: "Left to `pnpm test:slow`, since it computes for long." }],
+    tags: [
+      { name: "slow", description: "Left to `pnpm test:slow`, since it computes for long." },
+      {
+        name: "nightly",
+        description: "Runs with MOSAIK_COMPLETE=1, since it is not the last test of any promise.",
+        skip: !MOSAIK_COMPLETE,
+      },
+    ],
     // These only stop tests that hang. A slow test is not a failure, since machines differ and are busy.
     testTimeout: 180_000,
     hookTimeout: 180_000,

@@ -10,6 +10,7 @@ export default class CountReporter implements Reporter {
 
   /** Vitest reports the tests that a tag leaves out as skipped, but another command runs them. */
   #isOfOtherTier({ tags }: TestCase): boolean {
+    if (tags.includes("nightly") && !process.env["MOSAIK_COMPLETE"]) return true;
     return this.#tagsFilter.includes(tags.includes("slow") ? "!slow" : "slow");
   }
 
