@@ -8,7 +8,6 @@ const smoke = named(".smoke.test.ts");
 const integration = named(".integration.test.ts");
 const nightly = named(".nightly.test.ts");
 const release = "tooling/release/**/*.integration.test.ts";
-const rehearsal = "tooling/release/rehearsal.integration.test.ts";
 
 /** The tests that drive or run in Chromium have `tooling/config/vitest.browser.config.ts`. */
 const browser = "**/test/browser/**";
@@ -43,21 +42,19 @@ export default defineConfig({
         maxWorkers: "200%",
         sequence: { groupOrder: 1 },
       }),
-      // These build, pack and install the packages. Their builds use every processor and write to
-      // the same `dist` folders, so they run after the other tests, and one at a time.
+      // These install the packed packages, as users do.
       project({
         name: "release",
         include: [release],
-        exclude: [rehearsal],
-        maxWorkers: 1,
-        sequence: { groupOrder: 2 },
+        globalSetup: ["tooling/release/src/global-setup.ts"],
+        isolate: true,
+        maxWorkers: "200%",
+        sequence: { groupOrder: 1 },
         // Under the condition "development", which Vitest sets, "@arethetypeswrong/core" leads to
         // sources that Node does not load.
         experimental: { viteModuleRunner: true },
         env: { NODE_OPTIONS: "" }, // the processes load the installed packages, not our bundle
       }),
-      // It builds a copy of the repository, so it can run beside the other release tests.
-      project({ name: "rehearsal", include: [rehearsal], env: { NODE_OPTIONS: "" } }),
       project({ name: "nightly", include: [nightly], env: { NODE_OPTIONS: "" } }),
     ],
     sequence: { sequencer: LongestFirst },

@@ -39,8 +39,19 @@ jobs:
           pr-title: "chore: release"
           commit-message: "chore: release"
 
-  publish:
+  rehearse:
     needs: mode
+    if: needs.mode.outputs.mode == 'publish'
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/install
+      - run: pnpm release:rehearse
+
+  publish:
+    needs: [mode, rehearse]
     if: needs.mode.outputs.mode == 'publish'
     runs-on: ubuntu-latest
     environment: npm

@@ -9,13 +9,12 @@ import { join, posix } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freePort } from "@mosaik/testing/internal/processes";
 import { createNode } from "mosaik";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
 import { checkQuickstart } from "../../examples/check-quickstart.ts";
 import { checkRoutes, checkShutdown, startProgram } from "../../examples/users-api.ts";
 import { installRuntime } from "../scripts/processes/runtimes.ts";
-import { pnpm, run } from "./src/run.ts";
-import { packAll } from "./src/tarball.ts";
-import { publishedPackages, root, withNeeds } from "./src/workspace.ts";
+import { run } from "./src/run.ts";
+import { root } from "./src/workspace.ts";
 
 /** These only end a step that hangs. */
 const timeout = 600_000;
@@ -32,27 +31,28 @@ const env = {
 const types = ["typescript@6.0.3", "@types/node@24.10.1"];
 
 let folder = "";
-let tarballs: readonly string[] = [];
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "mosaik-loading-"));
-  await pnpm(["run", "build", "--filter=./packages/*"]);
-  const needed = withNeeds(await publishedPackages(), "mosaik");
-  const packed = await packAll(folder);
-  tarballs = packed.filter(({ name }) => needed.has(name)).map(({ file }) => file);
-}, timeout);
+});
 
 afterAll(() => rm(folder, { recursive: true, force: true }), timeout);
 
-/** Sets up a project as a user would, with `npm init -y` and `npm install`, and returns its folder. */
+/**
+ * Sets up a project with `npm init -y`, and returns its folder. pnpm lays out `node_modules` as npm would, in a
+ * fraction of the time. `installed.integration.test.ts` installs with npm itself.
+ */
 async function install(project: string, packages: readonly string[]): Promise<string> {
-  const cwd = join(folder, project);
+  const cwd = await mkdtemp(join(folder, `${project}-`));
   const projects = join(import.meta.dirname, "projects");
   await cp(join(projects, project), cwd, { recursive: true });
   await copyFile(join(projects, "scenario.ts"), join(cwd, "scenario.ts"));
   await run("npm", ["init", "-y"], { cwd });
-  const quiet = ["--no-audit", "--no-fund", "--prefer-offline"];
-  await run("npm", ["install", ...quiet, ...tarballs, "zod@4.6.7", ...packages], { cwd });
+  const add = ["add", "--config.node-linker=hoisted", "--ignore-scripts", "--prefer-offline"];
+  await run("pnpm", [...add, "mosaik", "zod@4.6.7", ...packages], {
+    cwd,
+    env: inject("installEnv"),
+  });
   return cwd;
 }
 
@@ -175,7 +175,14 @@ describe("bundled by esbuild", () => {
   });
 });
 
-describe("in a route handler of Next.js", () => {
+describe("in a route handler of Next.js, with Turbopack", () => testNext("--turbopack"));
+
+// The same tests run on each change with Turbopack, which is the default of Next.js.
+describe("in a route handler of Next.js, with webpack", { tags: "nightly" }, () =>
+  testNext("--webpack"),
+);
+
+function testNext(bundler: "--turbopack" | "--webpack"): void {
   let cwd = "";
   let next = "";
   beforeAll(async () => {
@@ -183,36 +190,34 @@ describe("in a route handler of Next.js", () => {
     cwd = await install("next", ["next@16.5.3", ...react, ...types]);
     // `npm init -y` writes "commonjs" here, while create-next-app leaves the field out.
     await run("npm", ["pkg", "delete", "type"], { cwd });
-    next = command(cwd, "next");
+    next = join(cwd, "node_modules", "next", "dist", "bin", "next");
   }, timeout);
 
-  it.each(["--turbopack", "--webpack"])(
-    "keeps a shared node across the reloads of next dev %s, and runs only the new code",
-    { timeout },
-    async (bundler) => {
-      const file = join(cwd, "app", "reload", "route.ts");
-      const source = await readFile(file, "utf8");
-      onTestFinished(() => writeFile(file, source));
-      const get = await startServer(cwd, [next, "dev", bundler, "--hostname", "127.0.0.1"]);
-      if (bundler === "--turbopack") expect(await get("/check")).toBe(expected);
-      const ask = async () => JSON.parse(await get("/reload"));
-      const { peer } = await ask();
-      for (const edition of [2, 3]) {
-        await writeFile(file, source.replace("edition = 1", `edition = ${edition}`));
-        await expect.poll(ask, { timeout: runMs }).toMatchObject({ edition });
-        const handledBy = Array.from({ length: 6 }, () => edition);
-        expect(await ask()).toEqual({
-          edition,
-          peer,
-          handledBy,
-          firstVisit: 1,
-          probes: [200, 200],
-        });
-      }
-    },
-  );
+  it("keeps a shared node across the reloads of next dev, and runs only the new code", {
+    timeout,
+  }, async () => {
+    const file = join(cwd, "app", "reload", "route.ts");
+    const source = await readFile(file, "utf8");
+    onTestFinished(() => writeFile(file, source));
+    const get = await startServer(cwd, [next, "dev", bundler, "--hostname", "127.0.0.1"]);
+    if (bundler === "--turbopack") expect(await get("/check")).toBe(expected);
+    const ask = async () => JSON.parse(await get("/reload"));
+    const { peer } = await ask();
+    for (const edition of [2, 3]) {
+      await writeFile(file, source.replace("edition = 1", `edition = ${edition}`));
+      await expect.poll(ask, { timeout: runMs }).toMatchObject({ edition });
+      const handledBy = Array.from({ length: 6 }, () => edition);
+      expect(await ask()).toEqual({
+        edition,
+        peer,
+        handledBy,
+        firstVisit: 1,
+        probes: [200, 200],
+      });
+    }
+  });
 
-  describe.each(["--turbopack", "--webpack"])("after next build %s", (bundler) => {
+  describe("after next build", () => {
     const production = { NEXT_TELEMETRY_DISABLED: "1", NODE_ENV: "production" };
     beforeAll(async () => {
       await run(next, ["build", bundler], { cwd, env: { ...env, ...production } });
@@ -233,7 +238,7 @@ describe("in a route handler of Next.js", () => {
       await checkShutdown(url, server);
     });
   });
-});
+}
 
 describe("in NestJS", () => {
   let cwd = "";

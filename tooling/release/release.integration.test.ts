@@ -1,32 +1,28 @@
-// Checks the contents of the packed packages. `rehearsal.integration.test.ts` publishes, installs and runs them.
+// Checks the contents of the packed packages. `installed.integration.test.ts` installs and runs them.
 import { globSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { pnpm, run } from "./src/run.ts";
+import { afterAll, beforeAll, describe, expect, inject, it } from "vitest";
+import { run } from "./src/run.ts";
 import { fullNameOf, type Sbom, writeSboms } from "./src/sbom.ts";
-import { packAll, type Tarball } from "./src/tarball.ts";
+import type { Tarball } from "./src/tarball.ts";
 import { shapeProblems, typeProblems } from "./src/tarball-problems.ts";
 import { publishedPackages } from "./src/workspace.ts";
 
-const buildMs = 600_000;
 const checkMs = 120_000;
 
 const packages = await publishedPackages();
-const tarballs = new Map<string, Tarball>();
 let folder = "";
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "mosaik-release-"));
-  await pnpm(["run", "build", "--filter=./packages/*"]);
-  for (const packed of await packAll(folder)) tarballs.set(packed.name, packed);
-}, buildMs);
+});
 
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
 function tarball(name: string): Tarball {
-  const found = tarballs.get(name);
+  const found = inject("tarballs").find((packed) => packed.name === name);
   if (found === undefined) throw new Error(`${name} was not packed`);
   return found;
 }

@@ -81,7 +81,8 @@ test("no request fails and no job is lost in a rolling restart, or when the lead
     url: `http://127.0.0.1:${pod.port}`,
     isReady: () => deployment.isReady(pod),
   }));
-  const traffic = new Traffic(apis, 8);
+  // Eight clients keep two processors busy, so they are left to the complete run.
+  const traffic = new Traffic(apis, process.env["MOSAIK_COMPLETE"] ? 8 : 2);
   onTestFinished(() => traffic.stop());
 
   async function findLeader(): Promise<Pod> {

@@ -1,7 +1,9 @@
 import { execFile } from "node:child_process";
+import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { root } from "./workspace.ts";
 
+const tools = join(root, "node_modules", ".bin");
 const outputBytesMax = 64 * 2 ** 20;
 
 /** The version of pnpm that the repository is pinned to. */
@@ -33,7 +35,7 @@ export function run(
   const { PATH } = process.env;
   const env = {
     ...process.env,
-    PATH: [join(root, "node_modules", ".bin"), PATH].join(delimiter),
+    PATH: [tools, PATH].join(delimiter),
     TURBO_TELEMETRY_DISABLED: "1",
     NO_COLOR: "1",
     ...options.env,
@@ -51,10 +53,20 @@ export function run(
   });
 }
 
+let pathOfNpx: Promise<string> | undefined;
+
+/** Returns a `PATH` with the repository's own tools and the pinned version of pnpm. */
+export async function pathWithPnpm(): Promise<string> {
+  // Inside the repository, npx would first spend seconds on reading all of `node_modules`.
+  const args = ["-y", `--package=${pnpmPackage}`, "--", "node", "--print", "process.env.PATH"];
+  pathOfNpx ??= run("npx", args, { cwd: homedir() });
+  return [tools, (await pathOfNpx).trim()].join(delimiter);
+}
+
 /** Runs pnpm, the version that the repository is pinned to. */
-export function pnpm(
+export async function pnpm(
   args: readonly string[],
   options?: { readonly cwd?: string },
 ): Promise<string> {
-  return run("npx", ["-y", pnpmPackage, ...args], options);
+  return run("pnpm", args, { ...options, env: { PATH: await pathWithPnpm() } });
 }

@@ -1,5 +1,4 @@
-// A rehearsed release: `pnpm release:rehearse`. It versions a copy of the repository, publishes it through changesets
-// to a registry on loopback, and then installs and uses the packages from empty folders, as a new user would.
+// Installs the packed packages by name into empty folders and uses them, as a new user would.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import {
@@ -15,38 +14,31 @@ import {
 import { tmpdir } from "node:os";
 import { basename, join, posix } from "node:path";
 import { createInterface } from "node:readline";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
 import { bytesOf, installedPackages } from "./src/installed.ts";
-import { publishCopy } from "./src/publish.ts";
-import { type Registry, startRegistry } from "./src/registry.ts";
 import { run } from "./src/run.ts";
 import { publishedPackages, root } from "./src/workspace.ts";
 
 // These limits only end a step that hangs.
-const publishMs = 1_500_000;
 const installMs = 300_000;
 const checkMs = 120_000;
 
+/** By default, the project would switch from the repository's version of pnpm to the latest one. */
+const pnpmInit = "pnpm init --init-type=module --no-init-package-manager";
+
 const packages = await publishedPackages();
 let folder = "";
-let registry: Registry;
-let versions: ReadonlyMap<string, string>;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), "mosaik-rehearsal-"));
-  registry = await startRegistry(join(folder, "registry"));
-  versions = await publishCopy(join(folder, "repository"), registry);
-}, publishMs);
+  folder = await mkdtemp(join(tmpdir(), "mosaik-installed-"));
+});
 
-afterAll(async () => {
-  await registry?.close();
-  await rm(folder, { recursive: true, force: true });
-}, installMs);
+afterAll(() => rm(folder, { recursive: true, force: true }), installMs);
 
 /** Runs a command line in a folder, as a user who knows only the local registry. */
 function asUser(line: string, cwd: string): Promise<string> {
   const [command = "", ...args] = line.split(" ");
-  return run(command, args, { cwd, env: registry.env });
+  return run(command, args, { cwd, env: inject("installEnv") });
 }
 
 /** Creates an empty folder, and runs command lines in it. */
@@ -57,27 +49,6 @@ async function project(name: string, ...lines: readonly string[]): Promise<strin
   return home;
 }
 
-describe("the release", () => {
-  it.each([...packages.keys()])("has published %s with a changelog", async (name) => {
-    const published = await (await fetch(`${registry.url}${name}`)).json();
-    expect(published).toMatchObject({ "dist-tags": { latest: versions.get(name) } });
-    const own = basename(packages.get(name)?.folder ?? "");
-    const changelog = await readFile(
-      join(folder, "repository/packages", own, "CHANGELOG.md"),
-      "utf8",
-    );
-    expect(changelog).toContain(`## ${versions.get(name)}\n`);
-  });
-
-  it.each(["npm", "pnpm"])(
-    "is rehearsed where %s cannot reach the public registry",
-    async (manager) => {
-      const view = `${manager} view zod --registry=https://registry.npmjs.org/`;
-      await expect(asUser(view, folder)).rejects.toThrow(/ECONNREFUSED|refused/i);
-    },
-  );
-});
-
 /** The README's job queue, whose first line names its file and what to install. */
 const readme = await readFile(join(root, "README.md"), "utf8");
 const [, program = "", programFile = "", readmePackages = ""] =
@@ -86,7 +57,7 @@ const [, program = "", programFile = "", readmePackages = ""] =
 /** Starts the README's program and its worker, as in two terminals. Returns the first three mails that were sent. */
 async function followReadme(home: string, mdnsPort: string): Promise<string[]> {
   await writeFile(join(home, programFile), program);
-  const env = { ...registry.env, HOME: home, MOSAIK_MDNS: mdnsPort };
+  const env = { HOME: home, USERPROFILE: home, MOSAIK_MDNS: mdnsPort };
   const start = (...args: readonly string[]) =>
     spawn(process.execPath, [programFile, ...args], {
       cwd: home,
@@ -112,7 +83,7 @@ describe.each([
   { manager: "npm", lines: [`npm install ${readmePackages}`], mdnsPort: "45354" },
   {
     manager: "pnpm",
-    lines: ["pnpm init --init-type=module", `pnpm add ${readmePackages}`],
+    lines: [pnpmInit, `pnpm add ${readmePackages}`],
     mdnsPort: "45355",
   },
 ])("the README's packages, installed by $manager", ({ manager, lines, mdnsPort }) => {
@@ -155,7 +126,7 @@ describe("mosaik alone, installed by pnpm, which hides the packages below it", (
   let home = "";
 
   beforeAll(async () => {
-    home = await project("alone", "pnpm init --init-type=module", "pnpm add mosaik zod");
+    home = await project("alone", pnpmInit, "pnpm add mosaik zod");
   }, installMs);
 
   it("lets an application export its definitions with `declaration: true`", {
@@ -190,7 +161,7 @@ describe("the published declarations, without `skipLibCheck`", () => {
       "@opentelemetry/api", // the optional peer dependency of `mosaik/opentelemetry`
     ];
     const add = `pnpm add ${readmePackages} ${others.join(" ")}`;
-    home = await project("declarations", "pnpm init --init-type=module", add);
+    home = await project("declarations", pnpmInit, add);
     await writeFile(join(home, programFile), program);
     const manifest = await readFile(join(home, "node_modules/mosaik/package.json"), "utf8");
     const imports = Object.keys(JSON.parse(manifest).exports)
@@ -205,15 +176,20 @@ describe("the published declarations, without `skipLibCheck`", () => {
     return run(process.execPath, [tsc, ...flags, ...files], { cwd: home });
   }
 
-  it.each(Object.keys(compilers))(
-    "have no error in the README's program or in any entry point of mosaik, according to %s",
-    { timeout: installMs },
-    async (compiler) => {
+  // On each change, TypeScript 7 checks all declarations here, and TypeScript 6 compiles the NestJS project of
+  // `loading.integration.test.ts` and the backend template against them.
+  for (const compiler of Object.keys(compilers)) {
+    it(`have no error in the README's program or in any entry point of mosaik, according to ${compiler}`, {
+      timeout: installMs,
+      tags: compiler === "typescript6" ? ["nightly"] : [],
+    }, async () => {
       expect(await typeCheck(compiler, programFile, "entries.mts")).toBe("");
-    },
-  );
+    });
+  }
 
+  // This only tests the check above, which runs on each change.
   it("fail that check if a package below mosaik names a type that it does not declare", {
+    tags: "nightly",
     timeout: checkMs,
   }, async () => {
     const mosaik = await realpath(join(home, "node_modules/mosaik"));
@@ -242,7 +218,7 @@ describe.each([...packages.values()].filter(({ name }) => name !== "@mosaik/cli"
       expect(named.includes("mosaik")).toBe(name === "mosaik");
       const home = await project(
         `package-${basename(source)}`,
-        "pnpm init",
+        pnpmInit,
         `pnpm add ${named.join(" ")}`,
       );
 
@@ -303,14 +279,14 @@ describe("the mosaik command, installed into an empty folder", () => {
 
   it("says which version it is, and what there is", { timeout: checkMs }, async () => {
     expect(JSON.parse(await mosaik("version", "--json"))).toMatchObject({
-      mosaik: versions.get("@mosaik/cli"),
+      mosaik: packages.get("@mosaik/cli")?.version,
     });
     expect(await mosaik("--help")).toMatch(/^ {2}doctor /m);
   });
 
   it("also runs through npx, without an install", { timeout: installMs }, async () => {
     const printed = await asUser("npx -y @mosaik/cli version --json", await project("npx"));
-    expect(JSON.parse(printed)).toMatchObject({ mosaik: versions.get("@mosaik/cli") });
+    expect(JSON.parse(printed)).toMatchObject({ mosaik: packages.get("@mosaik/cli")?.version });
   });
 
   it("loads nothing of a node to print its help, so that it starts fast", async () => {
