@@ -25,6 +25,7 @@ export class Traffic {
   /** What the test is doing, for the reports. */
   phase = "start";
   readonly #apis: readonly Api[];
+  readonly #clients: number;
   readonly #loops: Promise<unknown>;
   #ready: readonly Api[];
   #requests = 0;
@@ -33,17 +34,18 @@ export class Traffic {
   /** @param clients - Each waits for its answers before it orders again, so the load adapts to a slow machine. */
   constructor(apis: readonly Api[], clients: number) {
     this.#apis = apis;
+    this.#clients = clients;
     this.#ready = apis;
     const ordering = Array.from({ length: clients }, () => this.#placeOrders());
     this.#loops = Promise.all([this.#probe(), ...ordering]);
   }
 
-  /** Waits until the load balancer uses all APIs and some more orders have been answered. No request may have failed. */
+  /** Waits until the load balancer uses all APIs and five more orders per client have been answered. None may have failed. */
   async expectServing(): Promise<void> {
     await expect.poll(() => this.#ready).toEqual(this.#apis);
     const answered = () => this.accepted.length + this.failures.length;
     const before = answered();
-    await expect.poll(answered).toBeGreaterThan(before + 40);
+    await expect.poll(answered).toBeGreaterThan(before + 5 * this.#clients);
     expect(this.failures).toEqual([]);
   }
 
