@@ -70,7 +70,7 @@ test("the commands of the security page do what it says", async () => {
     HOME: cwd,
     XDG_CONFIG_HOME: cwd,
     PATH: `${cwd}/bin:${process.env["PATH"]}`,
-    NODE_OPTIONS: "--conditions=mosaik-source",
+    NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --conditions=mosaik-source`,
     MOSAIK_TIMEOUT: "2m",
   };
   const child = spawn("bash", ["-c", script], { cwd, env });

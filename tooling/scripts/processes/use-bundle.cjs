@@ -1,7 +1,7 @@
 // Preloaded by the processes that tests start. It redirects imports of our packages to the output
 // of `bundle.ts`.
 const { readFileSync } = require("node:fs");
-const { registerHooks } = require("node:module");
+const { flushCompileCache, registerHooks } = require("node:module");
 
 // Vitest's own processes import source files directly, and must not load a second copy from the
 // bundle.
@@ -14,4 +14,6 @@ if (!/[\\/]vitest[\\/]/.test(process.argv[1])) {
       return url === undefined ? found : { url, format: "module", shortCircuit: true };
     },
   });
+  // Node saves compiled code when a process exits, but most of these processes are killed.
+  for (const delayMs of [100, 1_000, 4_000]) setTimeout(flushCompileCache, delayMs).unref();
 }
