@@ -67,7 +67,7 @@ test("the data survives the loss of two of three disks, as the guides say", asyn
   };
 
   const [, ...lost] = await Promise.all(["one", "two", "three"].map(start));
-  await vi.waitUntil(areThreeReady, { timeout: 60_000, interval: 500 });
+  await vi.waitUntil(areThreeReady, { timeout: 60_000, interval: 1_500 });
   const [, printed] = await run(["client.mts"], {
     MOSAIK_SECRET_FILE: "keys/secret",
     MOSAIK_SEED: address,
@@ -81,7 +81,7 @@ test("the data survives the loss of two of three disks, as the guides say", asyn
     const { out } = await invoke(["status", "--json", ...read], { cwd: folder });
     return out.includes("cannot commit");
   };
-  await vi.waitUntil(hasLostQuorum, { timeout: 60_000, interval: 500 });
+  await vi.waitUntil(hasLostQuorum, { timeout: 60_000, interval: 1_500 });
   const exporting = await invoke(["collections", "export", "prices", ...read], { cwd: folder });
   expect(exporting.err).toContain("error[NO_QUORUM]");
   expect(await mosaik("data", "status", "--json", ...read)).toContain('"state":"missing"');
@@ -90,7 +90,7 @@ test("the data survives the loss of two of three disks, as the guides say", asyn
   const recover = { args: ["data", "recover"], cwd: folder, show };
   await golden(site, "data-recover", recover); // and again as JSON, which is refused
   await Promise.all(["four", "five"].map(start));
-  await vi.waitUntil(areThreeReady, { timeout: 60_000, interval: 500 });
+  await vi.waitUntil(areThreeReady, { timeout: 60_000, interval: 1_500 });
   expect(await mosaik("collections", "export", "prices", ...read)).toBe(
     '{"v":1,"key":"nail","value":3}\n',
   );

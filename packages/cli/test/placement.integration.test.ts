@@ -14,7 +14,7 @@ const Prices = defineMap("prices", { schema: z.number() });
 const Visits = defineMap("visits", { schema: z.number(), space: "events" });
 const folder = mkdtempSync(join(tmpdir(), "mosaik-placement-"));
 const common = { network: "placed", listen: ["127.0.0.1:0"], log: createLogger(() => {}) };
-const patience = { timeout: 90_000, interval: 250 };
+const patience = { timeout: 90_000, interval: 1_000 };
 const running = new Map<string, Node>();
 let seed: Node;
 

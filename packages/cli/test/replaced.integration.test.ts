@@ -49,7 +49,7 @@ test("a data node that was replaced under its name, with an empty folder, is lis
         const voting = members.filter(({ voting }) => voting).map(({ peer }) => peer);
         expect(voting).toEqual(voters.map(({ peer }) => peer).sort());
       },
-      { timeout: 120_000, interval: 500 },
+      { timeout: 120_000, interval: 2_000 },
     );
   await untilVoting([first, second, lost]);
   await lost.close();

@@ -32,7 +32,7 @@ const Reports = defineQueue("reports", { schema: z.string(), space: "jobs" });
 const folder = mkdtempSync(join(tmpdir(), "mosaik-spaces-"));
 const reaper = createProcessReaper("the data nodes of three spaces");
 const running = new Map<string, ChildProcess>();
-const patience = { timeout: 120_000, interval: 500 };
+const patience = { timeout: 120_000, interval: 1_000 };
 const onTerminal = { columns: 200, env: { NO_COLOR: "1" } };
 let client: Node;
 
