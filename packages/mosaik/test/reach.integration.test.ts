@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import { missingNamespaces } from "./reach/networks.ts";
 import { tryReach } from "./reach/try-reach.ts";
 
@@ -10,7 +10,9 @@ const withinMs = 150_000;
 const all = ["call", "group", "stream"];
 
 describe.skipIf(missing !== undefined)(`without options (${missing ?? "in namespaces"})`, () => {
-  it.each(["one behind NAT", "both behind NAT", "IPv6 only"] as const)(
+  const direct = ["both behind NAT", "IPv6 only", "one behind NAT"] as const;
+
+  it.each(direct.slice(0, inject("casesMax")))(
     "nodes reach each other directly: %s",
     async (name) => {
       const { exchanges, directMs } = await tryReach(name, withinMs, true);

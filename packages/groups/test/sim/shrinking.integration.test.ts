@@ -23,7 +23,8 @@ function shrinkFirstWithFaults(from: number): string {
   return faultsOf(report) > 0 ? report : shrinkFirstWithFaults(seed + 1);
 }
 
-describe("the simulation of a deployment", () => {
+// This tests a tool for debugging. `mutants.integration.test.ts` checks on every change that bugs are found.
+describe("the simulation of a deployment", { tags: "nightly" }, () => {
   it("finds a planted bug, and shrinks the run", () => {
     const report = shrinkFirstWithFaults(16);
     expect(report).toContain("a committed entry is never cut");

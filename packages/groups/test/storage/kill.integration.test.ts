@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { seededRandom } from "@mosaik/primitives";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, inject, it } from "vitest";
 import { fileStorage } from "../../src/storage/node/file-storage.ts";
 import { entriesOf, groupOf, nodeOf } from "./log-fixture.ts";
 
@@ -37,7 +37,8 @@ describe("a process that is killed while it appends", () => {
   it("finds everything that was acknowledged after each restart", async () => {
     const random = seededRandom(5);
     let acknowledged = 0;
-    for (let number = 1; number <= 24; number++) {
+    const lives = Math.min(24, 4 * inject("casesMax"));
+    for (let number = 1; number <= lives; number++) {
       const { found, last } = await live(number, 1 + Math.floor(random.next() * 60));
       expect(found.incarnation).toBe("life-1");
       expect(found.last).toBeGreaterThanOrEqual(acknowledged);

@@ -49,13 +49,18 @@ describe("exploring small worlds", () => {
   );
 
   // All are hunted by `pnpm verify --mutants`.
-  test.each([
+  const bugs = [
     ["1", "election safety: two leaders"],
-    ["5", "is committed, and durable on 1 of 3"],
     ["11c", "strong reads"],
+    ["5", "is committed, and durable on 1 of 3"],
     ["17", "durability"],
     ["R18c", "a genesis record before that is durable"],
-  ])("planted bug %s is found: %s", async (name, violation) => {
-    expect((await hunt(name)).violation).toContain(violation);
-  });
+  ] as const;
+
+  test.each(bugs.slice(0, inject("casesMax")))(
+    "planted bug %s is found: %s",
+    async (name, violation) => {
+      expect((await hunt(name)).violation).toContain(violation);
+    },
+  );
 });

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { seededRandom } from "@mosaik/primitives";
 import { randomInteger } from "@mosaik/primitives/internal";
-import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, inject, onTestFinished, test } from "vitest";
 import { recordingLogger } from "../../../store/test/jobs/setup.ts";
 import { createNode, type Logger, type Node, silentLogger } from "../../src/index.ts";
 import { lonely, Slots } from "./steps.ts";
@@ -27,7 +27,8 @@ test("a data node that is killed again and again has every acknowledged write, a
 }, async () => {
   const random = seededRandom(3);
   let acknowledged = 0;
-  for (let life = 1; life <= 8; life++) {
+  const lives = Math.min(8, 2 * inject("casesMax"));
+  for (let life = 1; life <= lives; life++) {
     const child = spawn(process.execPath, [source, join(import.meta.dirname, "writer.ts"), folder]);
     onTestFinished(() => void child.kill("SIGKILL"));
     const ended = once(child, "close");
