@@ -4,13 +4,22 @@ import { expect, test } from "vitest";
 import { scenarios } from "./scenarios.ts";
 import { simulate } from "./simulate.ts";
 
-const all = scenarios.get("all") ?? [];
-
-test("the workloads keep their promises together, and a seed always takes the same course", {
-  timeout: 600_000,
-}, async () => {
-  const outcome = await simulate(all, 16);
+async function expectSameCourse(scenario: string, seed: number): Promise<void> {
+  const workloads = scenarios.get(scenario) ?? [];
+  const outcome = await simulate(workloads, seed);
   expect(outcome).toMatchObject({ violations: [], errors: [] });
   expect(outcome.counts["faults"]).toBeGreaterThan(0);
-  expect(await simulate(all, 16)).toEqual(outcome);
-});
+  expect(await simulate(workloads, seed)).toEqual(outcome);
+}
+
+test("a seed always takes the same course", () => expectSameCourse("definitions", 1));
+
+// On every change, each workload runs alone, and the test above repeats a seed.
+test(
+  "the workloads keep their promises together, and a seed always takes the same course",
+  {
+    tags: "nightly",
+    timeout: 600_000,
+  },
+  () => expectSameCourse("all", 16),
+);

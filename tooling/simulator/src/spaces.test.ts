@@ -8,11 +8,17 @@ const seeds = [
   ["workflows-moved", 3],
   ["queue-moved", 1],
   ["data-moved", 6],
-  ["events-moved", 4],
 ] as const;
 
-test.each(seeds)("%s keeps the promises of its workload in seed %i", async (name, seed) => {
+async function expectPromisesKept(name: string, seed: number): Promise<void> {
   const outcome = await simulate(scenarios.get(name) ?? [], seed);
   expect(outcome).toMatchObject({ violations: [], errors: [] });
   expect(outcome.counts["moves"]).toBeGreaterThan(0);
-});
+}
+
+test.each(seeds)("%s keeps the promises of its workload in seed %i", expectPromisesKept);
+
+// On every change, "keeps the offsets of a log and the place of its groups" in the package mosaik moves a log.
+test("events-moved keeps the promises of its workload in seed 4", { tags: "nightly" }, () =>
+  expectPromisesKept("events-moved", 4),
+);

@@ -4,9 +4,14 @@ import { expect, test } from "vitest";
 import { scenarios } from "./scenarios.ts";
 import { simulate } from "./simulate.ts";
 
-// The number of a seed chooses these variants. The tests of the planted bugs run another variant of each scenario.
+// These scenarios have no test file of their own. The number of a seed chooses the variant.
 test.each([
   { scenario: "reconnect", variant: "a load balancer", seed: 1 },
+  { scenario: "reconnect", variant: "a DNS name", seed: 2 },
+  { scenario: "definitions", variant: "one data node", seed: 3 },
+  { scenario: "first-node", variant: "restarts", seed: 4 },
+  { scenario: "move-races", variant: "every race", seed: 1 },
+  { scenario: "rollout", variant: "a hung disk", seed: 4 },
   { scenario: "rollout", variant: "a starved data node", seed: 2 },
 ])("$scenario passes with $variant", async ({ scenario, seed }) => {
   const workloads = scenarios.get(scenario) ?? expect.unreachable("the scenario exists");

@@ -1,16 +1,20 @@
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
-import { expect, test } from "vitest";
+import { expect, inject, test } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
 import { inCluster } from "../cluster.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
 
-test.each([
-  [1, 1],
-  [2, 3],
-  [3, 3],
-])(
+test.each(
+  (
+    [
+      [1, 1],
+      [2, 3],
+      [3, 3],
+    ] as const
+  ).slice(0, inject("casesMax")),
+)(
   "%i full disks of %i are named, and service returns within two seconds",
   { tags: "slow" },
   (full, founders) =>

@@ -7,39 +7,53 @@ import { placement } from "./workload.ts";
 
 const twelve = ["default", ..."abcdefghijk"];
 
-/** Plays some steps on twelve equal spaces. Without faults, the model lets no call fail and no lock be lost. */
-function play(steps: readonly Step[]) {
-  const spaces = Object.fromEntries(twelve.map((space) => [space, 20_480]));
-  const plan: Plan = { spaces, hasDomains: false, steps, faults: [], trial: "nothing" };
+/** Plays some steps on equal spaces. Without faults, the model lets no call fail and no lock be lost. */
+function play(names: readonly string[], steps: readonly Step[], trial: Plan["trial"] = "nothing") {
+  const spaces = Object.fromEntries(names.map((space) => [space, 20_480]));
+  const plan: Plan = { spaces, hasDomains: false, steps, faults: [], trial };
   return simulate([{ ...placement, plan: () => plan }], 1);
 }
 
+const measure: Step = { kind: "measure" };
+const drain: Step = { kind: "drain", by: "action" };
 const grow = (count: number): Step => ({ kind: "grow", machines: Array(count).fill("large") });
 
-// More seeds: pnpm sim placement --seeds 200.
+// Seed 9 ends with new machines that reach no holder, and 11 with a restore. More seeds: pnpm sim placement --seeds 200.
 test.each([9, 11])("placement keeps its rules under faults in seed %i", async (seed) => {
   const outcome = await simulate([placement], seed);
   expect(outcome).toMatchObject({ violations: [], errors: [] });
   expect(outcome.counts["faultsInCopies"]).toBeGreaterThan(0);
 });
 
-test("twelve spaces spread from three machines to six and drain back, and no call fails", async () => {
-  const [measure, drain] = [{ kind: "measure" }, { kind: "drain", by: "action" }] as const;
-  const outcome = await play([measure, grow(3), measure, drain, drain, drain]);
+test("growing and draining fail no call, and a rolling restart moves no data", async () => {
+  const outcome = await play(["default", "a"], [grow(2), measure, drain], "rollout");
+  expect(outcome).toMatchObject({ violations: [], errors: [], counts: { drains: 1 } });
+});
+
+// The test above is a smaller case, and "six data nodes hold more than three" in the package mosaik checks the spread.
+test("twelve spaces spread from three machines to six and drain back, and no call fails", {
+  tags: "nightly",
+}, async () => {
+  const outcome = await play(twelve, [measure, grow(3), measure, drain, drain, drain]);
   expect(outcome).toMatchObject({ violations: [], errors: [], counts: { drains: 3 } });
   const { busiestBytesOf3 = 0, busiestBytesOf6 = 0 } = outcome.counts;
   expect(busiestBytesOf6 / busiestBytesOf3).toBeLessThanOrEqual(0.6);
 });
 
+test("placement keeps its rules with a space whose holders are all dead", async () => {
+  expect(await simulate([placement], 4)).toMatchObject({ violations: [], errors: [] });
+});
+
+// On every change, "a holder that stays dead is replaced" in the package mosaik checks the first, and seed 9 the second.
 test.each([
   { trial: "a dead holder that returns", seed: 2 },
   { trial: "new machines that reach no holder", seed: 21 },
-  { trial: "a space whose holders are all dead", seed: 4 },
-])("placement keeps its rules with $trial", async ({ seed }) => {
+])("placement keeps its rules with $trial", { tags: "nightly" }, async ({ seed }) => {
   expect(await simulate([placement], seed)).toMatchObject({ violations: [], errors: [] });
 });
 
-test("thirty machines settle", async () => {
-  const outcome = await play([grow(27)]);
+// Every test above checks that a smaller network settles.
+test("thirty machines settle", { tags: "nightly" }, async () => {
+  const outcome = await play(twelve, [grow(27)]);
   expect(outcome).toMatchObject({ violations: [], errors: [] });
 });

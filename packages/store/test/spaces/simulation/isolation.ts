@@ -81,7 +81,8 @@ class IsolationRun implements WorkloadRun {
       void this.#useHarmed(process);
       await this.#useHealthy(process);
     };
-    await Promise.all([play(this.#early, 0), this.#harm(), play(this.#late, 8_000)]);
+    const lateMs = Math.min(8_000, sim.conditions.stormMs / 3);
+    await Promise.all([play(this.#early, 0), this.#harm(), play(this.#late, lateMs)]);
   }
 
   /** The harmed space works again. */

@@ -1,6 +1,6 @@
 /** @module-tag slow */
 
-import { movers, simulate } from "@mosaik/simulator";
+import { movers, simulate, type Workload } from "@mosaik/simulator";
 import { expect, inject, test } from "vitest";
 import { isolation } from "./isolation.ts";
 import { names } from "./names.ts";
@@ -19,7 +19,7 @@ test.each([22, 4, 25, 26, 27, 29].slice(0, inject("casesMax")))(
 );
 
 // More seeds: pnpm sim move-promises --seeds 200.
-test.each([2, 3, 4, 5].slice(0, inject("casesMax")))(
+test.each([2, 3, 4, 5].slice(0, inject("seedsMax")))(
   "slow, abandoned and blocked moves cost no more than they may in seed %i",
   async (seed) => {
     const outcome = await simulate([movePromises], seed);
@@ -28,14 +28,34 @@ test.each([2, 3, 4, 5].slice(0, inject("casesMax")))(
   },
 );
 
-// These seeds have one kind of trouble each.
-test.each([1, 2, 3, 4, 5, 6])(
-  "a space in trouble does not delay another in seed %i",
-  async (seed) => {
-    const outcome = await simulate([isolation], seed);
-    expect(outcome).toMatchObject({ violations: [], errors: [] });
-    expect(outcome.counts["healthyCalls"]).toBeGreaterThan(100);
-  },
+const briefIsolation: typeof isolation = {
+  ...isolation,
+  conditions: (plan) => ({ ...isolation.conditions(plan), stormMs: 5_000 }),
+};
+
+async function expectIsolation(workload: Workload, seed: number): Promise<void> {
+  const outcome = await simulate([workload], seed);
+  expect(outcome).toMatchObject({ violations: [], errors: [] });
+  expect(outcome.counts["healthyCalls"]).toBeGreaterThan(100);
+}
+
+// The number of a seed chooses the trouble.
+test.each([
+  ["is cut off", isolation, 1],
+  ["is full", isolation, 4],
+  ["is briefly flooded", briefIsolation, 5],
+])("a space that %s does not delay another", (_, workload, seed) =>
+  expectIsolation(workload, seed),
+);
+
+// The test above checks a lost majority and a flood on every change.
+test.each([
+  ["is paused", 2],
+  ["has slow disks", 3],
+  ["is flooded for long", 5],
+  ["is killed", 6],
+])("a space that %s does not delay another", { tags: "nightly" }, (_, seed) =>
+  expectIsolation(isolation, seed),
 );
 
 test.each([2, 1, 3, 4].slice(0, inject("seedsMax")))(
