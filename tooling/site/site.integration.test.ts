@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import MiniSearch from "minisearch";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from "vitest";
 import { findSerious } from "../scripts/browser/accessibility.ts";
 import { chromiumFlags, findChromium } from "../scripts/browser/chromium.ts";
 import { targetOf } from "./src/links.ts";
@@ -122,22 +122,28 @@ describe.skipIf(executablePath === undefined)("in a browser", () => {
     return page;
   }
 
-  test.each([
+  // The first two show the layouts of the landing page and of a document.
+  const audited = [
     "/index.html",
+    "/learn/documents.html",
     "/guides/jobs.html",
     "/coming-from/bullmq.html",
-    "/learn/documents.html",
     "/reference/index.html",
     "/api/transactions.html",
     "/compare.html",
     "/source/examples/custom-service.ts.html",
-  ])("axe finds nothing serious in %s in either theme", { timeout: 120_000 }, async (path) => {
-    const page = await open(path, { viewport: { width: 1280, height: 900 } });
-    expect(await findSerious(page, "light")).toEqual([]);
-    await page.emulateMedia({ colorScheme: "dark" });
-    if (!path.startsWith("/source/")) await page.waitForSelector("html.dark");
-    expect(await findSerious(page, "dark")).toEqual([]);
-  });
+  ].slice(0, inject("casesMax"));
+  test.each(audited)(
+    "axe finds nothing serious in %s in either theme",
+    { timeout: 120_000 },
+    async (path) => {
+      const page = await open(path, { viewport: { width: 1280, height: 900 } });
+      expect(await findSerious(page, "light")).toEqual([]);
+      await page.emulateMedia({ colorScheme: "dark" });
+      if (!path.startsWith("/source/")) await page.waitForSelector("html.dark");
+      expect(await findSerious(page, "dark")).toEqual([]);
+    },
+  );
 
   test("no page is wider than a phone", { timeout: 300_000 }, async () => {
     const viewport = { width: 390, height: 844 };

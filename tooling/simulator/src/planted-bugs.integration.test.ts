@@ -23,9 +23,15 @@ async function detect(name: string, signal: AbortSignal): Promise<Detection> {
   return JSON.parse(stdout);
 }
 
+/** These show on every change that planting works. The others test the models rather than the product, at night. */
+const alwaysPlanted = ["stale-read", "unsynced-journal", "throw-acknowledges"];
+
 for (const bug of await listBugs()) {
+  const tags = alwaysPlanted.includes(bug.name) ? [] : ["nightly"];
   const { scenario, workloads } = scenarioOf(bug);
-  test(`${scenario} catches ${bug.name} in a seed that passes without it`, async ({ signal }) => {
+  test(`${scenario} catches ${bug.name} in a seed that passes without it`, { tags }, async ({
+    signal,
+  }) => {
     const { seed, violation } = await detect(bug.name, signal);
     expect(violation).toMatch(bug.violation);
     expect(
