@@ -3,7 +3,7 @@
 import { expect, inject, test } from "vitest";
 import { playTrial } from "./plant/trial.ts";
 
-test.each([1, 2, 3].slice(0, inject("casesMax")))(
+test.each([1, 2, 3].slice(0, inject("seedsMax")))(
   "orders are not processed: the first screen says why and what to do, trial %i",
   async (seed) => {
     // `pnpm sim plant --trials 20` plays more

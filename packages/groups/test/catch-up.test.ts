@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import { checkpointBytes } from "../src/config.ts";
 import {
   defineMachine,
@@ -76,11 +76,15 @@ describe("a new member, while the writes take 40 % of the network", () => {
   const pages = 200;
   const network = { bytesPerSecond: 1_000 * kibibyte };
 
-  it.each([
+  // The first two cover both kinds of storage and both kinds of member.
+  const cases = [
     { isDurable: true, preference: "normal" },
+    { isDurable: false, preference: "observer" },
     { isDurable: true, preference: "observer" },
     { isDurable: false, preference: "normal" },
-  ] as const)(
+  ] as const;
+
+  it.each(cases.slice(0, inject("casesMax")))(
     "catches up with one snapshot, and is not online before (durable: $isDurable, $preference)",
     { tags: "slow" },
     ({ isDurable, preference }) =>

@@ -1,5 +1,5 @@
 import type { MosaikError } from "@mosaik/primitives";
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { type CounterGroup, followersOf, inCluster, leaderOf, nodeOf, peersOf } from "./cluster.ts";
 
@@ -102,13 +102,10 @@ describe("executing", () => {
       expect([await total(one), await total(two)]).toEqual([31, 31]);
     }));
 
-  it.each([
-    ["one at a time", 1],
-    ["three at a time", 3],
-  ])(
-    "applies every acknowledged command once, while leaders die and connections are lossy: %s",
+  it.each([3, 1].slice(0, inject("seedsMax")))(
+    "applies every acknowledged command once, while leaders die and connections are lossy: %i at a time",
     { tags: "slow" },
-    (_, atOnce) =>
+    (atOnce) =>
       inCluster(
         async (cluster) => {
           const { nodes, members } = await cluster.group(5);

@@ -117,7 +117,8 @@ describe("a stream", () => {
         await producer.send(large);
         expect((await consumer.receive())?.byteLength).toBe(large.byteLength);
         expect(await consumer.receive()).toEqual(Uint8Array.of(1));
-        expect(await consumer.receive()).toEqual(large);
+        // `toEqual` takes seconds to compare this many bytes.
+        expect(Buffer.compare((await consumer.receive()) ?? expect.unreachable(), large)).toBe(0);
         const larger = new Uint8Array(4 * 1024 * 1024 + 1);
         expect(() => producer.trySend(larger)).toThrow(
           expect.objectContaining({ code: "TOO_LARGE" }),

@@ -2,7 +2,7 @@
 
 import { randomInteger } from "@mosaik/primitives/internal";
 import type { Channel, ChannelListener, Connection } from "@mosaik/transport";
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import { chat, MemoryWorld, never } from "./memory-world.ts";
 
 const nodeCount = 8;
@@ -122,7 +122,8 @@ class Chaos {
 describe("a memory network in chaos", () => {
   it("delivers in order what it delivers, and ends every channel once", async () => {
     let [arrived, channels] = [0, 0];
-    for (let seed = 1; seed <= 10; seed++) {
+    const seeds = Math.min(10, inject("casesMax"));
+    for (let seed = 1; seed <= seeds; seed++) {
       const chaos = new Chaos(seed);
       await chaos.run();
       expect(chaos.wrong, `seed ${seed}`).toEqual([]);
@@ -130,8 +131,8 @@ describe("a memory network in chaos", () => {
       for (const { count } of chaos.counters) arrived += count;
       channels += chaos.counters.length;
     }
-    expect(arrived).toBeGreaterThan(10_000_000);
-    expect(channels).toBeGreaterThan(1000);
+    expect(arrived).toBeGreaterThan(seeds * 1_000_000);
+    expect(channels).toBeGreaterThan(seeds * 100);
   });
 
   it("goes the same way for the same seed", async () => {

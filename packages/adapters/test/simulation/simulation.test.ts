@@ -26,11 +26,14 @@ it.each([2, 1, 3].slice(0, inject("seedsMax")))(
   },
 );
 
+// On every change, `gateway/spaces.test.ts` and `stores/spaces.test.ts` check moves, and the tests above
+// check faults.
 it.each([
   ["web clients", webClients, "replays", 12],
   ["stores", webStores, "cacheHits", 4],
 ] as const)(
   "the guarantees for %s hold while their data moves",
+  { tags: "nightly" },
   async (_, workload, count, seed) => {
     const { violations, errors, counts } = await simulate([movers(), workload], seed);
     expect([...errors, ...violations]).toEqual([]);

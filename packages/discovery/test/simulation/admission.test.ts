@@ -5,7 +5,7 @@ import { ed25519 } from "@mosaik/primitives/system";
 import type { TicketRule } from "@mosaik/transport";
 import { signRevocation, ticketId } from "@mosaik/transport/internal";
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import { Cluster, type ClusterNode, knownTo } from "../cluster.ts";
 
 const authority = ed25519.identity(new Uint8Array(32).fill(200));
@@ -178,6 +178,6 @@ it("only peers with a ticket that is valid now are connected, whatever tickets c
       }
       await cluster.close();
     }),
-    { numRuns: 25 },
+    { numRuns: Math.min(25, 10 * inject("seedsMax")) },
   );
 });

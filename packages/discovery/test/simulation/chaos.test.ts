@@ -68,6 +68,7 @@ test.each(Array.from({ length: count }, (_, index) => from + index))(
   },
 );
 
-test("a run of chaos repeats itself", async () => {
+// On every change, `scenarios.test.ts` checks that the same seed gives the same run.
+test("a run of chaos repeats itself", { tags: "nightly" }, async () => {
   expect((await survive(1_000, 6)).hash).toBe((await survive(1_000, 6)).hash);
 });

@@ -21,7 +21,7 @@ const sizes = [
   { count: 200, withinMs: 5_000 },
 ];
 
-test.each(sizes.slice(0, inject("casesMax")))(
+test.each(sizes.slice(0, inject("seedsMax")))(
   "$count nodes that start at one moment and know one soon know all",
   async ({ count, withinMs }) => {
     let sent = 0;

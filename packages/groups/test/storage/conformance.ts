@@ -1,3 +1,4 @@
+import { deepStrictEqual } from "node:assert";
 import { seededRandom } from "@mosaik/primitives";
 import { concatBytes, encodeUtf8, sha256 } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
@@ -225,7 +226,9 @@ function entryTests(declare: StorageTest): void {
     const entries = entriesOf(1, 8).map((entry) => ({ ...entry, data }));
     await log.append(batchOf({ entries }));
     const { stored } = await fixture.reopen(log);
-    if (fixture.storage.durable) expect(stored?.entries).toEqual(entries);
+    if (!fixture.storage.durable) return;
+    // `toEqual` takes seconds to compare this many bytes.
+    deepStrictEqual(stored?.entries, entries);
   });
 
   declare("each group has its own log", async (fixture) => {

@@ -1,6 +1,6 @@
 /** @module-tag slow */
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, inject, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
 import { watchNetwork } from "../../src/operations/index.ts";
@@ -28,16 +28,19 @@ async function observe(cluster: TestCluster) {
 const drain = (cluster: TestCluster, node: TestNode) =>
   cluster.advanceUntil(node.dataNode?.leave() ?? Promise.reject());
 
-test("growing, and draining one leader after another, raises no alarm", async () => {
-  const space = ["default", "events"];
-  const cluster = await startCluster({ space, latencyMs: [1, 5] });
-  const watch = await observe(cluster);
-  for (let added = 0; added < 5; added++) await cluster.addNode({ space });
-  await cluster.advance(20_000);
-  for (let drained = 0; drained < 5; drained++) await drain(cluster, await cluster.leader());
-  await cluster.advance(15_000);
-  expect(watch.assess()).toMatchObject({ state: "healthy", problems: [], past: [] });
-});
+test.each([2, 5].slice(0, inject("seedsMax")))(
+  "growing by %i data nodes, and draining one leader after another, raises no alarm",
+  async (count) => {
+    const space = ["default", "events"];
+    const cluster = await startCluster({ space, latencyMs: [1, 5] });
+    const watch = await observe(cluster);
+    for (let added = 0; added < count; added++) await cluster.addNode({ space });
+    await cluster.advance(20_000);
+    for (let drained = 0; drained < count; drained++) await drain(cluster, await cluster.leader());
+    await cluster.advance(15_000);
+    expect(watch.assess()).toMatchObject({ state: "healthy", problems: [], past: [] });
+  },
+);
 
 test("a data node that holds nothing can be stopped, even beside a holder that is down", async () => {
   const cluster = await startCluster();

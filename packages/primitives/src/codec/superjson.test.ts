@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import SuperJSON from "superjson";
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import { jsonValue, plainValue, superValue } from "../../test/values.ts";
 import { decodeUtf8, encodeUtf8 } from "../bytes.ts";
 import { superjsonCodec } from "./superjson.ts";
@@ -18,7 +18,7 @@ describe("superjson", () => {
         expect(roundTrip(value)).toEqual(value);
         expect(roundTrip(value)).toEqual(SuperJSON.parse(SuperJSON.stringify(value)));
       }),
-      { numRuns: 2000 },
+      { numRuns: Math.ceil(inject("fuzzCases") / 2) },
     );
   });
 
@@ -56,7 +56,7 @@ describe("superjson", () => {
         const text = decodeUtf8(superjsonCodec.encode(value));
         expect(text).toBe(JSON.stringify({ json, ...marked }));
       }),
-      { numRuns: 2000 },
+      { numRuns: Math.ceil(inject("fuzzCases") / 2) },
     );
   });
 

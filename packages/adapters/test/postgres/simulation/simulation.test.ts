@@ -26,8 +26,10 @@ it.each([2, 3, 4].slice(0, inject("seedsMax")))(
   },
 );
 
-it.each([8, 12].slice(0, inject("seedsMax")))(
+// On every change, `postgres/spaces.test.ts` checks that a row is not added again after a move.
+it.each([8, 12])(
   "each row is added once while its target moves (seed %i)",
+  { tags: "nightly" },
   async (seed) => {
     const { violations, errors, counts } = await simulate([movers(), outbox], seed);
     expect([...errors, ...violations]).toEqual([]);

@@ -14,7 +14,8 @@ it.each([3, 6, 9, 10])(
   },
 );
 
-it("100 kills and deploys leave no ghost", async () => {
+// On every change, the seeds above look for ghosts after fewer processes have ended.
+it("100 kills and deploys leave no ghost", { tags: "nightly" }, async () => {
   const { violations, errors, counts } = await simulate([topics], 200);
   expect([...errors, ...violations]).toEqual([]);
   expect(counts["endedRuns"]).toBe(100);
