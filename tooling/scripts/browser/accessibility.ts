@@ -13,7 +13,8 @@ export async function findSerious(page: Page, theme: "light" | "dark"): Promise<
   return page.evaluate(
     async (options) => {
       const { axe } = globalThis as unknown as { axe: typeof import("axe-core") };
-      const results = await axe.run(options);
+      // By default, axe also computes a selector for every element that passes.
+      const results = await axe.run({ ...options, resultTypes: ["violations"] });
       return results.violations
         .filter(({ impact }) => impact === "serious" || impact === "critical")
         .map(

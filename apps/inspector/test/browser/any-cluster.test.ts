@@ -58,7 +58,10 @@ describe("mosaik inspect on a program with one stream", () => {
     return programs.map(({ child }) => child);
   }
 
-  it("finds it by its name alone, and shows a healthy network with its stream", async () => {
+  // The next test finds the same program by its name, and `tour.test.ts` checks the list of streams.
+  it("finds it by its name alone, and shows a healthy network with its stream", {
+    tags: "nightly",
+  }, async () => {
     await startPrograms(2);
     const { page, faults } = await inspect(["--network", "quickstart"], env);
     await verdict(page, "2 nodes, 1 stream active, no problems");

@@ -78,13 +78,15 @@ describe("a page that looks into a network", () => {
     await frozen.page.context().close();
   });
 
-  it("is there again after a reload", async () => {
+  // `mounted.test.ts` and `queues.test.ts` also reload their pages.
+  it("is there again after a reload", { tags: "nightly" }, async () => {
     await page.reload();
     await shows(page, "9 nodes");
     await page.locator("main").getByText("aggregator").first().waitFor();
   });
 
-  it("works beside a duplicate tab, and after that has closed", async () => {
+  // The CLI's `inspector.integration.test.ts` checks that pages share a server, and `network.test.ts` that a departure is shown.
+  it("works beside a duplicate tab, and after that has closed", { tags: "nightly" }, async () => {
     const twin = await page.context().newPage();
     await twin.goto(page.url());
     await shows(twin, "9 nodes, 1 group healthy");

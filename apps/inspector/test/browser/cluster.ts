@@ -1,6 +1,6 @@
 // A network in a process of its own, for pages to look into: a seed, sensors, aggregators that agree
 // on a ledger and keep the shared data, a recorder, a reader that is too slow. It writes a line with its seeds
-// once all is well; then it obeys lines: `close <name>`, `start <name>`, `start all` who are not there.
+// once all is well; then it obeys lines: `close <name>` and `start <name>`.
 
 import { once } from "node:events";
 import { createInterface } from "node:readline";
@@ -34,7 +34,6 @@ const Forecast = defineFunction("weather.forecast", {
   output: z.number(),
   errors: { TooFar: z.object({ days: z.number() }) },
 });
-// All test files share this network and run in any order, so the job of this queue must stay failed.
 const Repairs = defineQueue("repairs", { schema: z.string(), retry: { attempts: 1 } });
 const Ledger = defineMachine("ledger", {
   command: z.object({ add: z.number() }),
@@ -170,9 +169,7 @@ lines.on("line", (line) => void obey(line.split(" ")));
 lines.on("close", () => process.exit()); // ends with the process that started it
 
 async function obey([verb = "", name = ""]: readonly string[]): Promise<void> {
-  const isMissing = (one: string): boolean => !nodes.has(one);
-  if (verb === "start")
-    await Promise.all(name === "all" ? cast.filter(isMissing).map(start) : [start(name)]);
+  if (verb === "start") await start(name);
   else if (verb === "close") {
     await nodes.get(name)?.close();
     nodes.delete(name);

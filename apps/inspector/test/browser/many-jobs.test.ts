@@ -3,7 +3,8 @@ import { act, flawsOf, useShop } from "./shop-rig.ts";
 
 const shop = useShop();
 
-const jobs = process.env["MOSAIK_COMPLETE"] ? 100_000 : 5_000;
+// One request retries at most 1,024 jobs, so the retry after the stopped one still needs two.
+const jobs = process.env["MOSAIK_COMPLETE"] ? 100_000 : 2_500;
 const withoutPrice = jobs / 10;
 const count = (number: number): string => number.toLocaleString("en");
 

@@ -62,6 +62,8 @@ interface Cluster {
   readonly names: Readonly<Record<string, string>>;
   /** Says a line to it, and waits until it is done. */
   tell(line: string): Promise<void>;
+  /** Kills the network and its servers. */
+  stop(): void;
 }
 
 /** Starts the network of `cluster.ts`. */
@@ -71,9 +73,15 @@ async function startCluster(network: string): Promise<Cluster> {
   const { seeds, authorityKey, names } = JSON.parse(await nextLine(lines, child));
   writeFileSync(join(home, "authority.key"), encodeHex(Uint8Array.from(authorityKey)));
   const joining = ["--network", network, "--seed", seeds[0]];
+  const children: ChildProcess[] = [child];
+  const serve = async (...args: string[]): Promise<Server> => {
+    const server = await startServer([...joining, ...args]);
+    children.push(server.child);
+    return server;
+  };
   const servers = {
-    operator: keep(() => startServer([...joining, "--authority-key", "authority.key"])),
-    onlooker: keep(() => startServer(joining)),
+    operator: keep(() => serve("--authority-key", "authority.key")),
+    onlooker: keep(() => serve()),
   };
   return {
     server: (role) => servers[role](),
@@ -82,6 +90,9 @@ async function startCluster(network: string): Promise<Cluster> {
       const done = nextLine(lines, child);
       child.stdin.write(`${line}\n`);
       await done;
+    },
+    stop() {
+      for (const each of children) each.kill("SIGKILL");
     },
   };
 }
@@ -149,10 +160,8 @@ async function createRig(): Promise<Pick<Rig, "open">> {
   };
 }
 
-// All files of tests share one browser and one network. They run one after the other in one process;
-// the browser and the network end with it, when their pipes close.
+// The test files of one worker share a browser, which ends with the worker when its pipes close.
 const theRig = keep(createRig);
-const theCluster = keep(() => startCluster("weather"));
 
 /** Shows pages to the tests of a file. */
 export function useRig(): Rig {
@@ -192,6 +201,7 @@ async function show(facts: readonly Fact[], query = ""): Promise<OpenPage> {
   });
   const { port } = server.address() as AddressInfo;
   const opened = await (await theRig()).open(`http://127.0.0.1:${port}/${query}`);
+  onTestFinished(() => opened.page.context().close());
   await opened.page.locator(".where .state.connected").waitFor({ state: "attached" });
   return opened;
 }
@@ -199,14 +209,18 @@ async function show(facts: readonly Fact[], query = ""): Promise<OpenPage> {
 /** Has a network of nine nodes, and shows pages, to the tests of a file. */
 export function useNetwork(): UsedNetwork {
   const { open, show } = useRig();
-  const tell = async (line: string): Promise<void> => (await theCluster()).tell(line);
-  beforeAll(() => tell("start all")); // an earlier file may have closed some
+  let cluster: Cluster;
+  // Starting the network for each file costs less than letting it run beside the files that do not need it.
+  beforeAll(async () => {
+    cluster = await startCluster("weather");
+    return cluster.stop;
+  });
   return {
-    tell,
+    tell: (line) => cluster.tell(line),
     open,
     show,
     async join(query = "", role = "operator") {
-      const { url } = await (await theCluster()).server(role);
+      const { url } = await cluster.server(role);
       const opened = await open(url + query);
       onTestFailed(() => opened.page.context().close());
       return opened;
@@ -228,6 +242,11 @@ function keep<Made>(make: () => Promise<Made>): () => Promise<Made> {
     return made;
   };
 }
+
+/** The themes in which axe checks the states of a screen. `tour.test.ts` always checks its screens in both. */
+export const checkedThemes: readonly string[] = process.env["MOSAIK_COMPLETE"]
+  ? ["light", "dark"]
+  : ["light"];
 
 /** True if screenshots are enabled: `MOSAIK_PICTURES=1`. */
 export const isPictured: boolean = Boolean(process.env["MOSAIK_PICTURES"]);

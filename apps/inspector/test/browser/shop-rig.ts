@@ -7,7 +7,16 @@ import type { Page } from "playwright";
 import { beforeAll, expect, onTestFinished } from "vitest";
 import { findSerious } from "../../../../tooling/scripts/browser/accessibility.ts";
 import { findUnclear } from "./clarity.ts";
-import { home, picture, type Server, startProgram, startServer, useRig } from "./rig.ts";
+import {
+  checkedThemes,
+  home,
+  isPictured,
+  picture,
+  type Server,
+  startProgram,
+  startServer,
+  useRig,
+} from "./rig.ts";
 
 /** The network of `shop.ts` with an inspector. */
 export interface Shop {
@@ -75,7 +84,7 @@ export function untilState(page: Page, state: string): Promise<void> {
   return page.getByTestId("state").filter({ hasText: state }).waitFor();
 }
 
-/** What is wrong with the look of the page, in both themes and on a phone. It also takes the pictures of that name. */
+/** What is wrong with the look of the page, on a wide screen and on a phone. It also takes the pictures of that name. */
 export async function flawsOf(page: Page, name: string): Promise<string[]> {
   const flaws = await findUnclear(page);
   for (const [form, size] of [
@@ -92,9 +101,11 @@ export async function flawsOf(page: Page, name: string): Promise<string[]> {
       );
     flaws.push(...cutOff.map((part) => `${part} is cut off at ${size.width} pixels`));
     for (const theme of ["light", "dark"] as const) {
+      const isChecked = form === "" && checkedThemes.includes(theme);
+      if (!isChecked && !isPictured) continue;
       await page.emulateMedia({ colorScheme: theme });
       await picture(page, `${name}${form}-${theme}`);
-      if (form === "") flaws.push(...(await findSerious(page, theme)));
+      if (isChecked) flaws.push(...(await findSerious(page, theme)));
     }
   }
   return flaws;

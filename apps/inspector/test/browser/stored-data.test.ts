@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { findSerious } from "../../../../tooling/scripts/browser/accessibility.ts";
 import { findUnclear } from "./clarity.ts";
 import { hostileTexts } from "./hostile.ts";
-import { home, picture, type Server, startServer, useRig } from "./rig.ts";
+import { checkedThemes, home, picture, type Server, startServer, useRig } from "./rig.ts";
 
 const rig = useRig();
 let data: Node;
@@ -60,7 +60,8 @@ async function expectWellMade(page: Page, name: string): Promise<void> {
     await page.setViewportSize({ width, height: 800 });
     await page.emulateMedia({ colorScheme: theme });
     await picture(page, `${name}-${width}-${theme}`);
-    wrong.push(...(await findSerious(page, theme)), ...(await findTooWide(page)));
+    if (checkedThemes.includes(theme)) wrong.push(...(await findSerious(page, theme)));
+    wrong.push(...(await findTooWide(page)));
   }
   expect(wrong).toEqual([]);
 }
@@ -133,7 +134,8 @@ describe("a collection", () => {
     expect(await motto.get()).toBeUndefined();
   });
 
-  it("cannot be changed by someone who is no operator", async () => {
+  // `network.test.ts` checks an onlooker's buttons, and the CLI's `inspector.integration.test.ts` that the server refuses changes.
+  it("cannot be changed by someone who is no operator", { tags: "nightly" }, async () => {
     await (await worker.open(defineCell("limit", { schema: v.number() }))).set(3);
     const onlooker = await startServer(joining);
     onTestFinished(() => void onlooker.child.kill("SIGKILL"));

@@ -46,10 +46,7 @@ afterAll(async () => {
   await commands.stopNode(pid, "SIGKILL");
 });
 
-it.each([
-  { title: "in the background, where timers go once a second,", everyMs: 1_000 },
-  { title: "long in the background, where timers go once a minute,", everyMs: 60_000 },
-])("a tab $title misses nothing and follows its group", async ({ everyMs }) => {
+async function expectToKeepUp(everyMs: number): Promise<void> {
   await readsOn(10);
   await commands.throttleTab(tab, everyMs);
   await new Promise((resolve) => setTimeout(resolve, 6_000)); // without a word it is lost after five
@@ -58,7 +55,17 @@ it.each([
   await readsOn(50);
   await commands.throttleTab(tab, 0);
   expect(await see()).toMatchObject({ inOrder: true, gaps: 0 });
-});
+}
+
+// The next test checks the same with slower timers.
+it(
+  "a tab in the background, where timers go once a second, misses nothing and follows its group",
+  { tags: "nightly" },
+  () => expectToKeepUp(1_000),
+);
+
+it("a tab long in the background, where timers go once a minute, misses nothing and follows its group", () =>
+  expectToKeepUp(60_000));
 
 it("a tab that was frozen for longer than its connections last reads on, and has what its group did meanwhile", async () => {
   await readsOn(10);
