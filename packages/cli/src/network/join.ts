@@ -143,7 +143,7 @@ function namedLog(warnings: string, verbose: unknown): Logger {
     warn: warnings,
   };
   const wanted = namespacesByLevel[levelOf(verbose)];
-  const namespaces = [log.namespaces, wanted].filter((names) => names !== "");
+  const namespaces = `${log.namespaces},${wanted}`.split(",").filter((name) => name !== "");
   log.namespaces = [...new Set(namespaces)].join(",");
   return log;
 }
