@@ -8,6 +8,15 @@ const smoke = named(".smoke.test.ts");
 const integration = named(".integration.test.ts");
 const nightly = named(".nightly.test.ts");
 const release = "tooling/release/**/*.integration.test.ts";
+/** These look at what a whole process shares, such as its default log or its memory, or they start whole programs. */
+const isolated = [
+  "{apps,examples,tooling}/**/*.integration.test.ts",
+  "packages/cli/src/inspector/serve.integration.test.ts",
+  "packages/mosaik/test/lifecycle/{logs,shared-node}.integration.test.ts",
+  "packages/transport/test/**/{flood,hostile,libp2p,log,network}.integration.test.ts",
+];
+/** Tests in real time wait for leases and elections about as long as they compute. */
+const inRealTime = { maxWorkers: "200%", sequence: { groupOrder: 1 } };
 
 /** The tests that drive or run in Chromium have `tooling/config/vitest.browser.config.ts`. */
 const browser = "**/test/browser/**";
@@ -31,16 +40,20 @@ export default defineConfig({
         execArgv: ["--liftoff-only"],
       }),
       project({ name: "smoke", include: [smoke] }),
-      // Real nodes change what a whole process shares, such as the namespaces of the default log,
-      // so each of these files gets a new process.
+      // The files share their processes, because a new process takes seconds to load and optimise our sources.
       project({
-        name: "integration",
-        isolate: true,
+        name: "integration-shared",
         include: [integration],
+        exclude: isolated,
+        setupFiles: ["packages/transport/test/reset-log.ts"],
+        ...inRealTime,
+      }),
+      project({
+        name: "integration-isolated",
+        isolate: true,
+        include: isolated,
         exclude: [release],
-        // They wait for leases and elections about as long as they compute.
-        maxWorkers: "200%",
-        sequence: { groupOrder: 1 },
+        ...inRealTime,
       }),
       // These install the packed packages, as users do.
       project({
@@ -48,8 +61,7 @@ export default defineConfig({
         include: [release],
         globalSetup: ["tooling/release/src/global-setup.ts"],
         isolate: true,
-        maxWorkers: "200%",
-        sequence: { groupOrder: 1 },
+        sequence: { groupOrder: 2 },
         // Under the condition "development", which Vitest sets, "@arethetypeswrong/core" leads to
         // sources that Node does not load.
         experimental: { viteModuleRunner: true },

@@ -105,13 +105,9 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
     case "--integration":
       return [
         [bundle, build],
-        [vitest("integration tests", "--project=integration")],
-        // Each of these runs one file at a time, and often waits.
-        [
-          vitest("release tests", "--project=release"),
-          vitest("rehearsed release", "--project=rehearsal"),
-          browserTests,
-        ],
+        [vitest("integration tests", "--project=integration-*")],
+        // The browser tests often wait, and the release tests mostly compute.
+        [vitest("release tests", "--project=release"), browserTests],
       ];
     case "--nightly":
       return [[bundle], [vitest("nightly tests", "--project=nightly")]];
