@@ -12,6 +12,7 @@ const release = "tooling/release/**/*.integration.test.ts";
 const isolated = [
   "{apps,examples,tooling}/**/*.integration.test.ts",
   "packages/cli/src/inspector/serve.integration.test.ts",
+  "packages/mosaik/test/host.integration.test.ts",
   "packages/mosaik/test/lifecycle/{logs,shared-node}.integration.test.ts",
   "packages/transport/test/**/{flood,hostile,libp2p,log,network}.integration.test.ts",
 ];

@@ -82,7 +82,8 @@ test("no request fails and no job is lost in a rolling restart, or when the lead
     isReady: () => deployment.isReady(pod),
   }));
   // Eight clients keep two processors busy, so they are left to the complete run.
-  const traffic = new Traffic(apis, process.env["MOSAIK_COMPLETE"] ? 8 : 2);
+  const clients = process.env["MOSAIK_COMPLETE"] ? 8 : 2;
+  const traffic = new Traffic(apis, clients, 5 * clients);
   onTestFinished(() => traffic.stop());
 
   async function findLeader(): Promise<Pod> {

@@ -25,27 +25,27 @@ export class Traffic {
   /** What the test is doing, for the reports. */
   phase = "start";
   readonly #apis: readonly Api[];
-  readonly #clients: number;
+  readonly #ordersPerPhase: number;
   readonly #loops: Promise<unknown>;
   #ready: readonly Api[];
   #requests = 0;
   #isStopped = false;
 
   /** @param clients - Each waits for its answers before it orders again, so the load adapts to a slow machine. */
-  constructor(apis: readonly Api[], clients: number) {
+  constructor(apis: readonly Api[], clients: number, ordersPerPhase = 40) {
     this.#apis = apis;
-    this.#clients = clients;
+    this.#ordersPerPhase = ordersPerPhase;
     this.#ready = apis;
     const ordering = Array.from({ length: clients }, () => this.#placeOrders());
     this.#loops = Promise.all([this.#probe(), ...ordering]);
   }
 
-  /** Waits until the load balancer uses all APIs and five more orders per client have been answered. None may have failed. */
+  /** Waits until the load balancer uses all APIs and `ordersPerPhase` more orders have been answered. None may have failed. */
   async expectServing(): Promise<void> {
     await expect.poll(() => this.#ready).toEqual(this.#apis);
     const answered = () => this.accepted.length + this.failures.length;
     const before = answered();
-    await expect.poll(answered).toBeGreaterThan(before + 5 * this.#clients);
+    await expect.poll(answered).toBeGreaterThan(before + this.#ordersPerPhase);
     expect(this.failures).toEqual([]);
   }
 

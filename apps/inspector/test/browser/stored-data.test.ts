@@ -134,8 +134,7 @@ describe("a collection", () => {
     expect(await motto.get()).toBeUndefined();
   });
 
-  // `network.test.ts` checks an onlooker's buttons, and the CLI's `inspector.integration.test.ts` that the server refuses changes.
-  it("cannot be changed by someone who is no operator", { tags: "nightly" }, async () => {
+  it("cannot be changed by someone who is no operator", async () => {
     await (await worker.open(defineCell("limit", { schema: v.number() }))).set(3);
     const onlooker = await startServer(joining);
     onTestFinished(() => void onlooker.child.kill("SIGKILL"));

@@ -50,10 +50,7 @@ test("in a larger network, peers that crash are removed everywhere, and others n
   await cluster.close();
 });
 
-// On every change, `scenarios.test.ts` checks that the halves of a small network find each other again.
-test("the halves of a larger network find each other within five seconds of the end of a partition", {
-  tags: "nightly",
-}, async () => {
+test("the halves of a larger network find each other within five seconds of the end of a partition", async () => {
   const cluster = new Cluster({ seed: 81, latencyMs: [5, 60] });
   const { world } = cluster;
   const nodes = await cluster.startAll(Array.from({ length: count }, (_, at) => `n${at}`));

@@ -1,7 +1,7 @@
 /** @module-tag slow */
 
 import { type Digest, digest } from "@mosaik/primitives";
-import { expect, inject, test } from "vitest";
+import { expect, test } from "vitest";
 import { Cluster, type ClusterNode, entryOf } from "../cluster.ts";
 
 const kind = "stream.producer";
@@ -9,51 +9,45 @@ const stream = (number: number): Digest => digest("stream", String(number));
 const offerers = (node: ClusterNode, id: Digest) =>
   node.discovery.catalog.value.offering(kind, id).map(({ peer }) => peer);
 
-// Even the smaller number takes several requests, since one asks for at most 1,000 ids.
-test.each([2_500, 10_000].slice(0, inject("seedsMax")))(
-  "a node can offer %i ids, and others find each until it is withdrawn",
-  async (total) => {
-    const cluster = new Cluster({ seed: 70 });
-    const [a, b, c] = (await cluster.startAll(["a", "b", "c"])) as [
-      ClusterNode,
-      ClusterNode,
-      ClusterNode,
-    ];
-    await cluster.converge({ withinMs: 2_000 });
-    const offers = Array.from({ length: total }, (_, at) => a.discovery.offer(kind, stream(at)));
-    c.discovery.offer(kind, stream(total - 1));
-    const finds = (count: number) => () => offerers(b, stream(total - 1)).length === count;
-    await cluster.world.runUntil(finds(2), { withinMs: 1_000 });
-    expect(entryOf(b, a)?.more?.get(kind)?.count).toBe(total);
-    expect(a.discovery.signedEntry.byteLength).toBeLessThan(3_000);
+test("a node can offer 10,000 ids, and others find each until it is withdrawn", async () => {
+  const cluster = new Cluster({ seed: 70 });
+  const [a, b, c] = (await cluster.startAll(["a", "b", "c"])) as [
+    ClusterNode,
+    ClusterNode,
+    ClusterNode,
+  ];
+  await cluster.converge({ withinMs: 2_000 });
+  const offers = Array.from({ length: 10_000 }, (_, at) => a.discovery.offer(kind, stream(at)));
+  c.discovery.offer(kind, stream(9_999));
+  const finds = (count: number) => () => offerers(b, stream(9_999)).length === count;
+  await cluster.world.runUntil(finds(2), { withinMs: 1_000 });
+  expect(entryOf(b, a)?.more?.get(kind)?.count).toBe(10_000);
+  expect(a.discovery.signedEntry.byteLength).toBeLessThan(3_000);
 
-    const all = Array.from({ length: total }, (_, at) => stream(at));
-    const isFound = (id: Digest) => offerers(b, id).includes(a.peer);
-    let missing = all; // to look for all again after each event takes long
-    let searched: unknown;
-    const areFound = () => {
-      if (searched === b.discovery.catalog.value) return false;
-      searched = b.discovery.catalog.value;
-      missing = missing.filter((id) => !isFound(id));
-      return missing.length === 0;
-    };
-    await cluster.world.runUntil(areFound, { withinMs: 2_000 });
-    expect(all.every(isFound)).toBe(true);
-    expect(offerers(b, stream(total))).toEqual([]);
+  const all = Array.from({ length: 10_000 }, (_, at) => stream(at));
+  const isFound = (id: Digest) => offerers(b, id).includes(a.peer);
+  let missing = all; // to look for all again after each event takes long
+  let searched: unknown;
+  const areFound = () => {
+    if (searched === b.discovery.catalog.value) return false;
+    searched = b.discovery.catalog.value;
+    missing = missing.filter((id) => !isFound(id));
+    return missing.length === 0;
+  };
+  await cluster.world.runUntil(areFound, { withinMs: 2_000 });
+  expect(all.every(isFound)).toBe(true);
+  expect(offerers(b, stream(10_000))).toEqual([]);
 
-    offers[total - 1]?.[Symbol.dispose]();
-    await cluster.world.runUntil(finds(1), { withinMs: 1_000 });
-    expect(offerers(b, stream(total - 2))).toEqual([a.peer]);
-    for (const offer of offers.slice(20)) offer[Symbol.dispose]();
-    await cluster.world.runUntil(() => offerers(b, stream(total - 2)).length === 0, {
-      withinMs: 1_000,
-    });
-    expect(offerers(b, stream(3))).toEqual([a.peer]);
-    await cluster.stop(a);
-    expect(offerers(b, stream(3))).toEqual([]);
-    await cluster.close();
-  },
-);
+  offers[9_999]?.[Symbol.dispose]();
+  await cluster.world.runUntil(finds(1), { withinMs: 1_000 });
+  expect(offerers(b, stream(9_998))).toEqual([a.peer]);
+  for (const offer of offers.slice(20)) offer[Symbol.dispose]();
+  await cluster.world.runUntil(() => offerers(b, stream(9_998)).length === 0, { withinMs: 1_000 });
+  expect(offerers(b, stream(3))).toEqual([a.peer]);
+  await cluster.stop(a);
+  expect(offerers(b, stream(3))).toEqual([]);
+  await cluster.close();
+});
 
 test("a listener that looks only when the catalog changes finds the 65th offer of a new peer", async () => {
   const cluster = new Cluster({ seed: 72 });

@@ -23,9 +23,15 @@ function shrinkFirstWithFaults(from: number): string {
   return faultsOf(report) > 0 ? report : shrinkFirstWithFaults(seed + 1);
 }
 
-// This tests a tool for debugging. `mutants.integration.test.ts` checks on every change that bugs are found.
-describe("the simulation of a deployment", { tags: "nightly" }, () => {
-  it("finds a planted bug, and shrinks the run", () => {
+describe("the simulation of a deployment", () => {
+  it("finds a bug that its command line plants", () => {
+    expect(withBug("7", "--from", "16", "--seeds", "50")).toContain(
+      "a committed entry is never cut",
+    );
+  });
+
+  // Shrinking is a tool for debugging. The test above checks on every change that the bug is found.
+  it("shrinks the run", { tags: "nightly" }, () => {
     const report = shrinkFirstWithFaults(16);
     expect(report).toContain("a committed entry is never cut");
     const [, plan = ""] = /for regressions.ts: (.*),/.exec(report) ?? [];

@@ -3,7 +3,7 @@ import { RecreateAction, RetireAction } from "@mosaik/store/internal";
 import { defineMap } from "mosaik";
 import { watchNetwork } from "mosaik/operations";
 import { createTestCluster, type TestCluster, type TestNode } from "mosaik/testing";
-import { expect, inject, test } from "vitest";
+import { expect, test } from "vitest";
 import { z } from "zod";
 
 const mapIn = (space: string) => defineMap(`in-${space}`, { schema: z.string(), space });
@@ -127,7 +127,7 @@ test("a holder that has missed the retirement of its space does not bring it bac
   expect([await events.get("a"), await events.get("b")]).toEqual([undefined, "new"]);
 });
 
-test.for(["default", "events"].slice(0, inject("seedsMax")))(
+test.for(["default", "events"])(
   "the space %s is saved and restored while it is being copied to a new machine",
   { tags: "slow" },
   async (space) => {
