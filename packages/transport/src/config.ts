@@ -103,6 +103,20 @@ export const coalesceBytesMax = 65_000;
  */
 export const joinedFramesBytesMax = 8 * 1024;
 
+/** The limits of the bytes that a connection has in flight. `CongestionWindow` explains the terms. */
+export const congestionLimits = {
+  /** The first and smallest window, which is a quarter of a second at 1 Mbit/s. */
+  windowBytesMin: 32 * 1024,
+  /** With larger segments, it would take long to notice that a fast link has become slow. */
+  segmentBytesMax: 1024 * 1024,
+  /** A message on a full link waits about twice this long. With less, a hiccup of the peer would empty the link. */
+  horizonMarginMs: 100,
+  /** The least that a channel sends in its turn, so that a small message needs only one turn. */
+  turnBytesMin: 1024,
+  /** A channel is full if this many of its bytes wait, so a quiet channel is not full just because another is. */
+  channelBytesMax: 16 * 1024,
+} as const;
+
 /** Bytes that may wait in a link. A link that needs more is closed as `overloaded`. */
 export const linkBacklogBytesMax = 16 * 1024 * 1024;
 

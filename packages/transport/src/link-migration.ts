@@ -179,6 +179,8 @@ function nameOf(peer: PeerId, token: Uint8Array): string {
 export interface LinkOwner {
   /** Its round-trip time, in milliseconds. */
   readonly rttMs: number;
+  /** Returns a channel whose writes to a channel of this connection take turns with its other channels. */
+  schedule(channel: Channel): Channel;
   /** A link has migrated to this connection. */
   joined(link: MigratableLink): void;
   /** A link has ended, or migrated to another connection. */

@@ -123,6 +123,11 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     return this.#writer.push(frames, sent);
   }
 
+  /** Writes the waiting frames now instead of at the end of the turn, if the channel has room. */
+  flush(): void {
+    this.#writer.drained();
+  }
+
   listen(listener: LinkListener<Value>): void {
     this.#listener = listener;
     if (this.#reason !== undefined) return listener.closed(this.#reason);
@@ -141,7 +146,7 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     if (!still) return channel.abort();
     channel.write(token);
     this.#token = token;
-    this.#switchTo(channel, token, home);
+    this.#switchTo(home.schedule(channel), token, home);
   }
 
   close(reason: string = "done", text = ""): void {
@@ -238,8 +243,9 @@ export class FramedLink<Value, Reasons extends ReasonTable>
   #follow(token: Uint8Array, channel: Channel | undefined, home: LinkOwner | undefined): void {
     if (this.#reason !== undefined) return channel?.abort();
     if (channel === undefined || home === undefined) return this.#lost();
-    this.#readFrom(channel);
-    this.#switchTo(channel, token, home);
+    const scheduled = home.schedule(channel);
+    this.#readFrom(scheduled);
+    this.#switchTo(scheduled, token, home);
   }
 
   /**

@@ -61,6 +61,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/transport/src/connections/coordinates.ts": ["@mosaik/primitives"],
   "packages/transport/src/connections/half-open.ts": [],
   "packages/transport/src/connections/handshake.ts": ["@mosaik/primitives"],
+  "packages/transport/src/connections/congestion-window.ts": [],
   "packages/transport/src/connections/liveness.ts": [],
   "packages/transport/src/credit.ts": [],
   "packages/transport/src/diagnostics/access.ts": ["@mosaik/primitives"],

@@ -45,8 +45,10 @@ import {
 import { Handshake, type HandshakeInit, type HandshakeStep } from "./handshake.ts";
 import { Liveness } from "./liveness.ts";
 import { PeerClock, RoundTrip } from "./round-trip.ts";
+import { SendScheduler } from "./send-scheduler.ts";
 import { Traffic } from "./traffic.ts";
 
+type ControlLink = Link<ControlMessage> & { flush(): void };
 type Ping = Extract<ControlMessage, { kind: "ping" }>;
 type Pong = Extract<ControlMessage, { kind: "pong" }>;
 
@@ -80,14 +82,13 @@ export class ManagedConnection implements LinkOwner {
   /** Links that this node is about to open, each with the means to give up. */
   readonly #opening = new Set<AbortController>();
   readonly #traffic = new Traffic();
+  readonly #scheduler: SendScheduler;
   readonly #since: number;
   #sentAt: number;
-  #control: Link<ControlMessage> | undefined;
+  #control: ControlLink | undefined;
   #liveness: Liveness | undefined;
   #isResponsive = true;
   #heardAt = 0;
-  /** The number of bytes that its open links have received. */
-  #bytesReceived = 0;
   #timer: Timer | undefined;
   #lingering: Timer | undefined;
   /** Links for which a channel of a direct connection is being opened. */
@@ -113,6 +114,10 @@ export class ManagedConnection implements LinkOwner {
     this.#since = clock.now();
     this.#ticketChanges = new TokenBucket({ ...ticketChanges, nowMs: this.#sentAt });
     this.#peerClock = new PeerClock(clock);
+    this.#scheduler = new SendScheduler(clock, {
+      mark: () => this.#signal("mark"),
+      received: () => this.#receivedBytes(),
+    });
     this.#handshake = new Handshake({
       role: connection.direction === "outbound" ? "dialler" : "acceptor",
       network: environment.network,
@@ -220,10 +225,14 @@ export class ManagedConnection implements LinkOwner {
     channel: Channel,
     direction: "inbound" | "outbound",
   ): Link<Value, Reasons> {
-    const link = this.#link(protocol, channel, direction);
+    const link = this.#link(protocol, this.schedule(channel), direction);
     this.#links.add(link);
     this.migrateLinks();
     return link;
+  }
+
+  schedule(channel: Channel): Channel {
+    return this.#scheduler.schedule(channel);
   }
 
   joined(link: MigratableLink): void {
@@ -340,7 +349,7 @@ export class ManagedConnection implements LinkOwner {
     );
   }
 
-  #useControl(control: Link<ControlMessage>): void {
+  #useControl(control: ControlLink): void {
     this.#control = control;
     control.listen({
       message: (message) => this.#receive(message),
@@ -355,6 +364,7 @@ export class ManagedConnection implements LinkOwner {
     const { clock } = this.#environment;
     const now = clock.monotonic();
     this.#heardAt = now;
+    this.#liveness?.heard(now);
     if (this.#undecided !== undefined) {
       if (this.#undecided.push(message) > undecidedMessagesMax) this.#end("protocol-violation");
     } else if (this.#state === "handshaking") {
@@ -362,6 +372,9 @@ export class ManagedConnection implements LinkOwner {
       this.#take(this.#handshake.receive(message));
     } else if (message.kind === "ping") this.#pinged(message, now);
     else if (message.kind === "pong") this.#ponged(message, now);
+    else if (message.kind === "mark") this.#signal("receipt");
+    else if (message.kind === "receipt") this.#scheduler.confirmed();
+    else if (message.kind === "alive") this.#setResponsive(true);
     else if (message.kind === "tickets") {
       if (!this.#ticketChanges.take(now))
         return this.#end("overloaded", "too many changes of tickets");
@@ -373,6 +386,18 @@ export class ManagedConnection implements LinkOwner {
     } else if (message.kind === "revoked") this.#confirmations.shift()?.(message.count);
     else if (message.kind === "retire") this.#timedOut("remote", 0);
     else this.#end("protocol-violation");
+  }
+
+  /** Handles bytes of any other link, which may be only a part of a message. */
+  #receivedBytes(): void {
+    this.#heardAt = this.#environment.clock.monotonic();
+    if (this.#liveness?.received(this.#heardAt)) this.#signal("alive");
+  }
+
+  /** Sends a message at once, because its place among the bytes of the other links is what it means. */
+  #signal(kind: "mark" | "receipt" | "alive"): void {
+    this.#control?.send({ kind });
+    this.#control?.flush();
   }
 
   #pinged({ id, previous, coordinate }: Ping, now: number): void {
@@ -388,13 +413,10 @@ export class ManagedConnection implements LinkOwner {
     // The dialler measures for itself, and has no need to believe its peer.
     const isAcceptor = this.connection.direction === "inbound";
     if (isAcceptor && previous !== undefined && this.#pongSentAt !== undefined) {
+      const roundTripMs = previous.roundTripMicros / 1_000;
+      this.#peerClock.sample(previous.answeredAt, this.#pongSentAt, roundTripMs);
       // The limit keeps a false claim from spoiling the estimates for long.
-      const roundTripMs = Math.min(
-        previous.roundTripMicros / 1_000,
-        this.#environment.options.silenceMaxMs,
-      );
-      this.#peerClock.sample(previous.answeredAt, this.#pongSentAt + roundTripMs / 2);
-      this.#measured(roundTripMs);
+      this.#measured(Math.min(roundTripMs, this.#environment.options.silenceMaxMs));
     }
     this.#pongSentAt = now;
   }
@@ -404,7 +426,7 @@ export class ManagedConnection implements LinkOwner {
     this.#setResponsive(true);
     if (roundTripMs === undefined) return;
     if (coordinate !== undefined) this.#peerCoordinate = decodeCoordinate(coordinate);
-    this.#peerClock.sample(peerWallMs, now - roundTripMs / 2);
+    this.#peerClock.sample(peerWallMs, now - roundTripMs, roundTripMs);
     this.#measured(roundTripMs);
     if (this.connection.direction === "inbound") return;
     this.#previousPing = {
@@ -483,7 +505,7 @@ export class ManagedConnection implements LinkOwner {
     if (this.#state !== "admitted" && this.#state !== "retired") return;
     const { clock, options } = this.#environment;
     const now = clock.monotonic();
-    if (this.#hasReceived()) this.#liveness?.heard(now);
+    this.#scheduler.tick();
     const { ping, dead } = this.#liveness?.tick(now) ?? {};
     if (ping !== undefined) {
       const coordinate = this.#tellCoordinate();
@@ -537,17 +559,6 @@ export class ManagedConnection implements LinkOwner {
     this.#timer = clock.after(Math.max(0, waitMs), () => this.#tick());
   }
 
-  /**
-   * True if links have received data since the last call. The answer to a ping may be queued behind
-   * that data.
-   */
-  #hasReceived(): boolean {
-    const before = this.#bytesReceived;
-    this.#bytesReceived = 0;
-    for (const { traffic } of this.#links) this.#bytesReceived += traffic.bytesReceived;
-    return this.#bytesReceived > before;
-  }
-
   #setResponsive(isResponsive: boolean): void {
     if (isResponsive === this.#isResponsive || this.#state !== "admitted") return;
     this.#isResponsive = isResponsive;
@@ -584,6 +595,7 @@ export class ManagedConnection implements LinkOwner {
     this.#state = "over";
     this.#deadline.cancel();
     this.#timer?.cancel();
+    this.#scheduler.release();
     for (const channel of this.#waiting.splice(0)) channel.abort();
     for (const confirm of this.#confirmations.splice(0)) confirm(0);
     this.#admission.reject(admissionError(reason));

@@ -15,8 +15,8 @@ const time = layout.uint(0, 2 ** 48);
 /** The sender's network coordinate, if that has moved. */
 const coordinate = layout.optional(layout.bytes(coordinateBytesMax));
 
-/** Pings are nearly all that an idle node sends, so they are binary. */
-const pingOrPong = layout.variant("kind", {
+/** Pings are nearly all that an idle node sends, and a busy node sends many marks, so these messages are binary. */
+const binaryMessage = layout.variant("kind", {
   ping: {
     id: layout.uint(),
     /** The round trip of the dialler's previous ping, and its wall clock when the pong arrived. */
@@ -25,10 +25,15 @@ const pingOrPong = layout.variant("kind", {
   },
   /** `now` is the sender's wall clock. */
   pong: { id: layout.uint(), now: time, coordinate },
+  /** Asks for a `receipt`, by which the sender learns that the bytes before the mark have arrived. */
+  mark: {},
+  receipt: {},
+  /** The sender receives bytes, although the peer's ping or pong is overdue. */
+  alive: {},
 });
 
 /** A message of {@link ControlProtocol}. */
-export type ControlMessage = CborMessage | layout.ValueOf<typeof pingOrPong>;
+export type ControlMessage = CborMessage | layout.ValueOf<typeof binaryMessage>;
 
 type CborMessage =
   /** The dialler begins. */
@@ -81,7 +86,7 @@ const cborMessage = defineMessage<CborMessage>("mosaik/control", {
 });
 
 /**
- * The control protocol handles admission and pings. Each connection has one such link, which the
+ * The control protocol handles admission, pings and receipts. Each connection has one such link, which the
  * dialler opens.
  */
 export const ControlProtocol = defineProtocol<ControlMessage>("control", {
@@ -89,13 +94,21 @@ export const ControlProtocol = defineProtocol<ControlMessage>("control", {
   runOnLimitedConnection: true,
   message: {
     ...cborMessage,
-    encode: (message) =>
-      message.kind === "ping" || message.kind === "pong"
-        ? layout.encode(pingOrPong, message)
-        : cborMessage.encode(message),
+    encode(message) {
+      switch (message.kind) {
+        case "ping":
+        case "pong":
+        case "mark":
+        case "receipt":
+        case "alive":
+          return layout.encode(binaryMessage, message);
+        default:
+          return cborMessage.encode(message);
+      }
+    },
     decode(bytes) {
-      // The first byte tells the two formats apart, because no map in CBOR begins with 0 or 1.
-      const message = decodeTotal(bytes, pingOrPong.read, "ignored");
+      // The first byte tells the two formats apart, because no map in CBOR begins with a number this small.
+      const message = decodeTotal(bytes, binaryMessage.read, "ignored");
       return message === undefined ? cborMessage.decode(bytes) : ok(message);
     },
   },

@@ -33,6 +33,7 @@ interface PendingPing {
  *    pings once at the start, and then only when the dialler's ping is missing.
  * 5. While the peer answers, ticks keep to a schedule that other connections share. Waking an idle
  *    process costs more than a ping does.
+ * 6. A connection lives while both ends receive bytes, even if pings wait behind them.
  */
 export class Liveness {
   readonly #init: LivenessInit;
@@ -42,6 +43,7 @@ export class Liveness {
   /** When the peer's last ping or pong arrived. */
   #exchangedAt: number;
   #pingedAt = Number.NEGATIVE_INFINITY;
+  #signalledAt = Number.NEGATIVE_INFINITY;
   #dueAt: number;
   #isBusy = false;
   #outstanding: PendingPing | undefined;
@@ -131,8 +133,21 @@ export class Liveness {
     return now - this.#heardAt;
   }
 
-  /** Records any other message of the peer. */
+  /** Records any other message of the control link. */
   heard(now: number): void {
     this.#heardAt = now;
+  }
+
+  /**
+   * Records bytes of another link. Returns true if the peer needs a sign of life, because its ping or pong seems to
+   * wait behind such bytes. It gets three in each interval, so that jitter leaves no interval without a sign.
+   */
+  received(now: number): boolean {
+    const { pingIntervalMs } = this.#init;
+    this.#heardAt = now;
+    const isOverdue = now - this.#exchangedAt > pingIntervalMs + 2 * this.#slackMs;
+    if (!isOverdue || now - this.#signalledAt < pingIntervalMs / 3) return false;
+    this.#signalledAt = now;
+    return true;
   }
 }

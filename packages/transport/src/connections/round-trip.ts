@@ -24,7 +24,7 @@ export class RoundTrip {
   }
 }
 
-/** The wall clock of a peer as measured by pings, accurate to half a round trip. */
+/** The wall clock of a peer as measured by pings, accurate to a round trip. */
 export class PeerClock {
   readonly #clock: Clock;
   /**
@@ -32,6 +32,7 @@ export class PeerClock {
    * affect it.
    */
   #offsetMs: number | undefined;
+  #roundTripMsMin = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -43,8 +44,15 @@ export class PeerClock {
     return this.#offsetMs - (this.#clock.now() - this.#clock.monotonic());
   }
 
-  /** Records that it showed `wallMs` at a moment of our monotonic clock. */
-  sample(wallMs: number, atMs: number): void {
-    this.#offsetMs = wallMs - atMs;
+  /** Records that it showed `wallMs` at some moment of a round trip that began at `sentAt` on our monotonic clock. */
+  sample(wallMs: number, sentAt: number, roundTripMs: number): void {
+    const highestMs = wallMs - sentAt;
+    if (this.#offsetMs === undefined || roundTripMs <= this.#roundTripMsMin) {
+      this.#roundTripMsMin = roundTripMs;
+      this.#offsetMs = highestMs - roundTripMs / 2;
+    } else {
+      // A full link delays only one direction, so a slower round trip corrects no more than it disproves.
+      this.#offsetMs = Math.max(highestMs - roundTripMs, Math.min(highestMs, this.#offsetMs));
+    }
   }
 }

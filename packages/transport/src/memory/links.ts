@@ -103,7 +103,8 @@ export class Pipe {
 
   /** Sends a frame. It arrives in a later turn of the event loop, however short the latency. */
   send(frame: MemoryFrame): void {
-    this.#queue.push({ frame, at: this.#arrival(frame) });
+    for (const part of this.#partsOf(frame))
+      this.#queue.push({ frame: part, at: this.#arrival(part) });
     this.#links.record(frame, this.from, this.to);
     this.#schedule();
   }
@@ -128,11 +129,24 @@ export class Pipe {
     this.#schedule();
   }
 
+  /** With limited bandwidth, a long write arrives little by little. */
+  #partsOf(frame: MemoryFrame): MemoryFrame[] {
+    if (frame.kind !== "data" || this.#bytesPerSecond === Number.POSITIVE_INFINITY) return [frame];
+    const parts: MemoryFrame[] = [];
+    for (let at = 0; at < frame.bytes.byteLength; at += recordBytes)
+      parts.push({ ...frame, bytes: frame.bytes.subarray(at, at + recordBytes) });
+    return parts;
+  }
+
+  get #bytesPerSecond(): number {
+    const { bytesPerSecond } = this.#links.conditions;
+    return typeof bytesPerSecond === "number" ? bytesPerSecond : bytesPerSecond(this.from, this.to);
+  }
+
   #arrival(frame: MemoryFrame): number {
     const now = this.#links.clock.monotonic();
     const size = frame.kind === "data" ? frame.bytes.byteLength : 0;
-    this.#freeAt =
-      Math.max(now, this.#freeAt) + (size * 1000) / this.#links.conditions.bytesPerSecond;
+    this.#freeAt = Math.max(now, this.#freeAt) + (size * 1000) / this.#bytesPerSecond;
     if (now !== this.#sentAt) this.#latencyMs = this.#links.latencyMs(this.from, this.to);
     this.#sentAt = now;
     this.#arrivesAt = Math.max(this.#arrivesAt, this.#freeAt + this.#latencyMs);
@@ -270,8 +284,8 @@ export interface MemoryConditions {
    * peers. Bytes stay in order. Default: 0.
    */
   readonly latencyMs: readonly [min: number, max: number] | ((from: PeerId, to: PeerId) => number);
-  /** The bandwidth of a connection in each direction, in bytes per second. Default: no limit. */
-  readonly bytesPerSecond: number;
+  /** The bandwidth of a connection in each direction, in bytes per second, or a function of the two peers. Default: no limit. */
+  readonly bytesPerSecond: number | ((from: PeerId, to: PeerId) => number);
   /** The probability that a dial fails, from 0 to 1. Default: 0. */
   readonly connectFailure: number;
   /** The probability that a write breaks the connection, from 0 to 1. Default: 0. */
@@ -305,6 +319,8 @@ export interface MemoryNetworkOptions extends Partial<MemoryConditions> {
   readonly trace?: MemoryTrace;
 }
 
+/** The most bytes that arrive at once if the bandwidth is limited: one record of TLS. */
+const recordBytes = 16 * 1024;
 /** Bytes in flight at which a channel is full: the initial window of yamux. */
 export const channelWindowBytes = 256 * 1024;
 /** The timeout of a dial in milliseconds, which is as long as TCP's first retries take. */

@@ -1,0 +1,79 @@
+import { congestionLimits } from "../config.ts";
+
+/** A mark that the peer has not answered yet. */
+interface PendingMark {
+  /** The bytes that were sent between the previous mark and this mark. */
+  readonly bytes: number;
+  readonly sentAt: number;
+}
+
+/**
+ * Decides how many bytes a connection may have in flight. Times are on the monotonic clock, in milliseconds.
+ *
+ * Sockets and proxies accept megabytes, and nothing can overtake what they hold. So the sender puts a *mark* behind each
+ * quarter of its window, and the peer answers it with a *receipt*, which shows that the bytes before it have arrived.
+ * The window is twice what has arrived within the last *horizon*, which is the shortest round trip plus 100 ms. It
+ * therefore at least doubles with each round trip until the link is full, and then holds two horizons' worth of bytes.
+ *
+ * BBR (Cardwell and others, 2016) also derives its window from the delivery rate. We count bytes instead of
+ * extrapolating a rate, because a traffic shaper lets the first few through at full speed.
+ */
+export class CongestionWindow {
+  readonly #marks: PendingMark[] = [];
+  #bytes: number = congestionLimits.windowBytesMin;
+  #inFlightBytes = 0;
+  #unmarkedBytes = 0;
+  /** The bytes that have arrived, each weighted down exponentially with its age. */
+  #recentBytes = 0;
+  #receiptAt = Number.NEGATIVE_INFINITY;
+  #roundTripMsMin = Number.POSITIVE_INFINITY;
+
+  /** The most bytes to send at once, and the distance between marks. */
+  get segmentBytes(): number {
+    return Math.min(Math.floor(this.#bytes / 4), congestionLimits.segmentBytesMax);
+  }
+
+  /** True if another segment may be sent. */
+  get hasRoom(): boolean {
+    // A window that has shrunk may be full of unmarked bytes, for which no receipt would ever come.
+    return this.#inFlightBytes < this.#bytes || this.#marks.length === 0;
+  }
+
+  /** Counts bytes that were sent. Returns true if a mark must follow them. */
+  sent(bytes: number): boolean {
+    this.#inFlightBytes += bytes;
+    this.#unmarkedBytes += bytes;
+    return this.#unmarkedBytes >= this.segmentBytes;
+  }
+
+  /** Notes that a mark was sent. */
+  marked(now: number): void {
+    this.#marks.push({ bytes: this.#unmarkedBytes, sentAt: now });
+    this.#unmarkedBytes = 0;
+  }
+
+  /** Handles the receipt for the oldest mark. */
+  confirmed(now: number): void {
+    const mark = this.#marks.shift();
+    if (mark === undefined) return;
+    this.#inFlightBytes -= mark.bytes;
+    const roundTripMs = now - mark.sentAt;
+    const sinceReceiptMs = now - this.#receiptAt;
+    this.#receiptAt = now;
+    this.#roundTripMsMin = Math.min(this.#roundTripMsMin, roundTripMs);
+    const horizonMs = this.#roundTripMsMin + congestionLimits.horizonMarginMs;
+
+    // If the bytes took longer than the horizon to arrive, only a part of them is recent.
+    const recentShare = horizonMs / Math.max(horizonMs, Math.min(roundTripMs, sinceReceiptMs));
+    this.#recentBytes *= Math.exp(-sinceReceiptMs / horizonMs);
+    this.#recentBytes += mark.bytes * recentShare;
+    // Few bytes are no sign of a slow link unless they are late: there may have been little to send.
+    const floor = roundTripMs > horizonMs ? congestionLimits.windowBytesMin : this.#bytes;
+    this.#bytes = Math.max(floor, 2 * this.#recentBytes);
+  }
+
+  /** Halves the window, because the link may have become slower (RFC 2861). The next receipt restores what is in use. */
+  age(): void {
+    this.#bytes = Math.max(congestionLimits.windowBytesMin, this.#bytes / 2);
+  }
+}
