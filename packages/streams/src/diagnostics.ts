@@ -85,8 +85,8 @@ const consumed = v.object({
   filtered: count,
   /** The consumer group that it is a member of. */
   group: v.optional(text),
-  /** Subscriptions by peer. */
-  producers: v.record(text, v.object(figures)),
+  /** Subscriptions by peer. `offline` marks a producer that does not count towards `best`. */
+  producers: v.record(text, v.object({ ...figures, offline: v.optional(v.boolean()) })),
   /** The producers in the catalog that it is not subscribed to, by peer, each with the reason. */
   refusals: v.record(text, text),
 });

@@ -49,6 +49,13 @@ const Subscribe = v.object({
   ),
   /** The next item that the consumer lacks, if it knows a run of the producer. */
   resume: v.optional(v.object({ incarnation: bytes(8, 8), sequence: count(0) })),
+  /**
+   * True if the consumer has preferred other producers since `resume`. It then wants the next item
+   * or a new state, unless it starts with the first item.
+   */
+  skips: v.optional(v.boolean()),
+  /** True if the consumer has to know whether the producer is online. See `onlineMs`. */
+  asksOnline: v.optional(v.boolean()),
   /** Where the consumer starts in any other run. Default: with the next item. */
   start: v.optional(v.picklist(["first", "initial-state"])),
   /** How long the consumer has waited for this producer, in milliseconds. See `ageMs`. */
@@ -95,6 +102,11 @@ const Accepted = v.object({
    * reports these items as a gap. Left out for a member of a group that the producer knew before.
    */
   ageMs: v.optional(count(0)),
+  /**
+   * The answer to `asksOnline` if the producer needs no consumers, and so is always online: the
+   * milliseconds since it started. Any other producer sends `online` messages.
+   */
+  onlineMs: v.optional(count(0)),
   /** The version of the items, if it differs from `version` in `subscribe`. */
   version: v.optional(version),
   /** True if the items have trace contexts, see `item-trace.ts`. */
@@ -163,6 +175,12 @@ const Noted = v.object({ ...Missed.entries, kind: v.literal("noted") });
 /** Ends the backlog that `accepted` has announced. */
 const CaughtUp = v.object({ kind: v.literal("caught-up") });
 
+/**
+ * Says whether the producer is online, once it has stopped waiting for its first consumers and at
+ * each change. It arrives before the items that were sent after the change.
+ */
+const Online = v.object({ kind: v.literal("online"), isOnline: v.boolean() });
+
 /** Number of items that the producer dropped between the item before and the item after. */
 const Gap = v.object({ kind: v.literal("gap"), count: count(1) });
 
@@ -212,6 +230,7 @@ const StreamMessage = v.variant("kind", [
   Credit,
   Accepted,
   CaughtUp,
+  Online,
   Assign,
   Settle,
   Missed,
@@ -288,6 +307,7 @@ export type StreamReason =
  * one of these:
  *
  * - `"unreachable"`: The connection could not be established, or was lost.
- * - `"not-wanted"`: The consumer's own `peers` rule rejects the producer.
+ * - `"not-wanted"`: The consumer's own `peers` rule rejects the producer, or it is not among the
+ *   `best`.
  */
 export type RefusalReason = StreamReason | "unreachable" | "not-wanted";

@@ -11,13 +11,12 @@ const candidate = (
   state: Partial<ProducerCandidate> = {},
 ): ProducerCandidate => ({
   info: info(peer, rttMs),
-  isSubscribed: false,
-  isFailing: false,
+  isUnavailable: false,
   ...state,
 });
 const chosen = (best: BestProducers, candidates: readonly ProducerCandidate[]) => {
   best.choose(candidates);
-  return candidates.flatMap((it) => (best.includes(it.info, it.isSubscribed) ? it.info.peer : []));
+  return candidates.flatMap((it) => (best.includes(it.info, false) ? it.info.peer : []));
 };
 
 it("the nearest producers are chosen, and replaced only by clearly nearer ones", () => {
@@ -36,19 +35,26 @@ it("the nearest producers are chosen, and replaced only by clearly nearer ones",
   ]);
 });
 
-it("a producer that fails is replaced at once, and comes back when it is better again", () => {
+it("a producer that is unavailable stays chosen, but does not count", () => {
   const best = new BestProducers(1);
   const other = candidate("b", 50);
   expect(chosen(best, [candidate("a", 5), other])).toEqual(["a"]);
-  expect(chosen(best, [candidate("a", 5, { isFailing: true }), other])).toEqual(["b"]);
+  expect(chosen(best, [candidate("a", 5, { isUnavailable: true }), other])).toEqual(["a", "b"]);
   expect(chosen(best, [candidate("a", 5), other])).toEqual(["a"]);
 });
 
-it("a subscription that is replaced continues until the new one is established", () => {
+it("a subscription that is replaced continues until the new producer is active", () => {
   const best = new BestProducers(1);
-  const old = candidate("a", 50, { isSubscribed: true });
-  expect(chosen(best, [old, candidate("b", 5)])).toEqual(["a", "b"]);
-  expect(chosen(best, [old, candidate("b", 5, { isSubscribed: true })])).toEqual(["b"]);
+  best.choose([candidate("a", 50), candidate("b", 5)]);
+  expect(best.includes(info("a", 50), true)).toBe(true);
+  best.setActive("b" as PeerId, true);
+  expect(best.includes(info("a", 50), true)).toBe(false);
+});
+
+it("a producer with the same score replaces no chosen producer", () => {
+  const best = new BestProducers(1, () => 0);
+  expect(chosen(best, [candidate("b")])).toEqual(["b"]);
+  expect(chosen(best, [candidate("a"), candidate("b")])).toEqual(["b"]);
 });
 
 it("producers are measured before they are chosen", () => {

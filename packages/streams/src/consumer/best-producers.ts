@@ -7,9 +7,8 @@ import { measuredProducersMax } from "../config.ts";
 /** A producer that a consumer may choose. */
 export interface ProducerCandidate {
   readonly info: PeerInfo;
-  readonly isSubscribed: boolean;
-  /** True if the last attempt to subscribe failed, and the next attempt is not due yet. */
-  readonly isFailing: boolean;
+  /** True if it has failed or was offline, and has not been subscribed and online since. */
+  readonly isUnavailable: boolean;
 }
 
 /**
@@ -18,9 +17,11 @@ export interface ProducerCandidate {
  * known.
  *
  * Invariants:
- * 1. A chosen producer is replaced only if it fails or is gone, or if another producer is clearly
- *    better.
- * 2. A subscription that is being replaced continues until the new subscription is established.
+ * 1. A chosen producer is replaced only if it is gone, or if another producer is clearly better.
+ * 2. An unavailable producer is chosen by its rank like any other, but does not count. It may need
+ *    this very consumer to go online.
+ * 3. A subscription that is being replaced continues until the new producer is active, which means
+ *    subscribed and online.
  */
 export class BestProducers {
   readonly #count: number;
@@ -31,7 +32,13 @@ export class BestProducers {
   /** The number of consumers that each producer would have, including this consumer. */
   readonly #loads = new Map<PeerId, number>();
   #candidates: readonly ProducerCandidate[] = [];
-  #chosen: ReadonlySet<PeerId> = new Set();
+  /** The chosen producers, the best first. */
+  #chosen: readonly PeerId[] = [];
+  /** The chosen producers that count. */
+  #counted: readonly PeerId[] = [];
+  readonly #active = new Set<PeerId>();
+  /** Producers that were active, and whose places no other producer has taken yet. */
+  readonly #vacated = new Set<PeerId>();
 
   /** @throws `RangeError` if the number is not an integer of at least 1, or if `prefer` is not a preference. */
   constructor(count: number, prefer: PeerPreference = "nearest") {
@@ -62,7 +69,8 @@ export class BestProducers {
 
   /** Forgets the loads of the producers that are not chosen, so that they are measured again. */
   forgetLoads(): void {
-    for (const peer of this.#loads.keys()) if (!this.#chosen.has(peer)) this.#loads.delete(peer);
+    for (const peer of this.#loads.keys())
+      if (!this.#chosen.includes(peer)) this.#loads.delete(peer);
   }
 
   /** True if the consumer should subscribe to a producer, or measure it, or stay subscribed. */
@@ -72,14 +80,24 @@ export class BestProducers {
     if (isNew && info.rttMs !== undefined) this.#rank();
     const measured = this.needsLoads ? this.#loads : this.#rttMs;
     if (this.#scoreOf(info) === undefined) return measured.size < measuredProducersMax;
-    return this.#chosen.has(info.peer) || (isSubscribed && !this.#isEstablished);
+    if (this.#chosen.includes(info.peer)) return true;
+    return isSubscribed && !this.#counted.every((peer) => this.#active.has(peer));
   }
 
-  /** True if there is a subscription to each chosen producer. */
-  get #isEstablished(): boolean {
-    const subscribed = this.#candidates.filter(({ isSubscribed }) => isSubscribed);
-    const chosen = subscribed.filter(({ info }) => this.#chosen.has(info.peer));
-    return chosen.length === this.#chosen.size;
+  /** Records whether a producer is active. Returns true if it takes the place of another producer. */
+  setActive(producer: PeerId, isActive: boolean): boolean {
+    if (isActive === this.#active.has(producer)) return false;
+    if (!isActive) {
+      this.#active.delete(producer);
+      if (this.#active.size < this.#count) this.#vacated.add(producer);
+      return false;
+    }
+    this.#active.add(producer);
+    if (this.#vacated.delete(producer)) return false;
+    const [replaced] = this.#vacated;
+    if (replaced === undefined) return this.#active.size > this.#count;
+    this.#vacated.delete(replaced);
+    return true;
   }
 
   #measure({ peer, rttMs }: PeerInfo): void {
@@ -87,14 +105,25 @@ export class BestProducers {
   }
 
   #rank(): void {
-    const ranked = this.#candidates.flatMap(({ info, isFailing }) => {
-      const score = isFailing ? undefined : this.#scoreOf(info);
+    const ranked = this.#candidates.flatMap(({ info, isUnavailable }) => {
+      const score = this.#scoreOf(info);
       if (score === undefined) return [];
-      const margin = this.#chosen.has(info.peer) ? this.#scores.marginOf(score) : 0;
-      return { peer: info.peer, score: score - margin };
+      const { peer } = info;
+      const place = this.#chosen.indexOf(peer);
+      if (place < 0) return { peer, isUnavailable, score, place: this.#chosen.length };
+      return { peer, isUnavailable, score: score - this.#scores.marginOf(score), place };
     });
-    ranked.sort((a, b) => a.score - b.score);
-    this.#chosen = new Set(ranked.slice(0, this.#count).map(({ peer }) => peer));
+    // A score of 0 has no margin, so equals keep their order.
+    ranked.sort((a, b) => a.score - b.score || a.place - b.place);
+    const chosen: PeerId[] = [];
+    const counted: PeerId[] = [];
+    for (const { peer, isUnavailable } of ranked) {
+      if (counted.length === this.#count) break;
+      chosen.push(peer);
+      if (!isUnavailable) counted.push(peer);
+    }
+    this.#chosen = chosen;
+    this.#counted = counted;
   }
 
   /**

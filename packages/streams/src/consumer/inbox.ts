@@ -51,10 +51,10 @@ export type Delivery<Item> =
       readonly kind: "gap";
       /**
        * The exact number of missed items, or `undefined` if it is unknown because the producer
-       * restarted.
+       * restarted, or took the place of another of the `best` producers.
        */
       readonly count: number | undefined;
-      /** The node that sent the missed items. */
+      /** The node that sent the missed items. After a switch of producers, it is the new producer. */
       readonly producer: PeerId;
       /**
        * The error if a single item does not match this node's codec or schema. It is an

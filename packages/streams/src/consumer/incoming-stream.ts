@@ -52,7 +52,7 @@ export interface RawListener {
   onCaughtUp?(source: RawSource): void;
   /**
    * Called when items are lost. `items` is `undefined` if their number is unknown because the
-   * producer restarted. `reason` is the same as in the gap of a `Delivery`.
+   * producer restarted or replaced another. `reason` is the same as in the gap of a `Delivery`.
    */
   onGap(source: RawSource, items: number | undefined, reason?: unknown): void;
   /** Called when a subscription has ended. */
@@ -178,6 +178,8 @@ export class SequenceTracker {
 export interface ConsumerContext {
   readonly environment: StreamsEnvironment;
   readonly streamId: StreamId;
+  /** When the consumer started, in milliseconds of the monotonic clock. */
+  readonly startedAtMs: number;
   readonly log: Logger;
   readonly listener: RawListener;
   /** The same listener, if the consumer is a member of a group. */
@@ -194,6 +196,13 @@ export interface ConsumerContext {
 export interface IncomingStreamEvents {
   /** Since when the consumer has been waiting for this producer, in milliseconds of the monotonic clock. */
   readonly waitingSinceMs: number;
+  /** True if the consumer has preferred other producers since its last subscription to this one. */
+  readonly wasPassedOver: boolean;
+  /**
+   * Called with whether the producer is online, if the consumer has asked. Returns true if the
+   * producer thereby takes the place of another.
+   */
+  onOnline(isOnline: boolean): boolean;
   /**
    * Called when the producer has reported how many consumers it has. `isSubscribed` says whether
    * that number includes this consumer.
@@ -219,6 +228,8 @@ interface PartialState {
   readonly parts: Uint8Array[];
   items: number;
   cost: number;
+  /** What the producer has said meanwhile. It takes effect when the state is complete. */
+  isOnline?: boolean;
 }
 
 /** The consumer's end of a subscription: one attempt to subscribe, and the items if it succeeds. */
@@ -285,6 +296,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
       entry,
       ...(consumers > 1 && { consumers }),
       ...(incarnation && { resume: { incarnation: decodeHex(incarnation), sequence } }),
+      ...(incarnation && events.wasPassedOver && { skips: true }),
     };
     const { filter, lag } = consumer.request;
     this.#runs = filter === undefined && lag === undefined ? undefined : new ItemRuns(this);
@@ -412,6 +424,11 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
       this.#catchUp();
       return true;
     }
+    if (message.kind === "online" && this.subscribed && this.#request.asksOnline) {
+      if (this.#state === undefined) this.#setOnline(message.isOnline);
+      else this.#state.isOnline = message.isOnline;
+      return true;
+    }
     // All other messages concern numbered items, and the items of a state have no numbers.
     if (!this.subscribed || this.#state !== undefined) return false;
     switch (message.kind) {
@@ -470,6 +487,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     this.#state = undefined;
     if (state !== undefined) {
       if (!this.#continueAt(state.accepted)) return;
+      if (state.isOnline !== undefined) this.#setOnline(state.isOnline);
       this.#unreadState = state.cost;
       listener.onState?.(this.#stateSource(), joinBytes(state.parts), state.items);
     }
@@ -570,18 +588,36 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
    * Moves to the first item of this subscription, and reports the items before it that were missed.
    * Returns false if the producer has broken the protocol.
    */
-  #continueAt({ sequence, selection, ageMs, backlog }: AcceptedMessage): boolean {
+  #continueAt({ sequence, selection, ageMs, onlineMs, backlog }: AcceptedMessage): boolean {
+    const isResuming = this.#tracker.incarnation === this.#incarnation;
     let missed = this.#missedBefore(sequence, ageMs);
     if (missed === "impossible") {
       this.#closeAsViolation();
       return false;
     }
     if (backlog === "state" && missed !== "unknown") missed = 0; // the state stands for these items
+    // Other producers have delivered an unknown part of the skipped items.
+    if (this.#request.skips && missed !== 0) missed = "unknown";
     const filtered = this.#tracker.select(selection, missed === "unknown" ? 0 : missed);
     this.countFiltered(filtered);
     if (missed === "unknown") this.#reportGap(undefined);
     else if (missed > filtered) this.#reportGap(missed - filtered);
+    if (onlineMs !== undefined) {
+      const { environment, startedAtMs } = this.#consumer;
+      const isOlder = onlineMs >= environment.context.clock.monotonic() - startedAtMs;
+      const reachesBack = isResuming ? missed === 0 : isOlder && sequence === 0;
+      this.#setOnline(true, backlog === "state" || (backlog === "recent" && reachesBack));
+    }
     return true;
+  }
+
+  /**
+   * The sequences of two producers cannot be compared, so a switch is a gap of unknown size, even if
+   * the subscriptions overlap. `isComplete` is true if the backlog makes up for whatever was missed.
+   */
+  #setOnline(isOnline: boolean, isComplete = false): void {
+    const isSwitch = this.#events.onOnline(isOnline);
+    if (isSwitch && !isComplete) this.#reportGap(undefined);
   }
 
   /**

@@ -73,8 +73,13 @@ export interface ConsumeOptions<Item = unknown, Start extends StreamStart = "lat
    */
   readonly lag?: LagChoice<Item>;
   /**
-   * Subscribes to only this many of the producers that match `peers`, ranked by `prefer`. A
-   * producer is replaced if it fails, or if another producer is 20% better. Default: all producers.
+   * Subscribes to only this many of the producers that match `peers`, ranked by `prefer`. Use it
+   * for producers that send the same feed. Default: all producers.
+   *
+   * A producer is replaced if another is 20% better. One that fails or is offline does not count:
+   * the consumer also takes the next producer, and returns when the first is online. A switch can
+   * repeat items of the feed, and is reported as a gap unless the `recent` items or the state of
+   * the new producer make up for it.
    */
   readonly best?: number;
   /**
@@ -219,6 +224,7 @@ export class RawConsumer {
         ...(alsoReads.length > 0 && { alsoReads }),
         window: windowBytes,
         ...(start !== "latest" && { start: start === "initial-state" ? start : "first" }),
+        ...(this.#best && { asksOnline: true }),
         ...(membership && { group: membership.group }),
         ...(options.filter && { filter: encodeFilter(options.filter) }),
         ...(options.lag && { lag: encodeLagChoice(options.lag) }),
@@ -237,7 +243,11 @@ export class RawConsumer {
         if (isSubscribed) context.clock.soon(() => this.review());
       },
       isChosen: (producer, isSubscribed) => this.#best?.includes(producer, isSubscribed) ?? true,
-      onRetryDue: () => this.#best && this.review(),
+      onActive: (producer, isActive) => {
+        if (this.#best === undefined) return false;
+        context.clock.soon(() => this.review());
+        return this.#best.setActive(producer, isActive);
+      },
       acquireSlot: () => this.#acquireSlot(),
       onSubscribed: (subscription, stream) => this.#subscribed(subscription, stream),
       onEnd: (subscription, stream) => this.#ended(subscription, stream),
@@ -289,7 +299,10 @@ export class RawConsumer {
   /** Returns the state of the consumer for diagnostics. */
   describe(): ConsumedStream {
     const { id: stream, name, codec, version, sensitive = false } = this.definition;
-    const producers = this.#established().map(({ peer, figures }) => [peer, figures] as const);
+    const producers = this.#established().map(({ peer, figures }) => {
+      const offline = this.#subscriptions.get(peer)?.isUnavailable;
+      return [peer, { ...figures, ...(offline && { offline }) }] as const;
+    });
     const { filter, lag } = this.#consumer.request;
     return {
       name,
@@ -438,8 +451,7 @@ export class RawConsumer {
     return offering.flatMap(({ peer }) => {
       const subscription = this.#subscriptions.get(peer);
       if (subscription === undefined || !this.#consumer.matchesPeers(subscription.info)) return [];
-      const { info, isFailing, stream } = subscription;
-      return { info, isFailing, isSubscribed: stream !== undefined };
+      return { info: subscription.info, isUnavailable: subscription.isUnavailable };
     });
   }
 
@@ -450,8 +462,7 @@ export class RawConsumer {
 
   #slotFreed(): void {
     this.#updateConnected();
-    if (this.#isSlotNeeded || this.#best !== undefined)
-      this.#consumer.environment.context.clock.soon(() => this.review());
+    if (this.#isSlotNeeded) this.#consumer.environment.context.clock.soon(() => this.review());
   }
 
   /** Forgets the oldest former producers if there are too many. */

@@ -19,8 +19,6 @@ export interface SubscribingConsumer extends ConsumerContext {
   readonly matchesPeers: PeerPredicate;
   /** True while an asynchronous rule has not decided about a producer. */
   isUndecided(producer: PeerInfo): boolean;
-  /** When the consumer started, in milliseconds of the monotonic clock. */
-  readonly startedAtMs: number;
   /** Where an earlier consumer has stopped, if this consumer continues from there. */
   readonly position: StreamPosition | undefined;
   /**
@@ -29,8 +27,11 @@ export interface SubscribingConsumer extends ConsumerContext {
   isChosen(producer: PeerInfo, isSubscribed: boolean): boolean;
   /** Called when a producer has reported how many consumers it has. */
   onLoad(producer: PeerId, consumers: number, isSubscribed: boolean): void;
-  /** Called when a producer that was not chosen after a failure can be tried again. */
-  onRetryDue(): void;
+  /**
+   * Called when a producer begins or ceases to be both subscribed and online. Returns true if it
+   * takes the place of another of the `best`.
+   */
+  onActive(producer: PeerId, isActive: boolean): boolean;
   /**
    * Reserves a slot for an attempt. If no slot is free, all producers are reviewed as soon as a
    * slot is freed.
@@ -46,6 +47,12 @@ export interface SubscribingConsumer extends ConsumerContext {
 
 /** A consumer's subscription to one producer, including the attempts to establish it again. */
 export class Subscription implements IncomingStreamEvents {
+  wasPassedOver = false;
+  /**
+   * True from when the producer fails or says that it is offline, until it is subscribed and online.
+   * Only a consumer with `best` keeps track of this.
+   */
+  isUnavailable = false;
   readonly #consumer: SubscribingConsumer;
   readonly #retry: SubscribeRetry;
   readonly #tracker = new SequenceTracker();
@@ -98,19 +105,10 @@ export class Subscription implements IncomingStreamEvents {
   get isBehind(): boolean {
     if (this.#former.some(({ waiting, isCaughtUp }) => waiting > 0 && !isCaughtUp)) return true;
     if (this.stream !== undefined) return !this.stream.isCaughtUp;
+    if (this.isUnavailable) return false; // another producer takes its place
     const { refusal } = this;
     if (refusal === "not-wanted") return this.#consumer.isUndecided(this.info);
     return this.#isOffered && refusal !== "not-allowed" && refusal !== "incompatible";
-  }
-
-  /** True if the last attempt failed, and the next attempt is not due yet. */
-  get isFailing(): boolean {
-    const { state } = this.#retry;
-    return (
-      state.state === "waiting" &&
-      state.reason !== "not-wanted" &&
-      !this.#retry.isDue(this.#now(), false)
-    );
   }
 
   /** The producer's catalog entry and round-trip time. */
@@ -134,7 +132,7 @@ export class Subscription implements IncomingStreamEvents {
     const { matchesPeers } = this.#consumer;
     if (this.#stream?.rttMs !== undefined) {
       const isSubscribed = this.stream !== undefined;
-      const isWanted = matchesPeers(info) && this.#consumer.isChosen(info, isSubscribed);
+      const isWanted = matchesPeers(info) && this.#isChosen(info, isSubscribed);
       if (!isWanted) this.#stream.close("not-wanted");
       return;
     }
@@ -142,7 +140,7 @@ export class Subscription implements IncomingStreamEvents {
     // time.
     const isPossible =
       matchesPeers(info) || (info.rttMs === undefined && matchesPeers(withRoundTrip(entry, 0)));
-    this.#isWanted = isPossible && this.#consumer.isChosen(info, false);
+    this.#isWanted = isPossible && this.#isChosen(info, false);
     if (!this.#isWanted && !this.#consumer.isUndecided(info)) this.#isTurnedDown = true;
     if (this.#isWanted) this.#subscribe(isChanged || !wasWanted);
     else this.#stream?.close("not-wanted");
@@ -171,10 +169,23 @@ export class Subscription implements IncomingStreamEvents {
 
   onOpen(): boolean {
     const { info } = this;
-    return this.#consumer.matchesPeers(info) && this.#consumer.isChosen(info, false);
+    return this.#consumer.matchesPeers(info) && this.#isChosen(info, false);
+  }
+
+  #isChosen(info: PeerInfo, isSubscribed: boolean): boolean {
+    if (this.#consumer.isChosen(info, isSubscribed)) return true;
+    this.wasPassedOver = true;
+    this.#isWanted = false; // so that it is tried at once when it is chosen again
+    return false;
+  }
+
+  onOnline(isOnline: boolean): boolean {
+    this.isUnavailable = !isOnline;
+    return this.#consumer.onActive(this.#entry.peer, isOnline);
   }
 
   onSubscribed(stream: IncomingStream): void {
+    this.wasPassedOver = false;
     this.#retry.succeed(this.#now());
     this.#consumer.onSubscribed(this, stream);
   }
@@ -192,6 +203,8 @@ export class Subscription implements IncomingStreamEvents {
   onEnd(stream: IncomingStream, reason: RefusalReason): void {
     this.#stream = undefined;
     this.#former.push(stream);
+    if (this.#consumer.request.asksOnline) this.isUnavailable = this.#isWanted;
+    this.#consumer.onActive(this.#entry.peer, false);
     if (reason === "not-wanted" || reason === "not-allowed") this.#isTurnedDown = true;
     this.#retry.end(this.#now(), reason);
     if (this.#isOffered) this.#scheduleRetry();
@@ -224,8 +237,7 @@ export class Subscription implements IncomingStreamEvents {
     if (state.state !== "waiting") return;
     const ms = Math.max(1, state.until - this.#now());
     this.#timer = this.#consumer.environment.context.clock.after(ms, () => {
-      if (!this.#isOffered) return;
-      if (!this.#isWanted) return this.#consumer.onRetryDue();
+      if (!this.#isOffered || !this.#isWanted) return;
       if (this.#retry.isDue(this.#now(), false)) this.#subscribe(false);
       else this.#scheduleRetry(); // the timer fired early
     });

@@ -297,6 +297,7 @@ export class FanOut {
       stats: this.#stats,
       lateJoiners: this.#lateJoiners,
       startedAtMs: this.#startedAtMs,
+      isAlwaysOnline: this.connected.isOnlineWith([]),
       sequence: () => this.#sequence,
       subscribe: (...asking) => this.subscribe(...asking),
       distribute: () => this.#distribute(),
@@ -365,12 +366,15 @@ export class FanOut {
 
   /** A subscription has begun, changed or ended. */
   #changed(): void {
-    const { all = [], groups, selections } = this.#subscribers ?? {};
+    const { all = [], direct = [], groups, selections } = this.#subscribers ?? {};
     this.#stats.setConsumers(all.length);
     if (all.length > 0 && !this.#firstConsumers?.keepsWaiting()) this.#stopWaitingForFirst();
     // The first consumers are counted all at once, so that no condition lets the application send
     // before the last of them has subscribed.
-    if (this.#firstConsumers === undefined) this.connected.set(all.map(({ info }) => info));
+    if (this.#firstConsumers === undefined) {
+      this.connected.set(all.map(({ info }) => info));
+      for (const stream of direct) stream.reportOnline(this.connected.online);
+    }
     this.#isOnline = this.connected.online;
     const needsNoOthers = this.connected.isOnlineWith(
       (groups?.members ?? []).map(({ info }) => info),

@@ -57,6 +57,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   #toldDropped = 0;
   /** The backlog, until the consumer has been told that it has caught up. */
   #unsent: QueuedBacklog | undefined;
+  readonly #reportsOnline: boolean;
+  #toldOnline: boolean | undefined;
   #state: "open" | "finishing" | "finished" = "open";
 
   constructor(init: {
@@ -66,6 +68,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     readonly selection: Selection | undefined;
     readonly lag: Subscribe["lag"];
     readonly isPlain: boolean;
+    /** True if the consumer expects `online` messages. */
+    readonly reportsOnline: boolean;
     readonly limits: PaceLimits;
     readonly version: number;
     readonly info: PeerInfo;
@@ -86,6 +90,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     this.selection = init.selection;
     this.lag = init.lag;
     this.isPlain = init.isPlain;
+    this.#reportsOnline = init.reportsOnline;
     this.#pace = createPace(init.clock, init.limits, () => this.drained());
     this.#onProgress = init.onProgress;
     this.#onEnd = init.onEnd;
@@ -177,6 +182,13 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     const message = StreamProtocol.message.encode({ kind: "runs", runs: [...runs] });
     this.#link.sendData(concatBytes(frame(frameKinds.message, message), frames));
     sent?.();
+  }
+
+  /** Tells the consumer whether the producer is online, if it has asked and does not know yet. */
+  reportOnline(isOnline: boolean): void {
+    if (!this.#reportsOnline || isOnline === this.#toldOnline) return;
+    this.#toldOnline = isOnline;
+    this.#link.send({ kind: "online", isOnline });
   }
 
   /** Asks the consumer to close the link after the last queued item. */

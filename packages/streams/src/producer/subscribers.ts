@@ -43,6 +43,8 @@ export interface SubscribedProducer {
   readonly lateJoiners: LateJoiners | undefined;
   /** When the producer started, in milliseconds of the monotonic clock. */
   readonly startedAtMs: number;
+  /** True if the producer needs no consumer to be online. */
+  readonly isAlwaysOnline: boolean;
   /** Sequence of the next item. */
   sequence(): number;
   /** Accepts or refuses a consumer that had to wait. See {@link Subscribers.subscribe}. */
@@ -170,6 +172,7 @@ export class Subscribers {
       sequence,
       ...(backlog && { backlog: backlog.kind }),
       ...(isNewcomer && sequence > 0 && { ageMs: this.#ageMs }),
+      ...(message.asksOnline && this.#producer.isAlwaysOnline && { onlineMs: this.#ageMs }),
       ...(version !== message.version && { version }),
       ...(selection && {
         selection: { ...selection, selected: selection.selected - (backlog?.selected ?? 0) },
@@ -177,8 +180,8 @@ export class Subscribers {
       ...(stream.selection?.filter !== undefined && { filters: true }),
       ...(settings.traces && isSame && { traces: true }),
     });
+    this.#producer.changed(); // first, so that `online` precedes the backlog
     if (backlog !== undefined && stream instanceof OutgoingStream) stream.flush();
-    this.#producer.changed();
     this.groups?.share();
     return stream;
   }
@@ -257,11 +260,11 @@ export class Subscribers {
   /** Returns what a consumer gets before the live items, if anything, or the reason to refuse it. */
   #backlogFor(
     joiner: LateJoiner,
-    { resume, start, waitedMs = Number.NEGATIVE_INFINITY }: Subscribe,
+    { resume, skips, start, waitedMs = Number.NEGATIVE_INFINITY }: Subscribe,
     rttMs: number,
   ): StreamBacklog | StreamReason | undefined {
     const { environment, incarnation, lateJoiners, stats } = this.#producer;
-    if (lateJoiners === undefined) return undefined;
+    if (lateJoiners === undefined || (skips && start === undefined)) return undefined;
     const next = this.#producer.sequence();
     const isResuming = resume !== undefined && encodeHex(resume.incarnation) === incarnation;
     // A consumer that was there before the producer wants its first items, whatever its start is.
@@ -269,7 +272,7 @@ export class Subscribers {
     const wanted = isResuming ? resume.sequence : wantsAll ? 0 : next;
     const first = Math.min(next, Math.max(wanted, lateJoiners.oldest));
     const hasState = start === "initial-state" && lateJoiners.initialState !== undefined;
-    const needsState = hasState && (!isResuming || first > wanted);
+    const needsState = hasState && (!isResuming || skips || first > wanted);
     if (!needsState && first === next) return undefined;
     // A consumer that has not asked for the past is better served by a gap than by a delay.
     if (!environment.backlogs.hasRoomFor(joiner.peer)) return start && "no-capacity";
@@ -325,6 +328,7 @@ export class Subscribers {
       selection,
       lag: message.lag,
       isPlain: selection === undefined && version === definition.version,
+      reportsOnline: message.asksOnline === true && !this.#producer.isAlwaysOnline,
       // With any other policy, the consumer's interval would become the pace of the producer and of all its consumers.
       limits: { ...settings.pace, everyMs: isLatest ? message.lag?.everyMs : undefined },
       clock: environment.context.clock,
