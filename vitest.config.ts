@@ -1,3 +1,4 @@
+import { availableParallelism } from "node:os";
 import { defineConfig, mergeConfig, type TestUserConfig } from "vitest/config";
 import shared from "./tooling/config/vitest.shared.ts";
 import { LongestFirst } from "./tooling/scripts/longest-first.ts";
@@ -16,8 +17,6 @@ const isolated = [
   "packages/mosaik/test/lifecycle/{logs,shared-node}.integration.test.ts",
   "packages/transport/test/**/{flood,hostile,libp2p,log,network}.integration.test.ts",
 ];
-/** Tests in real time wait for leases and elections about as long as they compute. */
-const inRealTime = { maxWorkers: "200%", sequence: { groupOrder: 1 } };
 
 /** The tests that drive or run in Chromium have `tooling/config/vitest.browser.config.ts`. */
 const browser = "**/test/browser/**";
@@ -47,14 +46,16 @@ export default defineConfig({
         include: [integration],
         exclude: isolated,
         setupFiles: ["packages/transport/test/reset-log.ts"],
-        ...inRealTime,
+        // They wait for leases and elections for a third of their time. Vitest would cut "150%" down to "100%".
+        maxWorkers: Math.ceil(1.5 * availableParallelism()),
+        sequence: { groupOrder: 1 },
       }),
       project({
         name: "integration-isolated",
         isolate: true,
         include: isolated,
         exclude: [release],
-        ...inRealTime,
+        sequence: { groupOrder: 2 },
       }),
       // These install the packed packages, as users do.
       project({
@@ -62,7 +63,7 @@ export default defineConfig({
         include: [release],
         globalSetup: ["tooling/release/src/global-setup.ts"],
         isolate: true,
-        sequence: { groupOrder: 2 },
+        sequence: { groupOrder: 3 },
         // Under the condition "development", which Vitest sets, "@arethetypeswrong/core" leads to
         // sources that Node does not load.
         experimental: { viteModuleRunner: true },
