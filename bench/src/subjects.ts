@@ -3,6 +3,7 @@ import { benchCases as discoveryCases } from "./discovery/bench.ts";
 import { benchCases as failoverCases } from "./failover/bench.ts";
 import { benchCases as functionCases } from "./functions/bench.ts";
 import { benchCases as greedyCases } from "./greedy/bench.ts";
+import { benchCases as linkCases } from "./links/bench.ts";
 import { benchCases as machineCases } from "./machines/bench.ts";
 import type { BenchOptions } from "./options.ts";
 import { benchCases as outboxCases } from "./outbox/bench.ts";
@@ -118,6 +119,21 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: { etcd: "etcd", bareEtcd: "etcd, minimal client" },
     packages: ["etcd3"],
+  },
+  links: {
+    summary: "A stream with small calls beside it, on fast, long and slow links",
+    ...eachOf(linkCases),
+    quick: ["tcp-1-mbit"],
+    titles: {
+      "tcp-loopback": "TCP on loopback",
+      "websocket-loopback": "WebSocket on loopback",
+      "tcp-80-ms": "TCP with a round trip of 80 ms",
+      "websocket-80-ms": "WebSocket with a round trip of 80 ms",
+      "tcp-1-mbit": "TCP at 1 Mbit/s",
+      "websocket-1-mbit": "WebSocket at 1 Mbit/s",
+    },
+    sides: { baseline: "Baseline" },
+    packages: [],
   },
   machines: {
     summary: "The usual form of a state machine, compared with hand-written snapshots",

@@ -43,6 +43,7 @@ export const labels: Readonly<Record<string, string>> = {
 
   // machines
   pauseMs: "Longest pause between two results (ms)",
+  slowestMs: "Slowest call (ms)",
   elections: "Elections",
 
   // failover

@@ -2,7 +2,7 @@ import type { PeerId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
-import { coalesceBytesMax, linkBacklogBytesMax } from "../src/config.ts";
+import { linkBacklogBytesMax } from "../src/config.ts";
 import { frame, frameHeaderBytes, frameKinds, frameLength } from "../src/framing.ts";
 import { type CloseReason, composeNode } from "../src/index.ts";
 import { LinkWriter } from "../src/link.ts";
@@ -159,7 +159,7 @@ describe("a link", () => {
     const seen = watch(link);
     const stalled = pair.memory.stall(ada.peer, ben.peer);
     let sent = 0;
-    while (link.sendData(data(coalesceBytesMax - frameHeaderBytes - 100))) sent++;
+    while (link.sendData(data(1_000))) sent++;
     expect(link.full).toBe(true);
     expect(sent).toBeGreaterThan(0);
     await pair.world.run(1_000);

@@ -7,3 +7,4 @@
  */
 export { freePort } from "./free-port.ts";
 export { createProcessReaper, type ProcessReaper } from "./process-reaper.ts";
+export { type LineConditions, type SlowProxy, startSlowProxy } from "./slow-proxy.ts";

@@ -1,0 +1,47 @@
+import { expect, test, vi } from "vitest";
+import { SendScheduler } from "./send-scheduler.ts";
+
+/** A scheduled channel whose peer never sends a receipt. */
+function create() {
+  const pieces: { bytes: Uint8Array; sent: (() => void) | undefined }[] = [];
+  const scheduler = new SendScheduler({ monotonic: () => 0 }, { mark() {}, received() {} });
+  const channel = scheduler.schedule({
+    protocol: "test",
+    full: false,
+    write: (bytes, sent) => pieces.push({ bytes, sent }) > 0,
+    listen() {},
+    end() {},
+    abort() {},
+  });
+  const written = () => pieces.reduce((sum, { bytes }) => sum + bytes.byteLength, 0);
+  return { scheduler, channel, pieces, written };
+}
+
+const nextTurn = () => new Promise(setImmediate);
+
+test("a write is not reported as sent while any of its pieces is still being read", async () => {
+  const { channel, pieces } = create();
+  const sent = vi.fn();
+  channel.write(new Uint8Array(20_000), sent);
+  await nextTurn();
+  expect(pieces).toHaveLength(3);
+  for (const piece of pieces.toReversed()) {
+    expect(sent).not.toHaveBeenCalled();
+    piece.sent?.();
+  }
+  expect(sent).toHaveBeenCalledOnce();
+});
+
+test.each(["channel", "connection"])(
+  "what waits for the window is sent when its %s ends",
+  async (what) => {
+    const { scheduler, channel, written } = create();
+    channel.write(new Uint8Array(100_000));
+    await nextTurn();
+    expect(written()).toBe(32 * 1024);
+    if (what === "channel") channel.end();
+    else scheduler.release();
+    await nextTurn();
+    expect(written()).toBe(100_000);
+  },
+);
