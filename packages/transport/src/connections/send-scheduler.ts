@@ -94,7 +94,8 @@ export class SendScheduler {
       this.#waiting.delete(channel);
       if (channel.send(Math.max(congestionLimits.turnBytesMin, shareBytes)))
         this.#waiting.add(channel);
-      channel.notifyIfDrained();
+      // The channels of a lost connection swallow any amount, so a writer that is asked for more would never stop.
+      if (this.#isLimited) channel.notifyIfDrained();
     }
   }
 }
