@@ -111,6 +111,10 @@ export const congestionLimits = {
   segmentBytesMax: 1024 * 1024,
   /** A message on a full link waits about twice this long. With less, a hiccup of the peer would empty the link. */
   horizonMarginMs: 100,
+  /** The ping intervals between two measurements of the shortest round trip, each of which may idle the link once. */
+  probeTicks: 7,
+  /** A peer that sends marks while this many bytes of the control link wait for it is disconnected. */
+  unreadBytesMax: 256 * 1024,
   /** The least that a channel sends in its turn, so that a small message needs only one turn. */
   turnBytesMin: 1024,
   /** A channel is full if this many of its bytes wait, so a quiet channel is not full just because another is. */

@@ -108,3 +108,14 @@ test.each(roles.flatMap((role) => ["sender", "receiver"].map((deaf) => ({ role, 
     await world.runUntil(() => connectionOf(to) === undefined, { withinMs: 6_500 });
   },
 );
+
+test("a link whose route becomes much longer is full again after half a minute", async () => {
+  const { world, network, received, flood } = await connect(megabit);
+  await flood(10_000);
+  await world.run(5_000);
+  network.change({ latencyMs: [300, 300] });
+  await world.run(30_000);
+  const before = received.bytes;
+  await world.run(20_000);
+  expect(received.bytes - before).toBeGreaterThan(0.9 * 20 * megabit.bytesPerSecond);
+});

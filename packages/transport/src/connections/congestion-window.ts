@@ -5,6 +5,8 @@ interface PendingMark {
   /** The bytes that were sent between the previous mark and this mark. */
   readonly bytes: number;
   readonly sentAt: number;
+  /** True if it was sent into an empty link, so that its round trip replaces the shortest. */
+  readonly isProbe: boolean;
 }
 
 /**
@@ -17,6 +19,9 @@ interface PendingMark {
  *
  * BBR (Cardwell and others, 2016) also derives its window from the delivery rate. We count bytes instead of
  * extrapolating a rate, because a traffic shaper lets the first few through at full speed.
+ *
+ * Where a mark can overtake the bytes of other channels, as in WebRTC, the window grows too large. But there a small
+ * message overtakes them too.
  */
 export class CongestionWindow {
   readonly #marks: PendingMark[] = [];
@@ -27,16 +32,26 @@ export class CongestionWindow {
   #recentBytes = 0;
   #receiptAt = Number.NEGATIVE_INFINITY;
   #roundTripMsMin = Number.POSITIVE_INFINITY;
+  /** True if the last round trip took clearly longer than the two horizons that a full window explains. */
+  #isDelayUnexplained = false;
+  #ticksUntilProbe: number = congestionLimits.probeTicks;
 
   /** The most bytes to send at once, and the distance between marks. */
   get segmentBytes(): number {
-    return Math.min(Math.floor(this.#bytes / 4), congestionLimits.segmentBytesMax);
+    const windowBytes = this.#needsProbe ? congestionLimits.windowBytesMin : this.#bytes;
+    return Math.min(Math.floor(windowBytes / 4), congestionLimits.segmentBytesMax);
   }
 
   /** True if another segment may be sent. */
   get hasRoom(): boolean {
     // A window that has shrunk may be full of unmarked bytes, for which no receipt would ever come.
-    return this.#inFlightBytes < this.#bytes || this.#marks.length === 0;
+    if (this.#marks.length === 0) return true;
+    return this.#inFlightBytes < this.#bytes && !this.#needsProbe;
+  }
+
+  /** A route that has become longer looks like a full link. They differ only once the link has run empty. */
+  get #needsProbe(): boolean {
+    return this.#ticksUntilProbe <= 0 && this.#isDelayUnexplained;
   }
 
   /** Counts bytes that were sent. Returns true if a mark must follow them. */
@@ -48,7 +63,10 @@ export class CongestionWindow {
 
   /** Notes that a mark was sent. */
   marked(now: number): void {
-    this.#marks.push({ bytes: this.#unmarkedBytes, sentAt: now });
+    const isAlone = this.#marks.length === 0 && this.#unmarkedBytes < 2 * this.segmentBytes;
+    const isProbe = this.#needsProbe && isAlone;
+    if (isProbe) this.#ticksUntilProbe = congestionLimits.probeTicks;
+    this.#marks.push({ bytes: this.#unmarkedBytes, sentAt: now, isProbe });
     this.#unmarkedBytes = 0;
   }
 
@@ -60,8 +78,9 @@ export class CongestionWindow {
     const roundTripMs = now - mark.sentAt;
     const sinceReceiptMs = now - this.#receiptAt;
     this.#receiptAt = now;
-    this.#roundTripMsMin = Math.min(this.#roundTripMsMin, roundTripMs);
+    if (mark.isProbe || roundTripMs < this.#roundTripMsMin) this.#roundTripMsMin = roundTripMs;
     const horizonMs = this.#roundTripMsMin + congestionLimits.horizonMarginMs;
+    this.#isDelayUnexplained = roundTripMs > 2.5 * horizonMs;
 
     // If the bytes took longer than the horizon to arrive, only a part of them is recent.
     const recentShare = horizonMs / Math.max(horizonMs, Math.min(roundTripMs, sinceReceiptMs));
@@ -72,8 +91,14 @@ export class CongestionWindow {
     this.#bytes = Math.max(floor, 2 * this.#recentBytes);
   }
 
+  /** Postpones the probe while the peer sends much. Otherwise each end would take the other's queue for distance. */
+  peerMarked(): void {
+    this.#ticksUntilProbe = Math.max(this.#ticksUntilProbe, 2);
+  }
+
   /** Halves the window, because the link may have become slower (RFC 2861). The next receipt restores what is in use. */
   age(): void {
+    this.#ticksUntilProbe--;
     this.#bytes = Math.max(congestionLimits.windowBytesMin, this.#bytes / 2);
   }
 }

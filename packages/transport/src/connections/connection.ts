@@ -14,6 +14,7 @@ import { onAbort, TokenBucket } from "@mosaik/primitives/internal";
 import type { NodeGate } from "../access/gate.ts";
 import {
   type ConnectionTuning,
+  congestionLimits,
   linkCloseTimeoutMs,
   revocationsAtOnce,
   roundTripsPerReport,
@@ -48,7 +49,7 @@ import { PeerClock, RoundTrip } from "./round-trip.ts";
 import { SendScheduler } from "./send-scheduler.ts";
 import { Traffic } from "./traffic.ts";
 
-type ControlLink = Link<ControlMessage> & { flush(): void };
+type ControlLink = FramedLink<ControlMessage, typeof ControlProtocol.reasons>;
 type Ping = Extract<ControlMessage, { kind: "ping" }>;
 type Pong = Extract<ControlMessage, { kind: "pong" }>;
 
@@ -372,7 +373,7 @@ export class ManagedConnection implements LinkOwner {
       this.#take(this.#handshake.receive(message));
     } else if (message.kind === "ping") this.#pinged(message, now);
     else if (message.kind === "pong") this.#ponged(message, now);
-    else if (message.kind === "mark") this.#signal("receipt");
+    else if (message.kind === "mark") this.#marked();
     else if (message.kind === "receipt") this.#scheduler.confirmed();
     else if (message.kind === "alive") this.#setResponsive(true);
     else if (message.kind === "tickets") {
@@ -392,6 +393,13 @@ export class ManagedConnection implements LinkOwner {
   #receivedBytes(): void {
     this.#heardAt = this.#environment.clock.monotonic();
     if (this.#liveness?.received(this.#heardAt)) this.#signal("alive");
+  }
+
+  #marked(): void {
+    const unreadBytes = this.#control?.traffic.backlogBytes ?? 0;
+    if (unreadBytes > congestionLimits.unreadBytesMax) return this.#end("overloaded");
+    this.#scheduler.peerMarked();
+    this.#signal("receipt");
   }
 
   /** Sends a message at once, because its place among the bytes of the other links is what it means. */

@@ -5,16 +5,17 @@ import { SendScheduler } from "./send-scheduler.ts";
 function create() {
   const pieces: { bytes: Uint8Array; sent: (() => void) | undefined }[] = [];
   const scheduler = new SendScheduler({ monotonic: () => 0 }, { mark() {}, received() {} });
+  const end = vi.fn();
   const channel = scheduler.schedule({
     protocol: "test",
     full: false,
     write: (bytes, sent) => pieces.push({ bytes, sent }) > 0,
     listen() {},
-    end() {},
+    end,
     abort() {},
   });
   const written = () => pieces.reduce((sum, { bytes }) => sum + bytes.byteLength, 0);
-  return { scheduler, channel, pieces, written };
+  return { scheduler, channel, pieces, written, end };
 }
 
 const nextTurn = () => new Promise(setImmediate);
@@ -32,16 +33,14 @@ test("a write is not reported as sent while any of its pieces is still being rea
   expect(sent).toHaveBeenCalledOnce();
 });
 
-test.each(["channel", "connection"])(
-  "what waits for the window is sent when its %s ends",
-  async (what) => {
-    const { scheduler, channel, written } = create();
-    channel.write(new Uint8Array(100_000));
-    await nextTurn();
-    expect(written()).toBe(32 * 1024);
-    if (what === "channel") channel.end();
-    else scheduler.release();
-    await nextTurn();
-    expect(written()).toBe(100_000);
-  },
-);
+test("a channel that ends keeps to the window until its connection ends, and then sends the rest at once", async () => {
+  const { scheduler, channel, written, end } = create();
+  channel.write(new Uint8Array(100_000));
+  channel.end();
+  await nextTurn();
+  expect(written()).toBe(32 * 1024);
+  expect(end).not.toHaveBeenCalled();
+  scheduler.release();
+  expect(written()).toBe(100_000);
+  expect(end).toHaveBeenCalledOnce();
+});

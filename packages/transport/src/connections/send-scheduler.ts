@@ -6,7 +6,7 @@ import { CongestionWindow } from "./congestion-window.ts";
 
 /** The connection of a {@link SendScheduler}, as the scheduler uses it. */
 export interface SendSchedulerOwner {
-  /** Sends a mark at once, behind everything that has been written. */
+  /** Sends a mark at once, and not at the end of the turn. */
   mark(): void;
   /** Bytes have arrived on one of the channels. */
   received(): void;
@@ -46,6 +46,11 @@ export class SendScheduler {
     this.#sendWaiting();
   }
 
+  /** Handles a mark of the peer. */
+  peerMarked(): void {
+    this.#window.peerMarked();
+  }
+
   /** Called at each ping interval. */
   tick(): void {
     this.#window.age();
@@ -54,7 +59,7 @@ export class SendScheduler {
   /** Lets everything through from now on, because the connection is ending and no more receipts will come. */
   release(): void {
     this.#isLimited = false;
-    this.#pause.schedule();
+    this.#sendWaiting();
   }
 
   /** True if so many bytes may be written without waiting for a turn. */
@@ -117,7 +122,8 @@ class ScheduledChannel implements Channel {
   #waitingBytes = 0;
   #listener: ChannelListener | undefined;
   #wasFull = false;
-  #isOver = false;
+  /** An `ending` channel takes its turns until its last bytes are sent. */
+  #state: "open" | "ending" | "over" = "open";
 
   constructor(channel: Channel, scheduler: SendScheduler) {
     this.protocol = channel.protocol;
@@ -133,7 +139,7 @@ class ScheduledChannel implements Channel {
 
   write(bytes: Uint8Array, sent?: () => void): boolean {
     const { byteLength } = bytes;
-    if (this.#isOver) return true;
+    if (this.#state !== "open") return true;
     if (this.#writes.length === 0 && this.#scheduler.admits(byteLength)) {
       this.#channel.write(bytes, sent);
       this.#scheduler.sent(byteLength);
@@ -157,11 +163,13 @@ class ScheduledChannel implements Channel {
       this.#channel.write(piece, write.sent && releasing(write, piece.byteLength));
     }
     this.#scheduler.sent(bytes);
-    return this.#writes.length > 0;
+    if (this.#writes.length > 0) return true;
+    if (this.#state === "ending") this.#channel.end();
+    return false;
   }
 
   notifyIfDrained(): void {
-    if (!this.#wasFull || this.#isOver || this.full) return;
+    if (!this.#wasFull || this.#state !== "open" || this.full) return;
     this.#wasFull = false;
     this.#listener?.drained();
   }
@@ -182,19 +190,19 @@ class ScheduledChannel implements Channel {
   }
 
   end(): void {
-    // The last bytes exceed the window, because the connection or the process may end right after them.
-    this.send(this.#waitingBytes);
-    this.#stop();
-    this.#channel.end();
+    if (this.#state === "open") this.#state = "ending";
+    if (this.#writes.length === 0) this.#channel.end();
   }
 
   abort(): void {
+    // A link that has run out of time to close still delivers as much as the buffers below accept.
+    if (this.#state === "ending") this.send(this.#waitingBytes);
     this.#stop();
     this.#channel.abort();
   }
 
   #stop(): void {
-    this.#isOver = true;
+    this.#state = "over";
     this.#writes = [];
     this.#waitingBytes = 0;
     this.#scheduler.forget(this);
