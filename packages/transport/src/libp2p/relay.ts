@@ -9,6 +9,7 @@ import { transportMetrics } from "../metrics.ts";
 import type { LibComponents } from "./components.ts";
 import { type RelaySettings, relayPeriodMs } from "./options.ts";
 import { fromLibPeer } from "./peers.ts";
+import { privateFields } from "./private-fields.ts";
 
 /** The statistics of a relay. */
 export interface RelayCounts {
@@ -53,6 +54,7 @@ export class Relay {
       },
     });
     this.#server = make(this.#counting(components)) as CircuitRelayService & Startable;
+    withoutExpiry(this.#server);
     // A reservation is useful only while its peer is connected, but libp2p would keep it for two
     // hours.
     components.events.addEventListener("peer:disconnect", ({ detail: peer }) => {
@@ -173,4 +175,29 @@ export class Relay {
     exhausted(ends, resumesAtMs - clock.monotonic());
     for (const { stream } of circuits) stream.abort(new Error("the relay has reached its limit"));
   }
+}
+
+/** The end that a relay states for every reservation, in seconds since 1970. It is in the year 4147. */
+const reservationEnd = 2 ** 36;
+
+/**
+ * Lets reservations last until their peers disconnect. libp2p's client compares the end of a reservation with its own
+ * clock, so a page whose clock is ahead would discard it, and a page whose clock is behind would renew it too late.
+ */
+function withoutExpiry(server: CircuitRelayService): void {
+  type Reserve = (
+    peer: Parameters<typeof server.reservations.get>[0],
+    ...rest: unknown[]
+  ) => object;
+  const { reservationStore: store } = privateFields<{ reservationStore: { reserve: Reserve } }>(
+    "relay",
+    server,
+    { "reservationStore.reserve": "function" },
+  );
+  const reserve = store.reserve.bind(store);
+  store.reserve = (peer, ...rest) => {
+    const result = reserve(peer, ...rest);
+    server.reservations.get(peer)?.signal.clear();
+    return { ...result, expire: reservationEnd };
+  };
 }
