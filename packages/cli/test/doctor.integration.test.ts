@@ -152,7 +152,7 @@ describe("problems are reported", () => {
       tuning: { system: { clock } },
     });
     open.push(ahead);
-    await names(ward(ahead), { check: "network", level: "warn" }, /clock.* is wrong: 60 min /);
+    await names(ward(ahead), { check: "clock", level: "warn" }, /clock.* is 3\d{3} s behind/);
   });
 
   test("two versions of one library", async () => {

@@ -150,6 +150,11 @@ export class Bootstrap {
     return `it cannot join through its seeds (${reasons.join("; ")}): check their addresses, and that nodes run there`;
   }
 
+  /** True for the peer that has last answered at the address of a seed. */
+  isSeed(peer: PeerId): boolean {
+    return [...this.#contacts.values()].some((contact) => contact.peer === peer && isSeed(contact));
+  }
+
   /** Forgets the refusals that new tickets may have ended, and dials those seeds again. */
   ticketsChanged(): void {
     this.#ticketChanges += 1;

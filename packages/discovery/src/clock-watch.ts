@@ -8,7 +8,7 @@ import { ClockDiffers } from "./problems.ts";
 
 /**
  * Watches the node's wall clock. It notices when the clock is set, and compares it with the clocks
- * of connected peers.
+ * of connected peers that listen. A node that only dials follows the time of its seeds instead.
  */
 export class ClockWatch {
   readonly #context: ServiceContext;
@@ -19,6 +19,8 @@ export class ClockWatch {
    * counts the checks in which most clocks differed.
    */
   readonly #checks = new Map<PeerId, number>();
+  /** The time that a node which only dials follows, minus its monotonic clock. */
+  #followedMs: number | undefined;
   readonly #problems: ProblemReporter;
   /** True if the clock differed too much from the clocks of most peers at the last check. */
   isWrong = false;
@@ -30,13 +32,53 @@ export class ClockWatch {
     this.#steps = new ClockSteps(context.clock);
   }
 
+  /** True once this node has taken the time from a peer. */
+  get isFollowing(): boolean {
+    return this.#followedMs !== undefined;
+  }
+
+  /** The time by which entries are dated and judged, in milliseconds since 1970. */
+  now(): number {
+    const { clock } = this.#context;
+    if (this.#followedMs === undefined) return clock.now();
+    return Math.floor(clock.monotonic() + this.#followedMs);
+  }
+
+  /**
+   * Takes the time of the connected seeds. Other peers count only while no seed is connected, because strangers could
+   * outvote the seeds. Of clocks that disagree, it takes the clock that most of them share, then the clock that most
+   * other nodes confirm, and then the clock that is nearest to the time so far.
+   */
+  follow(isSeed: (peer: PeerId) => boolean): void {
+    const { clock, connections } = this.#context;
+    const ownMs = clock.now() - clock.monotonic();
+    const all = [...connections.value.values()].flatMap(
+      ({ peer, clockAheadMs, clockWitnesses = 0 }) =>
+        clockAheadMs === undefined ? [] : { peer, ms: ownMs + clockAheadMs, clockWitnesses },
+    );
+    const seeds = all.filter(({ peer }) => isSeed(peer));
+    const voters = seeds.length > 0 ? seeds : all;
+    const [best] = voters
+      .map((one) => ({
+        ...one,
+        votes: voters.filter(({ ms }) => Math.abs(ms - one.ms) <= this.#driftMs).length,
+        stepMs: Math.abs(one.ms - (this.#followedMs ?? one.ms)),
+      }))
+      .sort(
+        (a, b) => b.votes - a.votes || b.clockWitnesses - a.clockWitnesses || a.stepMs - b.stepMs,
+      );
+    if (best !== undefined) this.#followedMs = best.ms;
+  }
+
   get status(): Omit<ClockStatus, "wallMs"> {
     const differing = new Map<PeerId, number>();
     const all: number[] = [];
+    const correctionMs = this.isFollowing ? this.now() - this.#context.clock.now() : 0;
     for (const [peer, { clockAheadMs }] of this.#context.connections.value) {
       if (clockAheadMs === undefined) continue;
-      all.push(-clockAheadMs);
-      if (Math.abs(clockAheadMs) > this.#driftMs) differing.set(peer, clockAheadMs);
+      const aheadMs = clockAheadMs - correctionMs;
+      all.push(-aheadMs);
+      if (Math.abs(aheadMs) > this.#driftMs) differing.set(peer, aheadMs);
     }
     return { aheadMs: medianOf(all), compared: all.length, differing };
   }
@@ -95,7 +137,7 @@ export class ClockWatch {
 }
 
 /** Returns the median. Of two middle values, it returns the value that is closer to 0. */
-function medianOf(numbers: readonly number[]): number | undefined {
+export function medianOf(numbers: readonly number[]): number | undefined {
   const sorted = [...numbers].sort((left, right) => left - right);
   const [low = 0, high = 0] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];
   if (sorted.length === 0) return undefined;

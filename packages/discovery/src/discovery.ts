@@ -128,7 +128,10 @@ export type CatalogChange = Exclude<DiscoveryEvent, { readonly kind: "lagged" }>
  */
 export type DepartureReason = "left" | "expired" | "unreachable" | "evicted";
 
-/** How the wall clock of this node compares with the clocks of its connected peers. */
+/**
+ * How the wall clock of this node compares with the clocks of its connected peers that listen. For a browser or a node
+ * with `listen: []`, it describes the time that the node has taken from its seeds.
+ */
 export interface ClockStatus {
   /**
    * The time in milliseconds since 1970. It is corrected if the clock is behind an earlier run of

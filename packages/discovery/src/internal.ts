@@ -5,6 +5,7 @@
  * @module
  */
 
+export { medianOf } from "./clock-watch.ts";
 export {
   type CatalogEntry,
   CatalogEntrySection,

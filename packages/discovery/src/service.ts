@@ -149,6 +149,8 @@ class RunningDiscovery implements Discovery {
   readonly #joined = new WatchSource(false);
   readonly #disappeared = new DisappearedPeers();
   readonly #startedAtMs: number;
+  /** The time that the local entry's epoch began with, minus the monotonic clock. */
+  #datedByMs: number;
   readonly #problems: ProblemReporter;
 
   constructor(
@@ -160,12 +162,14 @@ class RunningDiscovery implements Discovery {
     this.#problems = context.diagnostics.problems();
     this.#options = options;
     this.#startedAtMs = context.clock.monotonic();
+    this.#datedByMs = context.clock.now() - this.#startedAtMs;
     this.when = { discovered: (wanted) => this.#whenDiscovered(wanted) };
     this.#clock = new ClockWatch(context, options);
     this.#store = new CatalogStore(context, options, {
       changed: () => this.#replication.announcer.changed(),
       superseded: () => this.#replication.announcer.superseded(),
       event: (event) => this.#report(event),
+      now: () => this.#clock.now(),
       isClockWrong: () => this.#clock.isWrong,
       renewed: (peer) => this.#server?.changed(peer),
       looked: (kind, id) => {
@@ -191,7 +195,10 @@ class RunningDiscovery implements Discovery {
     );
     this.#server = options.isPartial ? undefined : this.#createServer();
     this.#bootstrap = new Bootstrap(context, {
-      reached: (peer) => this.#replication.meet(peer),
+      reached: (peer) => {
+        this.#followSeeds();
+        this.#replication.meet(peer);
+      },
       isKnown: (peer) =>
         this.#watcher?.hasSource ?? (this.#joined.value && this.#store.catalog.peers.has(peer)),
       areKnown: (addresses) => this.#watcher?.hasSource === true || this.#store.areKnown(addresses),
@@ -392,6 +399,7 @@ class RunningDiscovery implements Discovery {
     const subscriptions = [
       this.#context.revocations.subscribe(() => this.#store.withdrawTickets()),
       addresses.subscribe((now) => this.#store.change((own) => own.setAddresses(now))),
+      this.#context.connections.subscribe(() => this.#followSeeds()),
       this.#context.onExit(() => this.#replication.leave()),
     ];
     this.#cleanup.add(() => {
@@ -448,18 +456,37 @@ class RunningDiscovery implements Discovery {
     return Object.fromEntries(described);
   }
 
-  /**
-   * Detects that the wall clock was set. Entries that were refused because of the old time may now
-   * be accepted, in both directions, so the node signs its entry again and asks all connected peers
-   * for their catalogs.
-   */
+  /** Compares the clocks, and detects that the wall clock was set. */
   #checkClock(): void {
+    this.#followSeeds();
     const stepMs = this.#clock.check();
+    if (this.#context.dialsOnly) return;
     this.#clock.warn();
     const { behindMs } = this.#clock;
     if (behindMs !== undefined) this.#store.limitCorrection(behindMs);
     if (stepMs === 0) return;
     this.#context.log.info("the clock of this machine was set", { byMs: stepMs });
+    this.#timeChanged();
+  }
+
+  /** Lets a node that only dials take the time of its seeds. */
+  #followSeeds(): void {
+    const { dialsOnly, clock } = this.#context;
+    if (!dialsOnly) return;
+    const isFirst = !this.#clock.isFollowing;
+    this.#clock.follow((peer) => this.#bootstrap.isSeed(peer));
+    const offsetMs = this.#clock.now() - clock.monotonic();
+    if (Math.abs(offsetMs - this.#datedByMs) <= this.#options.driftMs / 2) return;
+    this.#datedByMs = offsetMs;
+    if (isFirst) this.#store.restart("unannounced");
+    else this.#timeChanged();
+  }
+
+  /**
+   * Entries that were refused because of the old time may now be accepted, in both directions, so
+   * the node signs its entry again and asks all connected peers for their catalogs.
+   */
+  #timeChanged(): void {
     this.#store.restart();
     for (const peer of this.#context.connections.value.keys()) this.#replication.want(peer);
     this.#watcher?.neighbours.renew();

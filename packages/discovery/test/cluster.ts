@@ -1,10 +1,4 @@
-import {
-  type LogFacts,
-  type Logger,
-  type PeerId,
-  silentLogger,
-  WatchSource,
-} from "@mosaik/primitives";
+import { type LogFacts, type Logger, type PeerId, silentLogger } from "@mosaik/primitives";
 import { type VirtualClock, World, type WorldOptions } from "@mosaik/testing";
 import type { TransportListener } from "@mosaik/transport";
 import {
@@ -89,12 +83,9 @@ export class Cluster {
     const { skewMs = 0 } = init;
     const clock = this.world.clock({ skewMs });
     let listener: TransportListener | undefined;
-    const inner = this.memory.transport({ address });
+    const inner = this.memory.transport({ address, listen: init.isHidden ? [] : undefined });
     const transport: TransportFactory = async (context) => {
       const made = await inner(context);
-      if (init.isHidden) {
-        Object.defineProperty(made, "addresses", { value: new WatchSource<readonly string[]>([]) });
-      }
       const start = made.start.bind(made);
       made.start = (given) => {
         listener = given;

@@ -1,5 +1,5 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
-import { type Logger, type Meter, type PeerId, type Tracer, WatchSource } from "@mosaik/primitives";
+import type { Logger, Meter, PeerId, Tracer } from "@mosaik/primitives";
 import { type VirtualClock, World, waitFor } from "@mosaik/testing";
 import {
   type ComposeNodeOptions,
@@ -37,7 +37,7 @@ export interface NodeInit {
   readonly skewMs?: number;
   /** What its monotonic clock shows when the simulation begins. */
   readonly uptimeMs?: number;
-  /** If false, it announces no address, so nobody can dial it. Default: true. */
+  /** If false, it only dials. Default: true. */
   readonly isListening?: boolean;
   /** If it is set, the transport discovers the first node after this time, as by mDNS. With 0, while it starts. */
   readonly discoversAfterMs?: number;
@@ -110,7 +110,10 @@ export class SimulatedNetwork {
     const number = this.#addresses.push(`/memory/${this.#addresses.length + 1}`);
     const random = this.world.random(`node ${number}`);
     const clock = this.world.clock({ skewMs, uptimeMs });
-    const plain = this.memory.transport({ address: address ?? `/memory/${number}` });
+    const plain = this.memory.transport({
+      address: address ?? `/memory/${number}`,
+      listen: isListening ? undefined : [],
+    });
     const transport = discoversAfterMs === undefined ? plain : discovering(plain, discoversAfterMs);
     const network = await composeNode<Services>({
       network: name,
@@ -118,7 +121,7 @@ export class SimulatedNetwork {
       tags,
       seeds,
       secretKey: secretKey ?? random.bytes(32),
-      transport: isListening ? transport : withoutAddresses(transport),
+      transport,
       tuning: { system: { clock, random, ed25519: cachingEd25519 } },
       services,
       telemetry: () => ({ meter, tracer }),
@@ -205,11 +208,6 @@ export function runnerFor<Network extends SimulatedNetwork>(
     const network = new Network(init);
     await network.run(() => test(network));
   };
-}
-
-function withoutAddresses(create: TransportFactory): TransportFactory {
-  return async (context) =>
-    Object.defineProperty(await create(context), "addresses", { value: new WatchSource([]) });
 }
 
 function discovering(create: TransportFactory, afterMs: number): TransportFactory {

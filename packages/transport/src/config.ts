@@ -353,3 +353,6 @@ export const refusalCheckMs = 100;
 
 /** How many names of nodes, and how many of tools, a node remembers. Beyond that, logs show the ids of the peers that changed longest ago. */
 export const peerNamesMax = 4_096;
+
+/** Two wall clocks count as agreeing if they differ by at most this many milliseconds. */
+export const clocksAgreeMs = 10_000;

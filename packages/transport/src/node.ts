@@ -539,6 +539,7 @@ async function startNode<const M extends ServiceFactories>(
     clock,
     peer: identity.peer,
     seeds,
+    dialsOnly: transport.dialsOnly === true,
     addresses: transport.addresses,
     services,
     order,
@@ -829,6 +830,7 @@ function addNodeSection(node: {
   readonly tags: readonly string[];
   readonly seeds: readonly string[];
   readonly addresses: Watch<readonly string[]>;
+  readonly dialsOnly: boolean;
   readonly services: ServiceFactories;
   /** Names of the services in the order in which they start. */
   readonly order: readonly string[];
@@ -847,6 +849,7 @@ function addNodeSection(node: {
     runtime,
     now: node.clock.now(),
     startedAt,
+    ...(node.dialsOnly && { dialsOnly: true }),
   }));
 }
 

@@ -8,6 +8,13 @@ export const PeerUnreachable = defineProblem<{ peer: string }>("peer.unreachable
   remedy: "check the peer's address and firewall",
 });
 
+/** A node that only dials refuses a ticket because of its clock. A visitor's device must not make the network unhealthy. */
+export const ClockRefusesTicket = defineProblem("clock.refuses-ticket", {
+  severity: "notice",
+  title: (_, node) => `${node} refuses a ticket because of its clock`,
+  remedy: "set its date and time",
+});
+
 /** The folder of the running node was removed, so its data ends with its process. */
 export const FilesRemoved = defineProblem<{ code: string }>("data.removed", {
   severity: "error",

@@ -115,6 +115,8 @@ export interface ServiceContext {
   onDiscovered(found: (addresses: readonly string[], isSeed: boolean) => void): Disposable;
   /** True if the transport looks for peers by itself (mDNS), so that a node without seeds may not be alone. */
   readonly isDiscovering: boolean;
+  /** True in a browser and with `listen: []`. The wall clock of such a node may be wrong by any amount. */
+  readonly dialsOnly: boolean;
   /** True for an address with a DNS name that may stand for several nodes: see {@link resolve}. */
   isName(address: string): boolean;
   /**
@@ -200,9 +202,15 @@ export interface ConnectionInfo {
   /**
    * How far the peer's wall clock is ahead of this node's clock, in milliseconds, accurate to half
    * a round trip. It is negative if the peer is behind, and `undefined` until the first ping has
-   * been answered.
+   * been answered. It stays `undefined` for a peer that only dials, whose clock does not count.
    */
   readonly clockAheadMs: number | undefined;
+  /**
+   * How many listening nodes agreed with the peer's clock when it admitted this node. Only a node that only dials is
+   * told, and the number is 0 once that clock has been set.
+   * @internal
+   */
+  readonly clockWitnesses?: number;
   /** When the peer was admitted, in milliseconds since 1970. */
   readonly since: number;
 }

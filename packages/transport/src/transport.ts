@@ -18,6 +18,8 @@ import type { ServiceContext } from "./service.ts";
 export interface Transport {
   /** True if it looks for peers by itself (mDNS), and reports them to {@link TransportListener.discovered}. */
   readonly isDiscovering?: boolean;
+  /** True if it listens nowhere, as in a browser. It may still have addresses at relays. */
+  readonly dialsOnly?: boolean;
   /** The id of this node. */
   readonly peer: PeerId;
   /** The addresses of this node, as multiaddrs without its id. */

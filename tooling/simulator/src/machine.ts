@@ -18,7 +18,7 @@ import type { ServiceFactories } from "@mosaik/transport";
 import type { Node, NodeOptions } from "mosaik";
 import type { Dice } from "./dice.ts";
 import { Process, type StartProgram } from "./process.ts";
-import { simulatedServices, unsigned, withoutAddresses } from "./services.ts";
+import { simulatedServices, unsigned } from "./services.ts";
 import type { Simulation } from "./simulation.ts";
 import { NodeProcess } from "./test-kit.ts";
 
@@ -200,7 +200,7 @@ export class Machine {
         ...(this.tags && { tags: [...this.tags] }),
         ...(this.isDataNode && { data: "memory" }),
         secretKey: this.#key,
-        transport: this.isListening ? transport : withoutAddresses(transport),
+        transport,
         tuning: { ...options?.tuning, system: { clock, random: dice, ed25519: unsigned } },
       },
       adapt: (standard) => ({

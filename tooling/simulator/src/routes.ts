@@ -39,7 +39,10 @@ export class Routes {
 
   transportOf(machine: Machine): TransportFactory {
     const sim = this.#sim;
-    const create = sim.network.transport({ address: machine.address });
+    const create = sim.network.transport({
+      address: machine.address,
+      listen: machine.isListening ? undefined : [],
+    });
     if (sim.conditions.seeds === "addresses") return create;
     const published = () => sim.dataNodes.map((one) => this.#outdated.get(one) ?? one.address);
     let turn = machine.number;

@@ -1,10 +1,10 @@
 // What a simulated node has in place of the real world.
 import { groups, type LogStorage } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
-import { type Ed25519, peerId, WatchSource } from "@mosaik/primitives";
+import { type Ed25519, peerId } from "@mosaik/primitives";
 import { wiredDataNode } from "@mosaik/store/internal";
 import { modelEngine } from "@mosaik/store/internal/memory";
-import { diagnostics, type ServiceFactories, type TransportFactory } from "@mosaik/transport";
+import { diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { Machine } from "./machine.ts";
 import type { Simulation } from "./simulation.ts";
 
@@ -48,10 +48,4 @@ export function simulatedServices(machine: Machine, sim: Simulation): ServiceFac
       timings: { bootstrapDelayMs: 500 },
     }),
   };
-}
-
-/** A transport that announces no address, so that nobody can dial it. */
-export function withoutAddresses(create: TransportFactory): TransportFactory {
-  return async (context) =>
-    Object.defineProperty(await create(context), "addresses", { value: new WatchSource([]) });
 }

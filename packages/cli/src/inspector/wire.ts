@@ -28,7 +28,7 @@ export type CatalogNews =
   | { readonly kind: "entry"; readonly peer: string; readonly entry: ShownEntry }
   | { readonly kind: "left"; readonly peer: string; readonly reason: string };
 
-/** An event that a node reported. `happenedAt` is the node's wall clock, in milliseconds. */
+/** An event that a node reported. `happenedAt` is on the server's wall clock, in milliseconds. */
 export interface NodeEvent {
   readonly at: number;
   readonly kind: "event";

@@ -236,7 +236,7 @@ type Content = Pick<PeerEntry, "addresses" | "tags" | "offers" | "more" | "ticke
  * The entry of the local peer, and its version.
  *
  * Invariants:
- * 1. Every signed version is greater than all earlier versions, and than every version that was
+ * 1. Every announced version is greater than all earlier versions, and than every version that was
  *    seen in the network. So it replaces the entries of an earlier run of this node everywhere.
  * 2. The entry is always within its limits. A change that would exceed them is refused.
  */
@@ -341,9 +341,13 @@ export class OwnEntry {
     return true;
   }
 
-  /** Begins a new epoch, because the entry was signed with a wrong time. */
-  restart(nowMs: number): void {
-    const epoch = Math.max(this.#entry.version.epoch + 1, Math.floor(nowMs));
+  /**
+   * Begins a new epoch, because the entry was signed with a wrong time. If no peer has seen the entry yet, the epoch
+   * may fall, so that it does not outrank the entries of the next run.
+   */
+  restart(nowMs: number, how?: "unannounced"): void {
+    const lowest = how === "unannounced" ? 0 : this.#entry.version.epoch + 1;
+    const epoch = Math.max(lowest, Math.floor(nowMs));
     this.#entry = { ...this.#entry, version: { epoch, sequence: 0 } };
     this.#fresh = true;
   }

@@ -103,6 +103,8 @@ export interface CatalogListener {
   event(event: CatalogChange): void;
   /** A peer or this node has a newer signed entry, whether or not its content has changed. */
   renewed(peer: PeerId): void;
+  /** The time by which entries are dated and judged, in milliseconds since 1970. */
+  now(): number;
   /** True if the clock of this node differs too much from the clocks of most peers. */
   isClockWrong(): boolean;
   /** Somebody has looked up the peers that offer an id. */
@@ -259,7 +261,7 @@ export class CatalogStore implements ReplicatedCatalog {
 
   /** The corrected wall clock, in milliseconds. See `OwnEntry.clockBehindMs`. */
   get wallMs(): number {
-    return this.#context.clock.now() + this.#own.clockBehindMs;
+    return this.#listener.now() + this.#own.clockBehindMs;
   }
 
   /** Milliseconds since the last entry of a peer. */
@@ -314,7 +316,7 @@ export class CatalogStore implements ReplicatedCatalog {
   sign(options: { readonly anew?: boolean } = {}): SignedEntry {
     if (this.#signed?.gone === true) return this.#signed;
     if (this.#signed === undefined || this.#own.isFresh || options.anew === true) {
-      const entry = this.#own.next(this.#context.clock.now());
+      const entry = this.#own.next(this.#listener.now());
       this.#signed = signEntry(entry, {
         identity: this.#context.identity,
         gone: false,
@@ -328,7 +330,7 @@ export class CatalogStore implements ReplicatedCatalog {
   }
 
   signLeave(): SignedEntry {
-    const entry = this.#own.next(this.#context.clock.now());
+    const entry = this.#own.next(this.#listener.now());
     const repeatMs = Math.max(this.repeatMs, this.#signed?.repeatMs ?? 0);
     this.#signed = signEntry(entry, { identity: this.#context.identity, gone: true, repeatMs });
     this.#listener.renewed(entry.peer);
@@ -353,11 +355,11 @@ export class CatalogStore implements ReplicatedCatalog {
 
   /**
    * Replaces the local entry with an entry of a new epoch, because its time came from a wrong
-   * clock.
+   * clock. See `OwnEntry.restart`.
    */
-  restart(): void {
+  restart(how?: "unannounced"): void {
     this.#clockSetAtMs = this.#context.clock.monotonic();
-    this.#own.restart(this.#context.clock.now());
+    this.#own.restart(this.#listener.now(), how);
     this.#setOwnEntry();
     this.#listener.changed();
   }
@@ -462,8 +464,9 @@ export class CatalogStore implements ReplicatedCatalog {
   }
 
   #meet({ entry, gone }: SignedEntry): Ingested {
-    const { clock, log } = this.#context;
-    if (this.#own.meet(entry, clock.now())) {
+    const { clock, log, dialsOnly } = this.#context;
+    // The time of the seeds needs no correction from an earlier run.
+    if (this.#own.meet(entry, dialsOnly ? entry.at : clock.now())) {
       const message = "replacing an entry of this node that it did not sign in this run";
       log.info(message, { version: entry.version });
       this.#duplicateOffers.add(entry);

@@ -2,7 +2,7 @@
 
 import { randomInteger, sample } from "@mosaik/primitives/internal";
 import { expect, inject, test } from "vitest";
-import { Cluster, type ClusterNode } from "../cluster.ts";
+import { Cluster, type ClusterNode, warnings } from "../cluster.ts";
 
 const names = Array.from({ length: 10 }, (_, index) => `n${index}`);
 
@@ -65,6 +65,39 @@ test.each(Array.from({ length: count }, (_, index) => from + index))(
   async (seed) => {
     const { healedMs } = await survive(seed);
     expect(healedMs).toBeLessThan(30_000);
+  },
+);
+
+test.each(Array.from({ length: count }, (_, index) => from + index))(
+  "whatever their clocks show, pages and servers know each other and blame no clock (seed %d)",
+  async (seed) => {
+    const cluster = new Cluster({ seed, latencyMs: [1, 60] });
+    const random = cluster.world.random("nemesis");
+    const anyErrorMs = (): number =>
+      randomInteger(random, -9, 9) * 10 ** randomInteger(random, 3, 10);
+    const seeds = names.slice(0, 2);
+    const { log, lines } = warnings();
+    const start = (name: string) =>
+      cluster.start(name, {
+        seeds,
+        log,
+        ...(!seeds.includes(name) && { isHidden: true, skewMs: anyErrorMs() }),
+      });
+    for (const name of names.slice(0, 5)) await start(name);
+    for (let round = 0; round < 12; round++) {
+      for (const victim of sample(random, [...cluster.nodes.values()], 1)) {
+        if (!seeds.includes(victim.name) && random.next() < 0.5) victim.clock.step(anyErrorMs());
+        else {
+          cluster.kill(victim);
+          await start(victim.name);
+        }
+      }
+      for (const { discovery } of cluster.nodes.values()) discovery.addTags(`round-${round}`);
+      await cluster.world.runUntil(() => agree([...cluster.nodes.values()]), { withinMs: 30_000 });
+      await cluster.world.run(randomInteger(random, 0, 10_000));
+    }
+    expect(lines.filter(({ message }) => /clock|secret key/.test(message))).toEqual([]);
+    await cluster.close();
   },
 );
 

@@ -99,6 +99,7 @@ export class Process {
       onDisconnect: () => ({ [Symbol.dispose]: () => {} }),
       onDiscovered: () => ({ [Symbol.dispose]: () => {} }),
       isDiscovering: false,
+      dialsOnly: false,
       isName: () => false,
       resolve: async (address) => [address],
       onExit: () => ({ [Symbol.dispose]: () => {} }),

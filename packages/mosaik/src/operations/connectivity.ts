@@ -295,6 +295,7 @@ function reachability(from: NodeReport, to: NodeReport): ConnectivityCause[] {
 }
 
 function differentClocks(from: NodeReport, to: NodeReport): ConnectivityCause | undefined {
+  if (from.node?.dialsOnly || to.node?.dialsOnly) return undefined;
   const [ours, theirs] = [clockAheadMs(from), clockAheadMs(to)];
   const differenceMs = ours === undefined || theirs === undefined ? 0 : Math.abs(theirs - ours);
   const { future = 0, expired = 0 } = from.catalog?.refused ?? {};
@@ -318,7 +319,7 @@ function differentClocks(from: NodeReport, to: NodeReport): ConnectivityCause | 
  */
 function connectedClocks(from: NodeReport, to: NodeReport): ConnectivityCause[] {
   const aheadMs = from.connections?.[to.peer]?.clockAheadMs ?? 0;
-  if (Math.abs(aheadMs) <= driftMs) return [];
+  if (from.node?.dialsOnly || Math.abs(aheadMs) <= driftMs) return [];
   const seconds = Math.round(Math.abs(aheadMs) / 1_000);
   const text = `their clocks differ by ${seconds} s, so one refuses the catalog entry of the other`;
   return [{ kind: "clock", certainty: "certain", text, remedy: "synchronize the clocks (NTP)" }];

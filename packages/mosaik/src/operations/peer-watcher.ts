@@ -208,13 +208,16 @@ export class PeerWatcher {
   ): Promise<void> {
     for (let failures = 1; !client.closed && !signal.aborted; failures++) {
       try {
-        const { startedAt } = await client.read(NodeSection, { signal });
+        const askedAt = this.#clock.now();
+        const { startedAt, now } = await client.read(NodeSection, { signal });
+        // The peer's clock is corrected only by as much as the round trip proves.
+        const aheadMs = now - Math.max(askedAt, Math.min(now, this.#clock.now()));
         if (startedAt !== cursor.startedAt) cursor.lastEvent = 0; // A new process counts anew.
         cursor.startedAt = startedAt;
         for await (const event of client.events({ after: cursor.lastEvent, signal })) {
           if (event.kind === "missed" || signal.aborted) continue;
           cursor.lastEvent = event.sequence;
-          this.#reader.event(peer, event);
+          this.#reader.event(peer, { ...event, at: event.at - aheadMs });
         }
         return;
       } catch {

@@ -289,12 +289,29 @@ export class SimulatedCluster implements TestCluster {
     checkOptions("addNode()", options, addNodeNames);
     checkOpen(this.#driver, "addNode()");
     const clients = this.#lastNumber - this.surroundings.settings.dataNodes;
-    const { name = `node-${clients + 1}`, space, setup, hasDisk: wantsDisk, ...own } = options;
+    const {
+      name = `node-${clients + 1}`,
+      space,
+      setup,
+      hasDisk: wantsDisk,
+      listen,
+      skewMs = 0,
+      ...own
+    } = options;
     const hasDisk = wantsDisk ?? space !== undefined;
     checkType("name", "a string", name, typeof name === "string");
     checkType("setup", "a function", setup, setup === undefined || typeof setup === "function");
+    checkType("skewMs", "a number of milliseconds", skewMs, Number.isFinite(skewMs));
     // The node is started with these services, so it has them.
-    const init = { name, hasDisk, space, options: own, setup: setup as MachineInit["setup"] };
+    const init = {
+      name,
+      hasDisk,
+      space,
+      listen,
+      skewMs,
+      options: own,
+      setup: setup as MachineInit["setup"],
+    };
     const machine = await this.#addMachine(init);
     await this.#join(machine);
     return machine.testNode as TestNode & ServicesOf<Added>;

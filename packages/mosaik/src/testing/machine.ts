@@ -35,6 +35,8 @@ export interface MachineInit {
   readonly hasDisk: boolean;
   /** As in `createNode`. A machine that was added later is a data node only if it has this option. */
   readonly space?: string | readonly string[] | undefined;
+  readonly listen?: readonly [] | undefined;
+  readonly skewMs?: number;
   readonly options: OwnNodeOptions;
   readonly setup?: ((node: TestNode) => unknown) | undefined;
 }
@@ -101,8 +103,8 @@ export class Machine {
 
   async start(): Promise<void> {
     const { driver, network, settings, log } = this.#surroundings;
-    const { number, name, options } = this.init;
-    const clock = driver.timeline.machineClock();
+    const { number, name, options, listen, skewMs } = this.init;
+    const clock = driver.timeline.machineClock(skewMs);
     const dataNodes = Array.from({ length: settings.dataNodes }, (_, index) => index + 1);
     const process = await NodeProcess.start({
       name,
@@ -114,7 +116,7 @@ export class Machine {
         network: "test",
         seeds: dataNodes.filter((other) => other !== number).map((other) => `/memory/${other}`),
         secretKey: this.#secretKey,
-        transport: network.transport({ address: `/memory/${number}` }),
+        transport: network.transport({ address: `/memory/${number}`, listen }),
         tuning: { system: { clock, random: this.#random } },
         ...(this.isDataNode && { data: "memory", quotaBytes: settings.quotaBytes }),
       },

@@ -70,6 +70,13 @@ export interface AddNodeOptions<Added = ServiceFactories, Services = unknown>
    * starts it alone, and from the third on it survives a failure. Default: the node is a client.
    */
   readonly space?: NodeOptions["space"];
+  /** With `[]`, the node only dials, like a browser, and no other node can dial it. Default: it listens. */
+  readonly listen?: readonly [] | undefined;
+  /**
+   * How far the node's wall clock is ahead, in milliseconds, or behind if negative. A node that listens cannot join
+   * with more than ten seconds. Default: 0.
+   */
+  readonly skewMs?: number | undefined;
   /** What your process does when it starts, such as starting workers. It runs again after each restart. */
   readonly setup?: ((node: TestNode & Services) => unknown) | undefined;
 }
@@ -100,6 +107,8 @@ export const addNodeNames: OptionNames<AddNodeOptions> = {
   name: true,
   hasDisk: "boolean",
   space: true,
+  listen: true,
+  skewMs: true,
   setup: true,
 };
 

@@ -62,8 +62,8 @@ export class Timeline {
   }
 
   /** The clock of one run of a node. It knows nothing of skips, which suits the transport and discovery. */
-  machineClock(): VirtualClock {
-    return this.world.clock({ skewMs: this.#skewMs });
+  machineClock(skewMs = 0): VirtualClock {
+    return this.world.clock({ skewMs: this.#skewMs + skewMs });
   }
 
   /** For the key space: the date follows skips and so do timeouts, but leases and heartbeats do not. */

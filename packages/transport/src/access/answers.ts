@@ -32,6 +32,8 @@ const refusal: Answer = { tickets: [], until: 0, grants: [] };
 interface RuleEvaluation {
   /** `undefined` if the rule is to be asked again even though nothing has changed. */
   question: Pick<Question, "tickets" | "version"> | undefined;
+  /** The wall-clock time that the rule was given. */
+  readonly askedAt: number;
   /** While the rule is busy, its answer to the previous question. */
   answer: Answer;
   /** Resolves when the rule has answered. It is `undefined` if no answer is outstanding. */
@@ -68,6 +70,9 @@ export class Answers<Peer extends Question> {
    */
   about(peer: Peer, log: ErrorLogger, throws = false): Answer {
     const last = this.#exchanges.get(peer.peer);
+    // A ticket that seemed to have expired may be valid after the clock was set back.
+    if (last !== undefined && last.answer.until <= 0 && this.#clock.now() < last.askedAt)
+      this.renew(peer.peer);
     // Ask one question at a time. A peer that changes faster than the rule answers could otherwise
     // delay a refusal forever.
     if (last !== undefined && (last.pending !== undefined || !hasChanged(peer, last))) {
@@ -102,7 +107,12 @@ export class Answers<Peer extends Question> {
   #await(peer: Peer, decision: PromiseLike<unknown>, previous: Answer, log: ErrorLogger): Answer {
     const { promise, resolve } = Promise.withResolvers<void>();
     const question = { tickets: peer.tickets, version: peer.version };
-    const exchange: RuleEvaluation = { question, answer: previous, pending: promise };
+    const exchange: RuleEvaluation = {
+      question,
+      askedAt: this.#clock.now(),
+      answer: previous,
+      pending: promise,
+    };
     const settle = (read: () => Answer): void => {
       if (exchange.pending === undefined) return; // it has timed out
       timer.cancel();

@@ -7,6 +7,7 @@ import { lowestLimits, type TicketLimits } from "./limits.ts";
 import { type Authorities, operatorUntil } from "./operators.ts";
 import type { Revocations } from "./revocations.ts";
 import type { Rule, TicketRule } from "./rules.ts";
+import type { TicketClock } from "./ticket-clock.ts";
 
 /** A peer that asks for something: its id, or its catalog entry. A rule gets the same object. */
 export interface Applicant {
@@ -102,6 +103,8 @@ export interface GateInit {
   readonly grants?: ConfiguredGrants | undefined;
   /** The keys whose tickets can grant `operate:node`, whatever `admit` is. Default: none. */
   readonly operators?: Authorities;
+  /** Is told of each refusal by a rule. */
+  readonly ticketClock?: TicketClock;
   /** Default: nothing is ever revoked. */
   readonly revocations?: Pick<Revocations, "isBanned" | "withoutRevoked">;
 }
@@ -238,7 +241,10 @@ export class NodeGate implements Gate {
       log,
       right.throws,
     );
-    if (now >= answer.until) return false;
+    if (now >= answer.until) {
+      this.#init.ticketClock?.refused(who.peer, answer.tickets);
+      return false;
+    }
     if (this.#withoutRevoked(answer.tickets, now) === answer.tickets) return true;
     // The permission may depend on the ticket that was revoked, and the rule has not yet answered
     // without it.

@@ -10,7 +10,9 @@ import {
 } from "@mosaik/primitives/internal";
 import { type GateInit, NodeGate } from "../access/gate.ts";
 import { decodeRevocation, type RevocationOutcome, Revocations } from "../access/revocations.ts";
+import { TicketClock } from "../access/ticket-clock.ts";
 import {
+  clocksAgreeMs,
   discoveredEarlyMax,
   halfOpenMax,
   pingBatches,
@@ -95,6 +97,7 @@ export class ConnectionManager {
     | "onDisconnect"
     | "onDiscovered"
     | "isDiscovering"
+    | "dialsOnly"
     | "isName"
     | "resolve"
     | "onExit"
@@ -125,6 +128,9 @@ export class ConnectionManager {
       | "coordinates"
       | "gate"
       | "revoked"
+      | "ticketClock"
+      | "dialsOnly"
+      | "clockWitnesses"
       | "makeRoom"
       | "pingSchedule"
       | "admitted"
@@ -148,10 +154,13 @@ export class ConnectionManager {
     this.#tickets = environment.ownTickets;
     const revocations = new Revocations(environment);
     this.#revocations = revocations;
-    const gate = new NodeGate({ ...environment, revocations, operators: environment });
+    const { dialsOnly = false } = transport;
+    const ticketClock = new TicketClock(environment.clock, environment.diagnostics.problems());
+    const gate = new NodeGate({ ...environment, revocations, operators: environment, ticketClock });
     this.#gate = gate;
     gate.show(environment.local, this.#tickets);
     gate.onReview(() => this.#expelRefused());
+    gate.onReview(() => ticketClock.review());
     const coordinates = new CoordinateEstimator(environment.local);
     const startedAt = environment.clock.monotonic();
     let scheduled = 0;
@@ -159,6 +168,13 @@ export class ConnectionManager {
       ...environment,
       gate,
       coordinates,
+      ticketClock,
+      dialsOnly,
+      clockWitnesses: () =>
+        [...this.#open.value.values()].filter(
+          ({ clockAheadMs }) =>
+            clockAheadMs !== undefined && Math.abs(clockAheadMs) <= clocksAgreeMs,
+        ).length,
       tickets: () => this.#tickets,
       revoked: (managed, revocations) => this.#obey(revocations, managed).filter(isInForce).length,
       makeRoom: () => this.#makeRoom(),
@@ -213,6 +229,7 @@ export class ConnectionManager {
         return addListener(this.#discovered, found);
       },
       isDiscovering: transport.isDiscovering ?? false,
+      dialsOnly,
       isName: (address) => transport.names?.isName(address) ?? false,
       resolve: (address) => this.#resolve(address),
       onExit: (exiting) => addListener(this.#exiting, exiting),

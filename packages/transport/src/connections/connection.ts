@@ -12,6 +12,7 @@ import {
 } from "@mosaik/primitives";
 import { onAbort, TokenBucket } from "@mosaik/primitives/internal";
 import type { NodeGate } from "../access/gate.ts";
+import type { TicketClock } from "../access/ticket-clock.ts";
 import {
   type ConnectionTuning,
   linkCloseTimeoutMs,
@@ -69,6 +70,7 @@ export class ManagedConnection implements LinkOwner {
   readonly #environment: ConnectionEnvironment;
   readonly #roundTrip = new RoundTrip();
   readonly #peerClock: PeerClock;
+  #peerDialsOnly = false;
   /** The network coordinates that the two ends last told each other. */
   #toldCoordinate: NetworkCoordinate | undefined;
   #peerCoordinate: NetworkCoordinate | undefined;
@@ -126,6 +128,7 @@ export class ManagedConnection implements LinkOwner {
       nonce: random.bytes(32),
       keys: environment.keys,
       isTool: environment.names.isTool(environment.local),
+      dialsOnly: environment.dialsOnly,
       tickets: () => {
         this.#shownTickets = environment.tickets();
         return this.#shownTickets;
@@ -161,7 +164,8 @@ export class ManagedConnection implements LinkOwner {
   /** The state of the connection, for services and diagnostics. */
   get info(): ConnectionInfo {
     const { peer, direction, address, isFromHere = false } = this.connection;
-    const [roundTrip, peerClock] = [this.#roundTrip, this.#peerClock];
+    const roundTrip = this.#roundTrip;
+    const peerClock = this.#peerDialsOnly ? undefined : this.#peerClock;
     const silentMs = (): number => this.#environment.clock.monotonic() - this.#heardAt;
     return {
       peer,
@@ -177,7 +181,10 @@ export class ManagedConnection implements LinkOwner {
         return roundTrip.ms;
       },
       get clockAheadMs() {
-        return peerClock.aheadMs;
+        return peerClock?.aheadMs;
+      },
+      get clockWitnesses() {
+        return peerClock?.witnesses ?? 0;
       },
     };
   }
@@ -369,7 +376,9 @@ export class ManagedConnection implements LinkOwner {
       if (this.#undecided.push(message) > undecidedMessagesMax) this.#end("protocol-violation");
     } else if (this.#state === "handshaking") {
       this.#roundTrip.sample(now - this.#sentAt);
-      this.#take(this.#handshake.receive(message));
+      const step = this.#handshake.receive(message);
+      if (step.admitted !== undefined) this.#introduced(message, now);
+      this.#take(step);
     } else if (message.kind === "ping") this.#pinged(message, now);
     else if (message.kind === "pong") this.#ponged(message, now);
     else if (message.kind === "mark") this.#signal("receipt");
@@ -386,6 +395,16 @@ export class ManagedConnection implements LinkOwner {
     } else if (message.kind === "revoked") this.#confirmations.shift()?.(message.count);
     else if (message.kind === "retire") this.#timedOut("remote", 0);
     else this.#end("protocol-violation");
+  }
+
+  /** Reads what the peer's last message of the handshake says about its clock. */
+  #introduced(message: ControlMessage, now: number): void {
+    this.#peerDialsOnly = "dialsOnly" in message && message.dialsOnly === true;
+    const { dialsOnly, ticketClock } = this.#environment;
+    if (!dialsOnly || message.kind !== "welcome" || message.clock === undefined) return;
+    this.#peerClock.sample(message.clock.now, this.#sentAt, now - this.#sentAt);
+    this.#peerClock.witnesses = message.clock.witnesses;
+    ticketClock.reference = this.#peerClock;
   }
 
   /** Handles bytes of any other link, which may be only a part of a message. */
@@ -465,21 +484,29 @@ export class ManagedConnection implements LinkOwner {
     const applicant = { peer: this.connection.peer };
     gate.show(applicant.peer, step.admitted);
     if (gate.allows(applicant, gate.admission)) return this.#complete(step);
-    if (gate.pending(applicant, gate.admission) === undefined) return this.#end("not-admitted");
+    if (gate.pending(applicant, gate.admission) === undefined) return this.#refuse();
     this.#undecided = [];
     void gate.decide(applicant, gate.admission).then((isAllowed) => {
       if (this.#state !== "handshaking") return;
       const messages = this.#undecided ?? [];
       this.#undecided = undefined;
-      if (!isAllowed) return this.#end("not-admitted");
+      if (!isAllowed) return this.#refuse();
       this.#complete(step);
       for (const message of messages) this.#receive(message);
     });
   }
 
+  #refuse(): void {
+    this.#end("not-admitted", this.#environment.ticketClock.explain(this.connection.peer));
+  }
+
   #reply({ send }: HandshakeStep): void {
     this.#sentAt = this.#environment.clock.monotonic();
-    if (send !== undefined) this.#control?.send(send);
+    if (send?.kind === "welcome" && this.#peerDialsOnly && !send.dialsOnly) {
+      // The first pong would be too late, because the peer signs and judges entries right away.
+      const clock = { now: this.#wallMs(), witnesses: this.#environment.clockWitnesses() };
+      this.#control?.send({ ...send, clock });
+    } else if (send !== undefined) this.#control?.send(send);
   }
 
   #complete(step: HandshakeStep): void {
@@ -623,6 +650,11 @@ export interface ConnectionEnvironment {
   /** The tickets of this node. */
   readonly tickets: () => readonly string[];
   readonly gate: NodeGate;
+  readonly ticketClock: TicketClock;
+  /** True if this node listens nowhere. */
+  readonly dialsOnly: boolean;
+  /** Counts the listening peers whose clocks agree with the clock of this node. */
+  clockWitnesses(): number;
   readonly names: PeerNames;
   /** The peer passes revocations on. Returns how many of them are in force here. */
   revoked(managed: ManagedConnection, revocations: readonly Uint8Array[]): number;
@@ -702,7 +734,8 @@ function admissionError(reason: CloseReason): MosaikError {
       return new MosaikError(
         "NOT_ALLOWED",
         reason.by === "local"
-          ? "this node does not admit the peer: the peer has no ticket that `admit` accepts, or was shut out"
+          ? reason.text ||
+              "this node does not admit the peer: the peer has no ticket that `admit` accepts, or was shut out"
           : "the peer does not admit this node: it needs a valid ticket, or was shut out",
         { detail: "not-admitted", data },
       );

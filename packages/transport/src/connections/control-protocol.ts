@@ -6,6 +6,7 @@ import { defineProtocol } from "../protocol.ts";
 
 const bytes32 = v.pipe(v.instance(Uint8Array), v.length(32));
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const flag = v.optional(v.literal(true));
 const tickets = v.pipe(
   v.array(v.pipe(v.string(), v.maxLength(ticketLimits.bytesMax))),
   v.maxLength(ticketLimits.countMax),
@@ -47,12 +48,18 @@ type CborMessage =
       readonly tickets?: readonly string[] | undefined;
       /** Set by a command or an inspector, whose connections make no events. */
       readonly tool?: true | undefined;
+      /** Set by a node that listens nowhere, whose clock does not count. */
+      readonly dialsOnly?: true | undefined;
     }
   /** The acceptor gives its own proof and shows its tickets. Both ends are then admitted. */
   | {
       readonly kind: "welcome";
       readonly proof: Uint8Array;
       readonly tickets?: readonly string[] | undefined;
+      /** As in `proof`. Such a node accepts connections through relays. */
+      readonly dialsOnly?: true | undefined;
+      /** For a dialler that only dials: the sender's wall clock, and how many of its peers agree with it. */
+      readonly clock?: { readonly now: number; readonly witnesses: number } | undefined;
     }
   /** The tickets of the sender have changed. */
   | { readonly kind: "tickets"; readonly tickets: readonly string[] }
@@ -72,9 +79,16 @@ const cborMessage = defineMessage<CborMessage>("mosaik/control", {
       kind: v.literal("proof"),
       proof: bytes32,
       tickets: v.optional(tickets),
-      tool: v.optional(v.literal(true)),
+      tool: flag,
+      dialsOnly: flag,
     }),
-    v.object({ kind: v.literal("welcome"), proof: bytes32, tickets: v.optional(tickets) }),
+    v.object({
+      kind: v.literal("welcome"),
+      proof: bytes32,
+      tickets: v.optional(tickets),
+      dialsOnly: flag,
+      clock: v.optional(v.object({ now: v.pipe(count, v.maxValue(2 ** 47)), witnesses: count })),
+    }),
     v.object({ kind: v.literal("tickets"), tickets }),
     v.object({
       kind: v.literal("revocations"),

@@ -57,14 +57,14 @@ export class Handshake {
         if (!this.#sameNetwork(message.network)) return { refuse: "different-network" };
         this.#remoteNonce = message.nonce;
         this.#state = "awaiting-welcome";
-        const proof = { proof: this.#proof("dialler"), ...this.#tickets() };
+        const proof = { proof: this.#proof("dialler"), ...this.#introduction() };
         return { send: { kind: "proof", ...proof, ...(this.#init.isTool && { tool: true }) } };
       }
       case "proof": {
         if (this.#state !== "awaiting-proof") return outOfOrder;
         if (!this.#isProven("dialler", message.proof)) return { refuse: "wrong-secret" };
         this.#state = "over";
-        const welcome = { proof: this.#proof("acceptor"), ...this.#tickets() };
+        const welcome = { proof: this.#proof("acceptor"), ...this.#introduction() };
         return {
           send: { kind: "welcome", ...welcome },
           admitted: message.tickets ?? [],
@@ -81,9 +81,12 @@ export class Handshake {
     }
   }
 
-  #tickets(): { readonly tickets?: readonly string[] } {
+  #introduction(): { readonly tickets?: readonly string[]; readonly dialsOnly?: true } {
     const tickets = this.#init.tickets();
-    return tickets.length > 0 ? { tickets } : {};
+    return {
+      ...(tickets.length > 0 && { tickets }),
+      ...(this.#init.dialsOnly && { dialsOnly: true }),
+    };
   }
 
   #sameNetwork(network: Uint8Array): boolean {
@@ -129,6 +132,8 @@ export interface HandshakeInit {
   readonly tickets: () => readonly string[];
   /** True if this end is a command or an inspector. */
   readonly isTool?: boolean;
+  /** True if this end listens nowhere. */
+  readonly dialsOnly?: boolean;
 }
 
 /** The result of handling a message: a message to send, and the decision if it has been made. */

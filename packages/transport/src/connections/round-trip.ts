@@ -1,4 +1,5 @@
 import type { Clock } from "@mosaik/primitives";
+import { clocksAgreeMs } from "../config.ts";
 
 /** A smoothed round-trip time with its variation (RFC 6298, section 2). */
 export class RoundTrip {
@@ -26,6 +27,8 @@ export class RoundTrip {
 
 /** The wall clock of a peer as measured by pings, accurate to a round trip. */
 export class PeerClock {
+  /** How many other nodes agree with this clock, according to the peer. */
+  witnesses = 0;
   readonly #clock: Clock;
   /**
    * The peer's wall clock minus our monotonic clock, so that changes of our own wall clock do not
@@ -47,6 +50,7 @@ export class PeerClock {
   /** Records that it showed `wallMs` at some moment of a round trip that began at `sentAt` on our monotonic clock. */
   sample(wallMs: number, sentAt: number, roundTripMs: number): void {
     const highestMs = wallMs - sentAt;
+    const beforeMs = this.#offsetMs ?? highestMs;
     if (this.#offsetMs === undefined || roundTripMs <= this.#roundTripMsMin) {
       this.#roundTripMsMin = roundTripMs;
       this.#offsetMs = highestMs - roundTripMs / 2;
@@ -54,5 +58,6 @@ export class PeerClock {
       // A full link delays only one direction, so a slower round trip corrects no more than it disproves.
       this.#offsetMs = Math.max(highestMs - roundTripMs, Math.min(highestMs, this.#offsetMs));
     }
+    if (Math.abs(this.#offsetMs - beforeMs) > clocksAgreeMs) this.witnesses = 0; // it was set
   }
 }

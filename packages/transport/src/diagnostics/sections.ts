@@ -24,6 +24,8 @@ export const NodeSection = defineSection("node", {
     /** The node's wall clock now and when it started, in milliseconds since 1970. */
     now: v.number(),
     startedAt: v.number(),
+    /** Set for a browser or a node with `listen: []`, whose clock does not count. */
+    dialsOnly: v.optional(v.boolean()),
   }),
 });
 
@@ -51,7 +53,7 @@ export const ConnectionsSection = defineSection("connections", {
       rttMs: v.number(),
       /**
        * How far the peer's clock is ahead of the node's clock, in milliseconds. It is absent until
-       * it has been measured.
+       * it has been measured, and for a peer that only dials.
        */
       clockAheadMs: v.optional(v.number()),
       /** When the peer was admitted by the node's clock, in milliseconds since 1970. */

@@ -12,7 +12,7 @@ export interface Libp2pTransportOptions {
   /**
    * The addresses to listen on: `host:port`, `ws://host:port` or multiaddrs. The host is an IP
    * address or `localhost`, and port 0 picks a free port. `/ip4/…/udp/…/webrtc-direct` also needs
-   * the `webrtc` option. With an empty list, the node only dials.
+   * the `webrtc` option. With an empty list, the node only dials, and takes the time from its seeds.
    *
    * Default: a free TCP port. **If the network has a `secret` or an `admit` rule, the node listens
    * on all IPv4 and IPv6 interfaces.** Otherwise it listens on this machine only, because anyone

@@ -113,6 +113,10 @@ class Libp2pTransport implements Transport {
     return this.#addresses;
   }
 
+  get dialsOnly(): boolean {
+    return this.#settings.listen.length === 0;
+  }
+
   get isDiscovering(): boolean {
     return this.#settings.mdns;
   }

@@ -1,5 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
-import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
+import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import type { TransportFactory } from "../transport.ts";
 import { Links, type MemoryConditions, type MemoryNetworkOptions } from "./links.ts";
 import { AddressTable, isMemoryAddress, MemoryTransport } from "./transport.ts";
@@ -11,9 +11,14 @@ export interface MemoryNetwork {
    *
    * @param options.address - The address of the node, `/memory/<number>`. A restarted node may
    * reuse its previous address. Default: a new address.
-   * @throws `RangeError` if the address has another form.
+   * @param options.listen - With `[]`, the node only dials, like a browser: it announces no address, and dials to it
+   * are refused. Default: it listens at its address.
+   * @throws `RangeError` if the address has another form, and `TypeError` if `listen` is not empty.
    */
-  transport(options?: { readonly address?: string }): TransportFactory;
+  transport(options?: {
+    readonly address?: string;
+    readonly listen?: readonly [] | undefined;
+  }): TransportFactory;
   /** Changes the latency and the other conditions of the network from now on. */
   change(conditions: Partial<MemoryConditions>): void;
   /**
@@ -98,12 +103,15 @@ export function createMemoryNetwork(options: MemoryNetworkOptions): MemoryNetwor
   };
   return {
     transport(transportOptions = {}) {
-      checkOptions("transport()", transportOptions, { address: true });
-      const { address } = transportOptions;
+      checkOptions("transport()", transportOptions, { address: true, listen: true });
+      const { address, listen } = transportOptions;
+      const dialsOnly = Array.isArray(listen) && listen.length === 0;
+      checkType("listen", "[] on a simulated network", listen, dialsOnly || listen === undefined);
       if (address !== undefined && !isMemoryAddress(address)) {
         throw new RangeError(`invalid address "${address}": expected /memory/<number>`);
       }
-      return (context) => new MemoryTransport(table, context, address ?? table.freshAddress());
+      return (context) =>
+        new MemoryTransport(table, context, address ?? table.freshAddress(), dialsOnly);
     },
     change(conditions) {
       checkOptions("change()", conditions, conditionNames);

@@ -27,7 +27,8 @@ export class AddressTable {
 
   /** The transport that listens at an address. */
   at(address: string): MemoryTransport | undefined {
-    return this.#transports.get(address);
+    const transport = this.#transports.get(address);
+    return transport?.dialsOnly ? undefined : transport;
   }
 
   /** The transports of a peer. */
@@ -57,6 +58,7 @@ export class AddressTable {
 /** A transport of a memory network. */
 export class MemoryTransport implements Transport, ConnectionOwner {
   readonly peer: PeerId;
+  readonly dialsOnly: boolean;
   readonly #table: AddressTable;
   readonly #address: string;
   readonly #addresses = new WatchSource<readonly string[]>([]);
@@ -65,7 +67,8 @@ export class MemoryTransport implements Transport, ConnectionOwner {
   #listener: TransportListener | undefined;
   #closed: Promise<void> | undefined;
 
-  constructor(table: AddressTable, context: TransportContext, address: string) {
+  constructor(table: AddressTable, context: TransportContext, address: string, dialsOnly: boolean) {
+    this.dialsOnly = dialsOnly;
     this.#table = table;
     this.#address = address;
     this.peer = context.identity.peer;
@@ -81,7 +84,7 @@ export class MemoryTransport implements Transport, ConnectionOwner {
       throw new MosaikError("LISTEN_FAILED", `${this.#address} is in use`);
     }
     this.#listener = listener;
-    this.#addresses.set([this.#address]);
+    if (!this.dialsOnly) this.#addresses.set([this.#address]);
   }
 
   checkAddress(address: string): void {

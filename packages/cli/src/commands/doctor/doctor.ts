@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { isMosaikError } from "@mosaik/primitives";
-import { formatRemedy } from "mosaik/internal";
+import { driftMs, formatRemedy } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { hintFor } from "../../error-pages.ts";
@@ -61,6 +61,7 @@ async function checkNetwork(environment: Environment, options: DoctorOptions): P
         session,
       );
       findings.push(passed("seed", "connected to the network"));
+      findings.push(...clockCheck(session.node.discovery.clock.wallMs));
       if (problems.length === 0) findings.push(passed("network", summary));
       for (const problem of problems) {
         const { severity, title, evidence } = problem;
@@ -85,6 +86,15 @@ async function checkNetwork(environment: Environment, options: DoctorOptions): P
     return [...findings, failure(error)];
   }
   return findings;
+}
+
+/** The verdict ignores the clock of a command, but the tickets that are issued or checked here depend on it. */
+function clockCheck(seedsMs: number): Finding[] {
+  const aheadMs = Date.now() - seedsMs;
+  if (Math.abs(aheadMs) <= driftMs) return [];
+  const difference = `${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? "ahead of" : "behind"}`;
+  const text = `the clock of this machine is ${difference} that of its seeds`;
+  return [warning("clock", text, "synchronize the wrong clock with NTP")];
 }
 
 function failure(error: unknown): Finding {

@@ -427,7 +427,7 @@ test("a leader that changes often is one problem, and a single election none", (
   }
 });
 
-test("one wrong clock is that of the node, many are that of the reader", () => {
+test("a clock is wrong if it differs from the other nodes' clocks, whatever the reader's shows", () => {
   const withClock = (name: string, aheadMs: number) =>
     ({
       ...node(name),
@@ -437,9 +437,9 @@ test("one wrong clock is that of the node, many are that of the reader", () => {
   expect(titles(assess([withClock("a", 0), withClock("b", 60_000)]))).toEqual([
     "The clock of b is wrong",
   ]);
-  expect(titles(assess(["a", "b", "c"].map((name) => withClock(name, -60_000))))).toEqual([
-    "The clock of this machine is wrong",
-  ]);
+  expect(titles(assess(["a", "b", "c"].map((name) => withClock(name, -60_000))))).toEqual([]);
+  const outvoted = [withClock("a", 0), withClock("b", 60_000), withClock("c", 60_000)];
+  expect(titles(assess(outvoted))).toEqual(["The clock of a is wrong"]);
 });
 
 test("over time, an election does not count, and problems stay for ten seconds after their end", () => {

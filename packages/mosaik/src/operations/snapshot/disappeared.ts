@@ -1,5 +1,5 @@
 import { givenName, isTool, withoutHost } from "@mosaik/primitives/internal";
-import { noticeMs } from "../config.ts";
+import { driftMs, noticeMs } from "../config.ts";
 import type { NodeReport } from "../report.ts";
 import { clockAheadMs, type ObservedNode } from "./observed-node.ts";
 
@@ -23,7 +23,12 @@ export interface Disappearances {
 export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   const present = new Set(nodes.map(({ peer }) => peer));
   const first = new Map<string, DisappearedNode>();
-  const reports = nodes.flatMap((node) => Object.entries(node.disappeared ?? {}));
+  const reports = nodes.flatMap((node) => {
+    const aheadMs = Math.round(clockAheadMs(node) ?? 0);
+    return Object.entries(node.disappeared ?? {}).map(
+      ([peer, one]) => [peer, { ...one, at: one.at - aheadMs }] as const,
+    );
+  });
   const dismissed = new Set(reports.flatMap(([peer, one]) => (one.dismissed ? [peer] : [])));
   for (const [peer, one] of reports) {
     if (present.has(peer) || dismissed.has(peer) || isTool(one.tags)) continue;
@@ -56,7 +61,9 @@ function lastSignsOfLife(nodes: readonly ObservedNode[]): ReadonlyMap<string, nu
   for (const { disappeared = {}, node, readAt } of nodes) {
     const aheadMs = clockAheadMs({ node, readAt }) ?? 0;
     for (const [peer, { aliveAt }] of Object.entries(disappeared)) {
-      if (aliveAt !== undefined) times.set(peer, Math.max(times.get(peer) ?? 0, aliveAt - aheadMs));
+      // A time in the future was read from a clock that has been set since.
+      if (aliveAt === undefined || aliveAt > (node?.now ?? aliveAt) + driftMs) continue;
+      times.set(peer, Math.max(times.get(peer) ?? 0, aliveAt - aheadMs));
     }
   }
   return times;

@@ -1,4 +1,4 @@
-import { ClockDiffers, NodeDuplicated } from "@mosaik/discovery/internal";
+import { ClockDiffers, medianOf, NodeDuplicated } from "@mosaik/discovery/internal";
 import { GroupAlarmRaised } from "@mosaik/groups/internal";
 import { givenName } from "@mosaik/primitives/internal";
 import { PeerUnreachable } from "@mosaik/transport/internal";
@@ -356,46 +356,35 @@ function duplicates({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
 }
 
 /**
- * Compares each node's clock with the reader's. A node with a wrong clock may not be in any
+ * Compares the clock of each listening node with their median. A node with a wrong clock may not be in any
  * catalog, so the measurements of its neighbours are used as well as its own report.
  */
 function clocks({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
+  const listening = nodes.filter(({ node }) => !node?.dialsOnly);
   const ahead = new Map<string, number>();
-  for (const node of nodes) {
+  for (const node of listening) {
     const aheadMs = clockAheadMs(node);
     if (aheadMs !== undefined) ahead.set(node.peer, aheadMs);
   }
-  for (const { peer, connections = {} } of nodes) {
+  for (const { peer, connections = {} } of listening) {
     const own = ahead.get(peer);
     for (const [other, { clockAheadMs: measuredMs }] of Object.entries(connections)) {
       if (own === undefined || measuredMs === undefined || ahead.has(other)) continue;
       ahead.set(other, own + measuredMs);
     }
   }
-  const wrong = [...ahead].filter(([, aheadMs]) => Math.abs(aheadMs) > driftMs);
-  const [first] = wrong;
-  if (first === undefined) return [];
-  const about = { severity: "warning", remedy: "synchronize it with NTP" } as const;
-  if (ahead.size > 1 && wrong.length * 2 > ahead.size) {
-    return [
-      found({
-        ...about,
-        id: "clock",
-        explains: [symptom(ClockDiffers, {})],
-        subject: { kind: "node", id: first[0] },
-        title: "The clock of this machine is wrong",
-        evidence: `${differenceOf(-first[1])} those of ${wrong.length} of ${ahead.size} nodes`,
-      }),
-    ];
-  }
+  // Between two equal halves, the median is the half that is nearer to the reader's clock.
+  const medianMs = medianOf([...ahead.values()]) ?? 0;
+  const wrong = [...ahead].filter(([, aheadMs]) => Math.abs(aheadMs - medianMs) > driftMs);
   return wrong.map(([peer, aheadMs]) =>
     found({
-      ...about,
+      severity: "warning",
+      remedy: "synchronize it with NTP",
       id: `clock ${peer}`,
       explains: [symptom(ClockDiffers, { peer }), symptom(ClockDiffers, {}, peer)],
       subject: { kind: "node", id: peer },
       title: `The clock of ${nameOf(peer)} is wrong`,
-      evidence: `${differenceOf(aheadMs)} the others, which refuse its catalog entry`,
+      evidence: `${differenceOf(aheadMs - medianMs)} the others, which refuse its catalog entry`,
       causedBy: [peer],
     }),
   );
