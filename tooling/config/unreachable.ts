@@ -69,24 +69,58 @@ const inNode: Unreachable = {
   },
 };
 
+/** The source code that replaces a module, by the module's path in `node_modules`. */
+type StandIns = Readonly<Record<string, string>>;
+
+const noAddresses = "{ has() { return false; } getAll() { return []; } }";
+
+/**
+ * Parts that libp2p always creates, but that never get any work in a page. A stand-in has only the
+ * methods that libp2p calls on the idle part, so any real use of it throws.
+ */
+const idleInPages: StandIns = {
+  // libp2p is given no routers. A dial without addresses asks for a route, and expects this error.
+  "libp2p/dist/src/content-routing.js": "export class CompoundContentRouting {}",
+  "libp2p/dist/src/random-walk.js": "export class RandomWalk {}",
+  "libp2p/dist/src/peer-routing.js": `import { NoPeerRoutersError } from "./errors.js";
+    export class DefaultPeerRouting { async findPeer() { throw new NoPeerRoutersError(); } }`,
+  // These addresses come from the services identify, UPnP and AutoTLS, which we do not run.
+  "libp2p/dist/src/address-manager/observed-addresses.js": `export class ObservedAddresses ${noAddresses}`,
+  "libp2p/dist/src/address-manager/ip-mappings.js": `export class IPMappings ${noAddresses}`,
+  "libp2p/dist/src/address-manager/dns-mappings.js": `export class DNSMappings ${noAddresses}`,
+  // Our own gater limits connections, and libp2p is given no limit.
+  "libp2p/dist/src/connection-manager/connection-pruner.js": "export class ConnectionPruner {}",
+  // The transport refuses /dnsaddr before libp2p sees it.
+  "libp2p/dist/src/connection-manager/resolvers/dnsaddr.js":
+    "export const dnsaddrResolver = { canResolve: () => false };",
+  // The transport names its relays, and never lets libp2p search for any.
+  "@libp2p/circuit-relay-v2/dist/src/transport/discovery.js":
+    "export class RelayDiscovery extends EventTarget { stopDiscovery() {} }",
+  // The peer store takes its locks within one thread, so no worker ever asks for them.
+  "mortice/dist/src/browser.js": "export default () => new EventTarget();",
+  // This is an entry in a table of encodings. No peer id or address is written in emoji.
+  "multiformats/dist/src/bases/base256emoji.js": "export {};",
+};
+
 const prefix = "\0unreachable:";
 
 /**
  * Creates a plugin for Rolldown and Vite that leaves modules out. If libp2p uses one after all, an
  * error says why it is not there.
  */
-function leaveOut(modules: Unreachable, importers: RegExp) {
+function leaveOut(modules: Unreachable, importers: RegExp, standIns: StandIns = {}) {
   const isLeftOut = (id: string, importer = ""): boolean =>
     Object.hasOwn(modules, id) && importers.test(importer);
   return {
     // Vite keeps the dependencies that it has prepared until the name of a plugin changes.
-    name: `without ${Object.keys(modules).join(", ")}` as string,
+    name: `without ${Object.keys({ ...modules, ...standIns }).join(", ")}` as string,
     enforce: "pre",
     resolveId: (id: string, importer?: string): string | undefined =>
       isLeftOut(id, importer) ? `${prefix}${id}` : undefined,
     load(id: string): string | undefined {
       const library = id.startsWith(prefix) ? modules[id.slice(prefix.length)] : undefined;
-      if (library === undefined) return undefined;
+      if (library === undefined)
+        return standIns[id.replaceAll("\\", "/").replace(/^.*\/node_modules\//, "")];
       const { names, why } = library;
       return `const refuse = () => { throw new Error(${JSON.stringify(why)}); };
         const absent = new Proxy(refuse, { get: refuse });
@@ -97,9 +131,9 @@ function leaveOut(modules: Unreachable, importers: RegExp) {
 
 /**
  * The plugins for each platform, shared by the transport's build, the inspector's build and the
- * browser tests. Pages save 18 kB compressed, and processes start sooner.
+ * browser tests. Pages save 24 kB compressed, and processes start sooner.
  */
 export const unreachable = {
-  browser: leaveOut(inPages, /\/node_modules\/(@libp2p|libp2p)\//),
+  browser: leaveOut(inPages, /\/node_modules\/(@libp2p|libp2p)\//, idleInPages),
   node: leaveOut(inNode, /\/node_modules\/@libp2p\/crypto\//),
 };
