@@ -667,12 +667,6 @@ importers:
       '@mosaik/transport':
         specifier: workspace:^
         version: link:../transport
-      '@noble/ciphers':
-        specifier: ^2.4.0
-        version: 2.4.0
-      valibot:
-        specifier: ^1.5.0
-        version: 1.6.0(typescript@6.0.3)
     devDependencies:
       '@opentelemetry/api':
         specifier: 1.10.0
@@ -710,6 +704,9 @@ importers:
       pino:
         specifier: 10.4.0
         version: 10.4.0
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
       vite:
         specifier: 8.3.8
         version: 8.3.8(@types/node@24.10.1)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1)

@@ -109,7 +109,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     hint: "use the same network name and secret on all nodes, and at every start",
   },
   VERIFICATION_FAILED: {
-    meaning: "A signature, ticket, attestation or ciphertext failed verification.",
+    meaning: "A signature, ticket or attestation failed verification.",
     hint: "do not trust it; the message says which check failed",
   },
   INCOMPATIBLE: {
@@ -188,7 +188,6 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "diagnostics-key": "add --read-key-file or --authority-key",
   "diagnostics-grant":
     "add --authority-key, or --key-file and a --ticket-file with that grant; if the nodes have neither a secret nor an authority, first restart them with one",
-  "zone-key": "join the zone first; a key is lost once no member has it",
   "different-network": "check --network: the names must match exactly",
   "wrong-secret": "use the secret of the network: --secret-file",
   revocation: "use the key whose peer id is among the `authorities` of the nodes",

@@ -13,7 +13,9 @@ import {
 import {
   checkDefineArguments,
   checkInteger,
+  checkPlainName,
   checkSchemas,
+  nameWithoutZone,
   type OptionNames,
   prepareValue,
   validate,
@@ -29,7 +31,7 @@ export type FunctionId = Digest & { readonly __id: "function" };
  * Returns the id of a function. Each version has its own id, so versions can be served side by
  * side.
  */
-function functionId(name: string, version: number): FunctionId {
+export function functionId(name: string, version: number): FunctionId {
   return digest("mosaik/function", name, String(version)) as FunctionId; // branded by its domain
 }
 
@@ -214,6 +216,7 @@ const functionOptions: OptionNames<FunctionOptions<never, never, never>> = {
  * module that both callers and handlers import.
  *
  * @param name - 1 to 128 characters.
+ * It must not contain `::`, which marks the names in a zone.
  * @throws `TypeError` for an unknown option or a value that is not a schema. `RangeError` for a bad
  * name or version.
  * @example
@@ -239,9 +242,7 @@ export function defineFunction<
   checkDefineArguments("defineFunction", name, options, functionOptions);
   checkPolicy("allow", options.allow, { serve: true, call: true });
   checkSchemas(`the function "${name}"`, options, ["input", "output"]);
-  if (name.length === 0 || name.length > 128) {
-    throw new RangeError(`a function name must have 1 to 128 characters, got ${name.length}`);
-  }
+  checkPlainName("function", name);
   const { version = 1, codec = superjsonCodec, shardBy } = options;
   checkInteger("version", version, 0, 0xffff);
   const errors = options.errors ?? ({} as NonNullable<typeof options.errors>); // the type's default
@@ -394,7 +395,7 @@ export function decodeError(
   bytes: Uint8Array,
 ): DeclaredError {
   const data = decodeCallValue(definition, definition.errors[code], bytes, "UNREADABLE_VALUE");
-  return new DeclaredError(definition.name, code, data as ErrorData); // by its schema
+  return new DeclaredError(nameWithoutZone(definition.name), code, data as ErrorData); // by its schema
 }
 
 /**

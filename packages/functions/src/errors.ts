@@ -1,3 +1,5 @@
+import { nameWithoutZone } from "@mosaik/primitives/internal";
+
 const brand = Symbol.for("mosaik.declared-error");
 
 /** The data of an error that a function declares. */
@@ -20,7 +22,7 @@ export class DeclaredError<
   readonly code: Code;
   /** The data that the handler attached. It matches the declared schema. */
   readonly data: Data;
-  /** The name of the function. */
+  /** The name of the function, without the prefix of a zone. */
   readonly function: string;
 
   constructor(name: string, code: Code, data: Data) {
@@ -38,5 +40,5 @@ export class DeclaredError<
  */
 export function isDeclaredError(error: unknown, name: string): error is DeclaredError {
   if (typeof error !== "object" || error === null || !(brand in error)) return false;
-  return "function" in error && error.function === name;
+  return "function" in error && error.function === nameWithoutZone(name);
 }

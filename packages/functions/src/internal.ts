@@ -6,7 +6,12 @@
  */
 
 export type { HandlerRefusal } from "./caller/known-handlers.ts";
-export type { AnyFunction, FunctionId, FunctionIdentity } from "./define-function.ts";
+export {
+  type AnyFunction,
+  type FunctionId,
+  type FunctionIdentity,
+  functionId,
+} from "./define-function.ts";
 export {
   type CalledFunctionInfo,
   FunctionsSection,

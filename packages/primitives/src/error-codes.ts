@@ -109,7 +109,7 @@ export type ErrorCode =
   /** The peer has another network name or another secret, or the folder belongs to another network. Correct the options. */
   | "WRONG_NETWORK"
   /**
-   * A signature, ticket, attestation or ciphertext did not pass its check. Do not trust it, and
+   * A signature, ticket or attestation did not pass its check. Do not trust it, and
    * obtain a valid one.
    */
   | "VERIFICATION_FAILED"
@@ -182,7 +182,7 @@ interface Details {
     | "too-deep"
     | "forbidden-key";
   QUOTA_EXCEEDED: "key-space" | "collection-limit" | "ticket";
-  NOT_ALLOWED: "not-admitted" | "grant" | "diagnostics-key" | "diagnostics-grant" | "zone-key";
+  NOT_ALLOWED: "not-admitted" | "grant" | "diagnostics-key" | "diagnostics-grant";
   WRONG_NETWORK: "different-network" | "wrong-secret";
   VERIFICATION_FAILED:
     | "revocation"

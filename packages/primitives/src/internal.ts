@@ -88,3 +88,4 @@ export { TokenBucket, type TokenBucketInit } from "./token-bucket.ts";
 export { inSpan, messagingSpan, traceBytesMax } from "./tracer.ts";
 export { findUnknownFields, type Reading, restoreUnknownFields } from "./unknown-fields.ts";
 export { copyValue, hasSameContent, isPlainData, isSameValue, looksTheSame } from "./value-tree.ts";
+export { checkPlainName, nameInZone, nameWithoutZone } from "./zone-names.ts";

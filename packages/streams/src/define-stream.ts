@@ -15,6 +15,7 @@ import {
   checkDefineArguments,
   checkInteger,
   checkOptions,
+  checkPlainName,
   checkSchemas,
   encodeBorrowed,
   hashText,
@@ -177,6 +178,7 @@ const streamOptions: OptionNames<StreamOptions<never>> = {
  * producers and consumers import.
  *
  * @param name - The name that identifies the stream in the network, 1 to 128 characters.
+ * It must not contain `::`, which marks the names in a zone.
  * @throws `TypeError` if an option is unknown or has the wrong type.
  * @throws `RangeError` if the name is empty or too long, or if a version is not an integer from 0
  * to 65,535.
@@ -205,9 +207,7 @@ export function defineStream<Item = unknown, Input = Item>(
     checkOptions(`previous[${version}]`, conversions, { read: true, write: true });
   }
   checkSchemas(`the stream "${name}"`, options, ["schema"]);
-  if (name.length === 0 || name.length > 128) {
-    throw new RangeError(`a stream name must have 1 to 128 characters, got ${name.length}`);
-  }
+  checkPlainName("stream", name);
   const version = options.version ?? 1;
   checkInteger("version", version, 0, 0xffff);
   const previous = Object.entries(options.previous ?? {}).map(

@@ -110,6 +110,8 @@ export class Handles {
       if (typeof value === "function") return this.#method(undefined, "", value as Method, what);
       if ((key === "open" || key === "group") && isInstance(value))
         return this.#proxy(value, `${path}(${Reflect.get(Object(args[0]), "name") ?? args[0]})`);
+      // A zone has nothing to close, so it does not look like a handle.
+      if (key === "join" && isInstance(value)) return this.#proxy(value, what);
       return isHandle(value) ? this.#proxy(value, what) : value;
     };
     if (!isRealPromise(result)) return returned(result);

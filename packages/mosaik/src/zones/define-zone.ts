@@ -1,16 +1,17 @@
 import type { PeerRule } from "@mosaik/discovery";
 import { allRules, checkRule } from "@mosaik/discovery/internal";
 import type { FunctionPolicy } from "@mosaik/functions";
-import { type Codec, type Digest, digest } from "@mosaik/primitives";
-import { checkDefineArguments, checkType, type OptionNames } from "@mosaik/primitives/internal";
+import {
+  checkDefineArguments,
+  checkPlainName,
+  checkType,
+  type OptionNames,
+} from "@mosaik/primitives/internal";
 import type { StreamPolicy } from "@mosaik/streams";
 
 /** The rules of a zone. Each rule is a function that decides about a peer. */
 export interface ZoneRules {
-  /**
-   * Which nodes are members, and so receive the keys. Any node can claim any tag, so decide by
-   * tickets in production.
-   */
+  /** Which nodes are members. Any node can claim any tag, so decide by tickets in production. */
   readonly join: PeerRule;
   /** Which members may produce streams. Default: all members. */
   readonly produce?: PeerRule;
@@ -32,10 +33,8 @@ const zoneRules: OptionNames<ZoneRules> = {
 
 /** The definition of a zone, which all members import. Create it with {@link defineZone}. */
 export interface ZoneDefinition {
-  /** The zone's name. */
+  /** The zone's name, which is the prefix of its streams and functions, as in `trading::orders`. */
   readonly name: string;
-  /** A hash of the name. */
-  readonly id: Digest;
   /** The rules that were passed to {@link defineZone}. */
   readonly rules: ZoneRules;
 }
@@ -44,8 +43,8 @@ export interface ZoneDefinition {
  * Defines a zone: which nodes are members, and what they may do. This starts nothing. Members
  * import the same definition and pass it to {@link Zones.join}.
  *
- * @throws `RangeError` if the name does not have 1 to 128 characters, or `TypeError` if `join` is
- * missing or a rule is unknown.
+ * @throws `RangeError` if the name does not have 1 to 128 characters, or contains a colon.
+ * @throws `TypeError` if `join` is missing or a rule is unknown.
  * @example
  * ```ts
  * const Trading = defineZone("trading", {
@@ -63,23 +62,8 @@ export function defineZone(name: string, rules: ZoneRules): ZoneDefinition {
     rules.join,
     typeof rules.join === "function",
   );
-  if (name.length === 0 || name.length > 128) {
-    throw new RangeError(`a zone name must have 1 to 128 characters, got ${name.length}`);
-  }
-  const id = digest("mosaik/zone", name);
-  return {
-    name,
-    id,
-    rules,
-  };
-}
-
-/**
- * The id of a codec whose output is encrypted for a zone. It differs between zones, and from the
- * plain codec's id.
- */
-export function encryptedCodecId({ id }: Pick<Codec, "id">, zone: Digest): string {
-  return `${id}+zone/1/${zone.slice(0, 8)}`;
+  checkPlainName("zone", name);
+  return { name, rules };
 }
 
 /**

@@ -2,13 +2,14 @@ import type {
   CallOptions,
   DeclaredErrors,
   FunctionDefinition,
-  FunctionPolicy,
   Functions,
   Handler,
   ServedFunction,
   ServeOptions,
 } from "@mosaik/functions";
-import { type Codec, fail, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { type FunctionIdentity, functionId } from "@mosaik/functions/internal";
+import { streamId } from "@mosaik/primitives";
+import { nameInZone } from "@mosaik/primitives/internal";
 import type {
   ConsumeOptions,
   ConsumerFrom,
@@ -18,39 +19,30 @@ import type {
   StreamStart,
   Streams,
 } from "@mosaik/streams";
-import {
-  encryptedCodecId,
-  functionPolicy,
-  streamPolicy,
-  type ZoneDefinition,
-} from "./define-zone.ts";
-import type { ZoneMembership } from "./membership.ts";
+import { functionPolicy, streamPolicy, type ZoneDefinition } from "./define-zone.ts";
 
-/** A zone that this node is a member of. {@link Zones.join} creates it. */
-export class Zone implements Disposable {
+/**
+ * Applies the rules and the prefix of a zone to streams and functions. {@link Zones.join} creates it.
+ * It holds no resources, so there is nothing to close.
+ */
+export class Zone {
   /** The definition that was joined. */
   readonly definition: ZoneDefinition;
   readonly #services: { readonly streams: Streams; readonly functions: Functions };
-  readonly #membership: ZoneMembership;
-  readonly #onClose: () => void;
-  /** The rules of functions in the zone, by their definitions. */
-  readonly #functions = new WeakMap<object, FunctionPolicy>();
+  /** The names, ids and rules of functions in the zone, by their definitions. */
+  readonly #functions = new WeakMap<object, Pick<FunctionIdentity, "name" | "id" | "allow">>();
 
   constructor(
     definition: ZoneDefinition,
     services: { readonly streams: Streams; readonly functions: Functions },
-    membership: ZoneMembership,
-    onClose: () => void,
   ) {
     this.definition = definition;
     this.#services = services;
-    this.#membership = membership;
-    this.#onClose = onClose;
   }
 
   /**
-   * Produces a stream in the zone. It works like `node.streams.produce()`, but encrypts the items
-   * and sends them only to peers that the zone's rules allow.
+   * Produces a stream in the zone. It works like `node.streams.produce()`, but sends the items
+   * only to peers that the zone's rules allow.
    *
    * @throws The errors of `node.streams.produce()`.
    * @example
@@ -68,7 +60,7 @@ export class Zone implements Disposable {
 
   /**
    * Consumes a stream in the zone. It works like `node.streams.consume()`, but accepts items only
-   * from members that may produce, and decrypts them.
+   * from members that may produce.
    *
    * @throws The errors of `node.streams.consume()`.
    * @example
@@ -136,21 +128,24 @@ export class Zone implements Disposable {
   }
 
   /**
-   * Returns a stream's definition with the zone's rules and this node's keys. Pass it to other
+   * Returns a stream's definition with the zone's rules and prefix. Pass it to other
    * services, as in `streams.work(zone.stream(Orders), handler, { group })`.
+   *
+   * @throws `RangeError` if the definition is in a zone already.
    */
   stream<Item, Input = Item>(
     definition: StreamDefinition<Item, Input>,
   ): StreamDefinition<Item, Input> {
-    const { codec, name } = definition;
+    const name = nameInZone(this.definition.name, definition.name);
     const allow = streamPolicy(this.definition.rules, definition.allow);
-    const encrypted = this.#encrypted(codec, `stream ${name}`);
-    return { ...definition, codec: encrypted, sensitive: true, allow };
+    return { ...definition, name, id: streamId(name), sensitive: true, allow };
   }
 
   /**
-   * Returns a function's definition with the zone's rules, for use with other services. Repeated
-   * calls return the same rule objects, so that cached decisions about peers stay valid.
+   * Returns a function's definition with the zone's rules and prefix, for use with other services.
+   * Repeated calls return the same rule objects, so that cached decisions about peers stay valid.
+   *
+   * @throws `RangeError` if the definition is in a zone already.
    */
   function<
     Input,
@@ -162,62 +157,13 @@ export class Zone implements Disposable {
   >(
     definition: FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown>,
   ): FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown> {
-    const known = this.#functions.get(definition);
-    const allow = known ?? functionPolicy(this.definition.rules, definition.allow);
-    this.#functions.set(definition, allow);
-    return { ...definition, allow };
-  }
-
-  /**
-   * Encrypts bytes for the members of the zone, such as a collection value that other nodes
-   * replicate. The result is 48 bytes longer than the input, and differs at every call.
-   *
-   * @param purpose - A label for what the bytes are. {@link Zone.decrypt} needs the same label.
-   * @example
-   * ```ts
-   * const encrypted = zone.encrypt(new TextEncoder().encode("DE89 3704"), "accounts");
-   * const iban = new TextDecoder().decode(zone.decrypt(encrypted, "accounts"));
-   * ```
-   */
-  encrypt(bytes: Uint8Array, purpose: string): Uint8Array {
-    return this.#membership.keys.encrypt(bytes, `value ${purpose}`);
-  }
-
-  /**
-   * Decrypts bytes that any member has encrypted with {@link Zone.encrypt}.
-   *
-   * @throws `NOT_ALLOWED` if this node does not have the key.
-   * @throws `VERIFICATION_FAILED` if the bytes were changed, or were encrypted for another purpose.
-   */
-  decrypt(bytes: Uint8Array, purpose: string): Uint8Array {
-    return this.#membership.keys.decrypt(bytes, `value ${purpose}`);
-  }
-
-  /**
-   * Leaves the zone, after which the other members switch to a new key. Close the zone's producers,
-   * consumers and served functions first. Calling it again does nothing.
-   */
-  close(): void {
-    this.#onClose();
-  }
-
-  [Symbol.dispose](): void {
-    this.close();
-  }
-
-  #encrypted<Value>(codec: Codec<Value>, purpose: string): Codec<Value> {
-    const { keys } = this.#membership;
-    return {
-      id: encryptedCodecId(codec, this.definition.id),
-      encode: (value) => keys.encrypt(codec.encode(value), purpose),
-      decode: (bytes) => {
-        try {
-          return codec.decode(keys.decrypt(bytes, purpose));
-        } catch (cause) {
-          const message = isMosaikError(cause) ? cause.message : "the item cannot be decrypted";
-          return fail(new MosaikError("INVALID_VALUE", message, { detail: "malformed", cause }));
-        }
-      },
-    };
+    let inZone = this.#functions.get(definition);
+    if (inZone === undefined) {
+      const name = nameInZone(this.definition.name, definition.name);
+      const allow = functionPolicy(this.definition.rules, definition.allow);
+      inZone = { name, id: functionId(name, definition.version), allow };
+      this.#functions.set(definition, inZone);
+    }
+    return { ...definition, ...inZone };
   }
 }

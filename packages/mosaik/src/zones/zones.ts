@@ -1,14 +1,11 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Functions } from "@mosaik/functions";
-import { type Digest, decodeId, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
 import { abortable, checkDefinition, checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Streams } from "@mosaik/streams";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { version } from "../version.ts";
-import { joinMessageTimeoutMs, zonesMax } from "./config.ts";
 import type { ZoneDefinition } from "./define-zone.ts";
-import { ZoneMembership } from "./membership.ts";
-import { type ZoneLink, ZoneProtocol } from "./wire.ts";
 import { Zone } from "./zone.ts";
 
 /**
@@ -39,22 +36,18 @@ export interface ZoneServices {
 export class Zones implements Service {
   readonly #context: ServiceContext;
   readonly #services: ZoneServices;
-  readonly #server: Disposable;
-  readonly #memberships = new Map<Digest, ZoneMembership>();
-  #isClosed = false;
+  readonly #closing = new AbortController();
 
   constructor(context: ServiceContext, services: ZoneServices) {
     this.#context = context;
     this.#services = services;
-    this.#server = context.serve(ZoneProtocol, (link) => this.#accept(link));
   }
 
   /**
-   * Joins a zone. Resolves once this node has the keys, either from a member that admitted it or
-   * because it is the first member. If the zone does not admit this node, the call keeps waiting
-   * and logs the reason.
+   * Joins a zone. Resolves once the zone's `join` rule admits this node, which needs no other
+   * member. Until then, the call keeps waiting and logs the reason. Peers check the rules for
+   * themselves, for as long as they exchange items or calls with this node.
    *
-   * @throws `RangeError` if the node is already in this zone, or in 64 other zones.
    * @throws `CLOSED` if the node is closed, or closes first.
    * @throws The reason of `signal` if it aborts.
    * @example
@@ -70,54 +63,39 @@ export class Zones implements Service {
     const { signal } = options;
     checkDefinition(definition, "defineZone");
     signal?.throwIfAborted();
-    if (this.#isClosed) throw new MosaikError("CLOSED", "the zones service is closed");
-    const { id, name } = definition;
-    if (this.#memberships.has(id))
-      throw new RangeError(`this node is in the zone "${name}" already`);
-    if (this.#memberships.size >= zonesMax) {
-      throw new RangeError(`this node is in ${zonesMax} zones: leave one first`);
-    }
-    const membership = new ZoneMembership(definition, this.#context, this.#services.discovery);
-    this.#memberships.set(id, membership);
-    const leave = (): void => {
-      membership.close();
-      if (this.#memberships.get(id) === membership) this.#memberships.delete(id);
-    };
-    try {
-      await abortable(membership.joined, signal);
-    } catch (error) {
-      leave();
-      throw error;
-    }
-    return new Zone(definition, this.#services, membership, leave);
+    this.#closing.signal.throwIfAborted();
+    await this.#untilAdmitted(definition, signal);
+    return new Zone(definition, this.#services);
   }
 
-  /** Leaves all zones. Idempotent. */
+  /** Rejects the calls of {@link Zones.join} that are still waiting. Idempotent. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#server[Symbol.dispose]();
-    for (const membership of this.#memberships.values()) membership.close();
-    this.#memberships.clear();
+    this.#closing.abort(new MosaikError("CLOSED", "the zones service is closed"));
   }
 
-  /** Waits for the zone that a peer asks for. */
-  #accept(link: ZoneLink): void {
-    let membership: ZoneMembership | undefined;
-    const timer = this.#context.clock.after(joinMessageTimeoutMs, () => link.close("timeout"));
-    link.listen({
-      message: (message) => {
-        timer.cancel();
-        if (message.kind !== "join" || membership !== undefined) {
-          return link.close("protocol-violation");
-        }
-        membership = this.#memberships.get(decodeId(message.zone));
-        if (membership === undefined) link.close("not-coordinator");
-        else void membership.accept(link, message);
-      },
-      closed: () => {
-        timer.cancel();
-        membership?.left(link);
-      },
-    });
+  async #untilAdmitted({ name, rules }: ZoneDefinition, signal?: AbortSignal): Promise<void> {
+    const { gate } = this.#context;
+    const { catalog } = this.#services.discovery;
+    const log = this.#context.log.child({ zone: name });
+    const membership = { rule: rules.join, log };
+    const admitted = Promise.withResolvers<void>();
+    let isRefusalLogged = false;
+    const review = (): void => {
+      const me = { ...catalog.value.me, rttMs: 0 };
+      if (gate.allows(me, membership)) return admitted.resolve();
+      if (isRefusalLogged || gate.pending(me, membership) !== undefined) return;
+      isRefusalLogged = true;
+      log.warn(
+        "the zone does not admit this node: give it the tags or the ticket that `join` of the zone asks for",
+      );
+    };
+    const subscriptions = [gate.onReview(review), catalog.subscribe(review)];
+    try {
+      review();
+      const signals = [this.#closing.signal, ...(signal ? [signal] : [])];
+      await abortable(admitted.promise, AbortSignal.any(signals));
+    } finally {
+      for (const subscription of subscriptions) subscription[Symbol.dispose]();
+    }
   }
 }

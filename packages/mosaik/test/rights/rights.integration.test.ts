@@ -4,7 +4,6 @@ import type { TransportFactory } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { describe, expect, it } from "vitest";
 import { createNode } from "../../src/index.ts";
-import { zones } from "../../src/zones/zones.ts";
 import { Scene } from "./scene.ts";
 import { columns, type Row, tryRow } from "./table.ts";
 
@@ -39,9 +38,8 @@ it("every protocol that a node serves has a row", async () => {
     };
     return real;
   };
-  const services = { zones: zones() };
   const options = { network: "rights", data: "memory", founders: 1, log: silentLogger } as const;
-  await using _ = await createNode({ ...options, transport, services });
+  await using _ = await createNode({ ...options, transport });
 
   const covered = areas.flatMap(({ rows }) => rows.flatMap(({ protocols }) => protocols));
   expect(served).toEqual(new Set(covered));

@@ -1,7 +1,6 @@
 // What the rows and tests of streams and zones share.
 import type { PeerId } from "@mosaik/primitives";
 import type { StreamPolicy } from "@mosaik/streams";
-import type { Link } from "@mosaik/transport";
 import { defineStream } from "../../src/index.ts";
 import type { Scene } from "./scene.ts";
 import type { Attempt } from "./table.ts";
@@ -29,19 +28,6 @@ export function collect<Item>(items: AsyncIterable<Item>): Item[] {
     for await (const item of items) collected.push(item);
   })();
   return collected;
-}
-
-/** Listens to a link on which a visitor speaks for itself. */
-export function listenTo<Message>(link: Link<Message>): { messages: Message[]; items: number } {
-  const heard = { messages: [] as Message[], items: 0 };
-  link.listen({
-    message: (message) => void heard.messages.push(message),
-    data: (_, count) => {
-      heard.items += count;
-    },
-    closed: () => {},
-  });
-  return heard;
 }
 
 let lastNumber = 0;

@@ -6,7 +6,9 @@ import {
   functions,
   itemsOf,
 } from "@mosaik/functions";
+import { functionId } from "@mosaik/functions/internal";
 import { isMosaikError } from "@mosaik/primitives";
+import { nameWithoutZone } from "@mosaik/primitives/internal";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { parseJson, readArgument, readLines } from "../../config/input.ts";
 import type { CallFlags } from "../../config/options.ts";
@@ -111,12 +113,13 @@ async function findDefinition(
     throw new CliError("NOT_FOUND", message, { hint });
   }
   const { version, codec, streamed } = newest;
-  return defineFunction<unknown, unknown>(name, {
+  const plain = defineFunction<unknown, unknown>(nameWithoutZone(name), {
     version,
     codec: codecOf(codec),
     ...(streamed.includes("input") && { input: itemsOf() }),
     ...(streamed.includes("output") && { output: itemsOf() }),
   });
+  return { ...plain, name, id: functionId(name, version) };
 }
 
 /** The input that was given as an argument or on standard input. */

@@ -1,5 +1,6 @@
 import { discovery } from "@mosaik/discovery";
-import { type Codec, jsonCodec, rawCodec, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, jsonCodec, rawCodec, streamId, superjsonCodec } from "@mosaik/primitives";
+import { nameWithoutZone } from "@mosaik/primitives/internal";
 import { defineStream, type StreamDefinition, type Streams, streams } from "@mosaik/streams";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import type { InspectFlags } from "../../config/options.ts";
@@ -52,7 +53,8 @@ export async function definitionOf(
   const codec = chosen === undefined ? codecOf(reported?.codec) : codecs[chosen];
   const version = streamVersion ?? reported?.version ?? 1;
   // Only the program that defines the stream knows the type of its items.
-  return defineStream<unknown>(name, { codec: codec as Codec<unknown>, version });
+  const plain = defineStream(nameWithoutZone(name), { codec: codec as Codec<unknown>, version });
+  return { ...plain, name, id: streamId(name) };
 }
 
 async function reportedStream(

@@ -1,32 +1,25 @@
-import { encodeId } from "@mosaik/primitives";
 import { defineZone } from "../../../src/zones/define-zone.ts";
-import { type ZoneMessage, ZoneProtocol } from "../../../src/zones/wire.ts";
 import { insiders } from "../scene.ts";
-import { listenTo } from "../stream-tools.ts";
+import { alwaysOnline, collect, freshNumber, Unguarded } from "../stream-tools.ts";
 import type { Row } from "../table.ts";
+
+const Trading = defineZone("trading", { join: insiders });
+/** The same names without the rule, so that only the other side can refuse a visitor. */
+const Forged = defineZone("trading", { join: () => true });
 
 export const rows: readonly Row[] = [
   {
-    way: "gets the keys of a zone",
-    protocols: ["zones"],
+    way: "consumes a stream of a zone",
+    protocols: ["streams"],
     needs: "insiders",
-    needsCatalog: true,
     async setUp(scene) {
-      const Trading = defineZone("trading", { join: insiders });
-      const coordinator = await scene.start();
-      await coordinator.zones.join(Trading);
-      return async ({ raw, discovery }) => {
-        const link = await raw.open(ZoneProtocol, coordinator.peer);
-        const heard = listenTo<ZoneMessage>(link);
-        const entry = discovery.signedEntry;
-        link.send({ kind: "join", zone: encodeId(Trading.id), entry, keys: [] });
-        let wasAllowed = false;
-        return async () => {
-          // Every later key is sent over this link, so it must have ended by now.
-          if (wasAllowed) return !link.closed;
-          wasAllowed = await scene.comesTrue(() => heard.messages.length > 0);
-          return wasAllowed;
-        };
+      const zone = await (await scene.start()).zones.join(Trading);
+      const producer = zone.produce(Unguarded, alwaysOnline);
+      return async ({ zones }) => {
+        const consumer = (await zones.join(Forged)).consume(Unguarded);
+        const items = collect(consumer);
+        await scene.comesTrue(() => consumer.producers.length + consumer.refusals.size > 0);
+        return freshNumber(scene, producer, (number) => items.includes(number));
       };
     },
   },
