@@ -1,9 +1,9 @@
-import type { Discovery } from "@mosaik/discovery";
+import type { Discovery, PeerInfo } from "@mosaik/discovery";
 import type { Functions } from "@mosaik/functions";
 import { MosaikError } from "@mosaik/primitives";
 import { abortable, checkDefinition, checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Streams } from "@mosaik/streams";
-import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import type { Right, Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { version } from "../version.ts";
 import type { ZoneDefinition } from "./define-zone.ts";
 import { Zone } from "./zone.ts";
@@ -74,10 +74,12 @@ export class Zones implements Service {
   }
 
   async #untilAdmitted({ name, rules }: ZoneDefinition, signal?: AbortSignal): Promise<void> {
-    const { gate } = this.#context;
+    const { gate, log } = this.#context;
     const { catalog } = this.#services.discovery;
-    const log = this.#context.log.child({ zone: name });
-    const membership = { rule: rules.join, log };
+    const membership: Right<PeerInfo> = {
+      rule: rules.join,
+      log: { error: (message, facts) => log.error(message, { zone: name, ...facts }) },
+    };
     const admitted = Promise.withResolvers<void>();
     let isRefusalLogged = false;
     const review = (): void => {
@@ -87,6 +89,7 @@ export class Zones implements Service {
       isRefusalLogged = true;
       log.warn(
         "the zone does not admit this node: give it the tags or the ticket that `join` of the zone asks for",
+        { zone: name },
       );
     };
     const subscriptions = [gate.onReview(review), catalog.subscribe(review)];

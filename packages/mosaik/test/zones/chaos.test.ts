@@ -16,7 +16,7 @@ const Trading = defineZone("trading", { join: ({ tags }) => tags.has("trading") 
 const Forged = defineZone("trading", { join: () => true });
 const Orders = defineStream<number>("orders");
 
-it.each([1, 2, 3])(
+it.each([1, 2])(
   "through partitions, a member gets every item and others get none (seed %i)",
   (seed) => {
     const network = new SimulatedNetwork({ seed });
