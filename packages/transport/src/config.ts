@@ -145,7 +145,13 @@ export const closeShares = {
  */
 export const closeStorageMs = 1_000;
 
-/** How long the other end of a closed link has to receive what was sent, in milliseconds. */
+/**
+ * For how long after a link's last bytes a congested connection counts as progress of that link, in milliseconds. It is
+ * enough for 15 MB in flight at 1 Mbit/s. Without a limit, a peer could prolong a wait forever by claiming congestion.
+ */
+export const congestedMsMax = 120_000;
+
+/** How long a closed link may make no progress before its last bytes are given up, in milliseconds. */
 export const linkCloseTimeoutMs = 5_000;
 
 /** The delays between attempts to replace a relayed connection with a direct connection. */
@@ -226,6 +232,8 @@ export const diagnosticsLimits = {
   openRequestsMax: 64,
   /** The maximum size of a message, in bytes. A section that does not fit must be read in parts. */
   messageBytesMax: 1_024 * 1_024,
+  /** The bytes that a forwarding node holds for a full link. Even a fast link is full after one large answer. */
+  forwardedBytesMax: 4 * 1_024 * 1_024,
   /** The maximum number of sections of a node, and of its actions. */
   sectionsMax: 256,
   /**

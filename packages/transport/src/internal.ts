@@ -47,6 +47,7 @@ export {
   frameLength,
   writeFrameHeader,
 } from "./framing.ts";
+export { afterIdle } from "./idle-timeout.ts";
 export { isInvite } from "./invite.ts";
 export { closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 export { transportMetrics } from "./metrics.ts";

@@ -179,6 +179,8 @@ function nameOf(peer: PeerId, token: Uint8Array): string {
 export interface LinkOwner {
   /** Its round-trip time, in milliseconds. */
   readonly rttMs: number;
+  /** Until when it counts as delivering a backlog behind which pings are overdue, in milliseconds of the monotonic clock. */
+  readonly congestedUntil: number;
   /** Returns a channel whose writes to a channel of this connection take turns with its other channels. */
   schedule(channel: Channel): Channel;
   /** A link has migrated to this connection. */

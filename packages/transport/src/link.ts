@@ -2,11 +2,13 @@ import type { Clock, Logger, PeerId, Timer } from "@mosaik/primitives";
 import { concatBytes, detached, equalBytes, OncePerTurn } from "@mosaik/primitives/internal";
 import {
   coalesceBytesMax,
+  congestedMsMax,
   joinedFramesBytesMax,
   linkBacklogBytesMax,
   linkCloseTimeoutMs,
 } from "./config.ts";
 import { FrameReader, type FrameSink, frame, frameKinds } from "./framing.ts";
+import { afterIdle } from "./idle-timeout.ts";
 import {
   type LinkOwner,
   type LinkTraffic,
@@ -89,6 +91,14 @@ export class FramedLink<Value, Reasons extends ReasonTable>
 
   get full(): boolean {
     return this.#writer.full;
+  }
+
+  get progressAt(): number {
+    const { sentAt = Number.NEGATIVE_INFINITY } = this.#writer.channel;
+    return Math.max(
+      sentAt,
+      Math.min(this.#init.clock.monotonic(), this.#home.congestedUntil, sentAt + congestedMsMax),
+    );
   }
 
   /** Bytes sent and received, and bytes that wait. */
@@ -290,7 +300,11 @@ export class FramedLink<Value, Reasons extends ReasonTable>
   /** Ends a channel, and aborts it if that takes too long. */
   #end(channel: Channel): void {
     channel.end();
-    const timer = this.#init.clock.after(linkCloseTimeoutMs, () => channel.abort());
+    // The progress of a link that has migrated says nothing about its old channel.
+    const watched = () => (this.closed ? [this] : []);
+    const timer = afterIdle(this.#init.clock, { idleMs: linkCloseTimeoutMs, watched }, () =>
+      channel.abort(),
+    );
     this.#aborting.set(channel, timer);
   }
 

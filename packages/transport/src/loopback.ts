@@ -68,6 +68,8 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
    * they send.
    */
   readonly full = false;
+  progressAt = Number.NEGATIVE_INFINITY;
+  readonly #clock: Clock;
   other: LoopbackEnd<Value, Reasons> | undefined;
   readonly #protocol: Protocol<Value, Reasons>;
   readonly #log: Logger;
@@ -82,6 +84,7 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
     { local, clock, log }: LoopbackNode,
   ) {
     this.#log = log;
+    this.#clock = clock;
     this.#protocol = protocol;
     this.version = versionOf(protocol.id);
     this.peer = local;
@@ -97,12 +100,14 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
     const { message } = this.#protocol;
     const bytes = message.encode(value); // both ends have values of their own
     const { other } = this;
+    this.progressAt = this.#clock.monotonic();
     if (!this.closed) other?.deliver((listener) => other.#message(bytes, listener));
     return true;
   }
 
   sendData(frames: Uint8Array): boolean {
     const { other } = this;
+    this.progressAt = this.#clock.monotonic();
     if (!this.closed) other?.deliver((listener) => other.#data(frames, listener));
     return true;
   }

@@ -234,6 +234,8 @@ export interface Channel {
   readonly protocol: string;
   /** True while the buffers are full: wait for `drained` before writing more. */
   readonly full: boolean;
+  /** @internal When bytes last left a channel that takes turns with others, in milliseconds of the monotonic clock. */
+  readonly sentAt?: number;
   /**
    * Writes bytes. After the channel has ended, it does nothing.
    *

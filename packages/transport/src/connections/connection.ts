@@ -89,6 +89,7 @@ export class ManagedConnection implements LinkOwner {
   #liveness: Liveness | undefined;
   #isResponsive = true;
   #heardAt = 0;
+  #congestedAt = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #lingering: Timer | undefined;
   /** Links for which a channel of a direct connection is being opened. */
@@ -142,6 +143,11 @@ export class ManagedConnection implements LinkOwner {
   /** True while links can be opened on it. */
   get isAdmitted(): boolean {
     return this.#state === "admitted";
+  }
+
+  get congestedUntil(): number {
+    // A ping and a pong in the backlog each suspend the signs of life for an interval.
+    return this.#congestedAt + 2 * this.#environment.options.pingIntervalMs;
   }
 
   get rttMs(): number {
@@ -374,8 +380,10 @@ export class ManagedConnection implements LinkOwner {
     else if (message.kind === "pong") this.#ponged(message, now);
     else if (message.kind === "mark") this.#signal("receipt");
     else if (message.kind === "receipt") this.#scheduler.confirmed();
-    else if (message.kind === "alive") this.#setResponsive(true);
-    else if (message.kind === "tickets") {
+    else if (message.kind === "alive") {
+      this.#congestedAt = now;
+      this.#setResponsive(true);
+    } else if (message.kind === "tickets") {
       if (!this.#ticketChanges.take(now))
         return this.#end("overloaded", "too many changes of tickets");
       this.#environment.gate.show(this.connection.peer, message.tickets);
@@ -391,7 +399,9 @@ export class ManagedConnection implements LinkOwner {
   /** Handles bytes of any other link, which may be only a part of a message. */
   #receivedBytes(): void {
     this.#heardAt = this.#environment.clock.monotonic();
-    if (this.#liveness?.received(this.#heardAt)) this.#signal("alive");
+    if (!this.#liveness?.received(this.#heardAt)) return;
+    this.#congestedAt = this.#heardAt;
+    this.#signal("alive");
   }
 
   /** Sends a message at once, because its place among the bytes of the other links is what it means. */

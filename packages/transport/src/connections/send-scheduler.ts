@@ -57,6 +57,10 @@ export class SendScheduler {
     this.#pause.schedule();
   }
 
+  get now(): number {
+    return this.#clock.monotonic();
+  }
+
   /** True if so many bytes may be written without waiting for a turn. */
   admits(bytes: number): boolean {
     return this.#waiting.size === 0 && bytes <= this.#window.segmentBytes && this.#maySend;
@@ -111,6 +115,7 @@ interface WaitingWrite {
 /** A channel whose writes wait for their turn at a {@link SendScheduler}. */
 class ScheduledChannel implements Channel {
   readonly protocol: string;
+  sentAt = Number.NEGATIVE_INFINITY;
   readonly #channel: Channel;
   readonly #scheduler: SendScheduler;
   #writes: WaitingWrite[] = [];
@@ -136,6 +141,7 @@ class ScheduledChannel implements Channel {
     if (this.#isOver) return true;
     if (this.#writes.length === 0 && this.#scheduler.admits(byteLength)) {
       this.#channel.write(bytes, sent);
+      this.sentAt = this.#scheduler.now;
       this.#scheduler.sent(byteLength);
     } else {
       this.#writes.push({ rest: bytes, heldBytes: byteLength, sent });
@@ -156,6 +162,7 @@ class ScheduledChannel implements Channel {
       this.#waitingBytes -= piece.byteLength;
       this.#channel.write(piece, write.sent && releasing(write, piece.byteLength));
     }
+    this.sentAt = this.#scheduler.now;
     this.#scheduler.sent(bytes);
     return this.#writes.length > 0;
   }

@@ -52,7 +52,7 @@ function passerTo(link: DiagnosticsLink): Forwarding["send"] {
   let unreadBytes = 0;
   return (message) => {
     unreadBytes = link.full ? unreadBytes + leastBytesOf(message as Plain) : 0; // it was decoded from CBOR
-    if (unreadBytes > diagnosticsLimits.messageBytesMax) return link.close("overloaded");
+    if (unreadBytes > diagnosticsLimits.forwardedBytesMax) return link.close("overloaded");
     try {
       link.send(message);
     } catch {

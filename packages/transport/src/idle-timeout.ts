@@ -1,0 +1,32 @@
+import type { Clock, Timer } from "@mosaik/primitives";
+
+/** A clock takes no infinite delay, so an unlimited wait goes in steps of this length, in milliseconds. */
+const delayMsMax = 2 ** 31 - 1;
+
+/** A timeout that starts again with each sign of progress, so that a slow link is not taken for a stuck peer. */
+interface IdleTimeout {
+  /** How long there may be no progress, in milliseconds. */
+  readonly idleMs: number;
+  /** Returns what is waited for, such as links. Progress of any of them counts. */
+  watched(): Iterable<{ readonly progressAt: number }>;
+  /** Shortens each wait to what an overall limit leaves, as the lifecycle of a node does. */
+  readonly limit?: { limitMs(ms: number): number };
+}
+
+/** Calls `expire` once nothing has made progress for `idleMs`, counted from now at the earliest. */
+export function afterIdle(
+  clock: Pick<Clock, "after" | "monotonic">,
+  { idleMs, watched, limit }: IdleTimeout,
+  expire: () => void,
+): Timer {
+  const limited = (ms: number): number => Math.min(limit?.limitMs(ms) ?? ms, delayMsMax);
+  const check = (): void => {
+    let progressAt = Number.NEGATIVE_INFINITY;
+    for (const one of watched()) progressAt = Math.max(progressAt, one.progressAt);
+    const leftMs = limited(progressAt + idleMs - clock.monotonic());
+    if (leftMs >= 1) timer = clock.after(leftMs, check);
+    else expire();
+  };
+  let timer = clock.after(limited(idleMs), check);
+  return { cancel: () => timer.cancel() };
+}
