@@ -231,8 +231,10 @@ export const syncLimits = {
   listingIdsMax: 1_000,
   /** Approximate size of frames with entries. */
   entriesBytes: 48 * 1024,
-  /** Timeout of a session. Entries that it has merged by then stay merged. */
+  /** How long a session may make no progress. Entries that it has merged by then stay merged. */
   deadlineMs: 5_000,
+  /** The longest session, so that a peer cannot hold up the other sessions with a trickle. */
+  sessionMsMax: 30_000,
   /** Concurrent sessions that other nodes opened. More are refused. */
   inboundMax: 256,
   /**

@@ -133,7 +133,7 @@ export const linkBackoff = { firstMs: 100, longestMs: 5_000 } as const;
 export const callerLinksMax = 4_096;
 export const callerLinksPerPeerMax = 8;
 
-/** How long a closing node gives callers to receive their last answers, in milliseconds. */
+/** How long a closing node waits for its callers while their last answers make no progress, in milliseconds. */
 export const answersDeadlineMs = 1_000;
 
 /**

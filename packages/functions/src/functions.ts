@@ -8,9 +8,9 @@ import {
   checkType,
   hideOptions,
   type OptionNames,
-  waitAtMost,
 } from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
+import { afterIdle } from "@mosaik/transport/internal";
 import { Caller, type CallFunction, type CallOptions, type PeerResult } from "./caller/caller.ts";
 import { handlerEntries } from "./caller/known-handlers.ts";
 import {
@@ -295,17 +295,20 @@ export class Functions implements Service {
     this.#server[Symbol.dispose]();
   }
 
-  /** Waits briefly for the callers to receive their last answers and close their links. */
+  /** Waits for the callers to receive their last answers and close their links. */
   async #linksClosed(): Promise<void> {
     const { context, closeDeadlineMs } = this.#environment;
     if (this.#links.size === 0) return;
     const closed = new Promise<void>((resolve) => {
       this.#onLinksClosed = resolve;
     });
-    const waitMs = context.lifecycle.limitMs(Math.min(closeDeadlineMs, answersDeadlineMs));
-    if (await waitAtMost(context.clock, waitMs, closed)) return;
-    for (const { link } of [...this.#links]) link.close("going-away");
+    const idleMs = Math.min(closeDeadlineMs, answersDeadlineMs);
+    const watched = () => [...this.#links].map(({ link }) => link);
+    const timer = afterIdle(context.clock, { idleMs, watched, limit: context.lifecycle }, () => {
+      for (const link of watched()) link.close("going-away");
+    });
     await closed;
+    timer.cancel();
   }
 
   #accept(link: FunctionLink): void {

@@ -14,9 +14,9 @@ export interface StreamsOptions {
 /** Advanced settings of the streams service. All of them have defaults. */
 export interface StreamsTuning {
   /**
-   * How long a closing producer waits for its consumers to receive what is queued, in milliseconds.
-   * If this is too short, a busy producer loses its last items. If it is too long, one stuck
-   * consumer delays the exit of the program. Default: 2,000.
+   * How long a closing producer waits while nothing moves towards any of its consumers, in
+   * milliseconds. If this is too short, a consumer that pauses loses the last items. If it is too
+   * long, one stuck consumer delays the exit of the program. Default: 2,000.
    */
   readonly closeDeadlineMs?: number;
   /**
@@ -181,11 +181,22 @@ export const keyBytesMax = 256;
 export const sampleIntervalMaxMs = 3_600_000;
 
 /**
- * How long the producer waits for a consumer that returns no credit, if it has another consumer to
- * send to or is online without it. If this is too short, a hiccup fills the consumer's queue. If it
+ * How long the producer waits for a consumer that neither returns credit nor receives bytes, if it
+ * has another consumer to send to or is online without it.
+ * If this is too short, a hiccup fills the consumer's queue. If it
  * is too long, the other consumers are delayed.
  */
 export const stallMs = 1_000;
+/**
+ * Replaces {@link stallMs} for a producer that is online without a consumer whose link is full. A
+ * link that has just turned slow shows its progress only once a ping is overdue.
+ */
+export const fullLinkStallMs = 2_000;
+/**
+ * How many more bytes a consumer's link takes once it is full. Even a fast connection is full until
+ * its congestion window has grown, and a short queue must not overflow because of that.
+ */
+export const fullLinkSlackBytes = 256 * 1024;
 /**
  * How long any other producer waits for such a consumer before it logs a warning. It then keeps
  * waiting.

@@ -385,7 +385,7 @@ describe("a producer that closes before a consumer has read", () => {
     }),
   );
 
-  it("warns also for items that are still on a slow link", () =>
+  it("warns also for items that are still on a slow link when it stops", () =>
     inCluster(
       async (cluster) => {
         const { log, lines } = warnings();
@@ -394,6 +394,7 @@ describe("a producer that closes before a consumer has read", () => {
         const consumer = n1.streams.consume(Bytes);
         await cluster.within(5_000, consumer.when.subscribed());
         await flood(cluster, producer, 1_000);
+        cluster.memory.stall(n0.peer, n1.peer);
         await cluster.within(2_100, producer.close());
         expect(consumer.stats.items).toBeLessThan(1_000);
         expect(lines).toMatchObject([{ facts: { consumers: [n1.peer] } }]);

@@ -1,6 +1,7 @@
 import { isMosaikError, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
-import { backoffMs, Deadline, jitter, sample } from "@mosaik/primitives/internal";
+import { backoffMs, jitter, sample } from "@mosaik/primitives/internal";
 import type { CloseReason, Link, ServiceContext } from "@mosaik/transport";
+import { afterIdle } from "@mosaik/transport/internal";
 import { smallNetworkPeers, summaryRowBytes, syncLimits } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";
 import type { EntryVersion } from "../discovery.ts";
@@ -60,6 +61,8 @@ export class CatalogSync {
   readonly #context: ServiceContext;
   readonly #store: ReplicatedCatalog;
   readonly #listener: CatalogSyncListener;
+  /** When each session last received a message. */
+  readonly #received = new WeakMap<SyncLink, { readonly progressAt: number }>();
   readonly #idsMax: number;
   readonly #exchanges = new Map<PeerId, SyncExchange>();
   readonly #inbound = new Set<SyncLink>();
@@ -164,14 +167,17 @@ export class CatalogSync {
     peer: PeerId,
     init: Pick<Conversation, "suspected" | "onAnswered"> & { readonly withinMs?: number },
   ): Promise<void> {
-    const { withinMs = syncLimits.deadlineMs, ...conversation } = init;
-    using deadline = new Deadline(this.#context.clock, withinMs, {
-      reason: () => new MosaikError("UNAVAILABLE", "it took too long"),
-    });
+    const { withinMs = syncLimits.sessionMsMax, ...conversation } = init;
+    const deadline = new AbortController();
+    const links: SyncLink[] = [];
+    const timer = this.#limitSession(links, withinMs, () =>
+      deadline.abort(new MosaikError("UNAVAILABLE", "it took too long")),
+    );
     let outcome: "complete" | CloseReason;
     try {
       const { signal } = deadline;
       const link = await this.#context.open(SyncProtocol, peer, { signal });
+      links.push(link);
       outcome = await new Promise((resolve) => {
         signal.addEventListener("abort", () => link.close("timeout"), { once: true });
         if (this.#isPartial) this.#greet(link, { ...conversation, onEnd: resolve });
@@ -179,10 +185,23 @@ export class CatalogSync {
       });
     } catch (cause) {
       throw failed(peer, { cause });
+    } finally {
+      timer.cancel();
     }
     if (outcome === "complete") return this.#synced();
     if (outcome.name !== "partial") throw failed(peer, { reason: outcome });
     this.#listener.referred();
+  }
+
+  /** Calls `expire` when a session is idle, or after `withinMs`. `links` is empty until its link is open. */
+  #limitSession(links: readonly SyncLink[], withinMs: number, expire: () => void): Timer {
+    const { clock } = this.#context;
+    const endsAt = clock.monotonic() + withinMs;
+    const limit = {
+      limitMs: (ms: number) => Math.max(0, Math.min(ms, endsAt - clock.monotonic())),
+    };
+    const watched = () => links.flatMap((link) => [link, this.#received.get(link) ?? link]);
+    return afterIdle(clock, { idleMs: syncLimits.deadlineMs, watched, limit }, expire);
   }
 
   get #isPartial(): boolean {
@@ -221,9 +240,9 @@ export class CatalogSync {
     if (this.#inbound.size >= syncLimits.inboundMax) return link.close("overloaded");
     for (const other of this.#inbound) if (other.peer === link.peer) other.close("overloaded");
     this.#inbound.add(link);
-    const timer = this.#after(syncLimits.deadlineMs, () => link.close("timeout"));
+    const timer = this.#limitSession([link], syncLimits.sessionMsMax, () => link.close("timeout"));
     const ended = (): void => {
-      this.#cancel(timer);
+      timer.cancel();
       this.#inbound.delete(link);
     };
     if (this.#isBusy || this.#isPartial || this.#store.isPartial(link.peer))
@@ -284,6 +303,7 @@ export class CatalogSync {
     };
     link.listen({
       message: (message) => {
+        this.#received.set(link, { progressAt: this.#context.clock.monotonic() });
         const { entries, refuse, suspected } = session.receive(message);
         if (refuse !== undefined) return link.close("protocol-violation", refuse);
         if (suspected !== undefined) this.#store.refute(suspected);
@@ -388,11 +408,6 @@ export class CatalogSync {
     });
     this.#timers.add(timer);
     return timer;
-  }
-
-  #cancel(timer: Timer): void {
-    timer.cancel();
-    this.#timers.delete(timer);
   }
 }
 

@@ -1,5 +1,6 @@
 import type { PeerId, Timer } from "@mosaik/primitives";
 import type { CloseReason } from "@mosaik/transport";
+import { afterIdle } from "@mosaik/transport/internal";
 import type { Exchange } from "../topics/exchange.ts";
 import { grantFor, type TopicIdentity } from "../topics/rights.ts";
 import { PatternMap } from "../topics/subjects.ts";
@@ -51,6 +52,8 @@ interface TrackingNode {
   answers: number;
   /** Runs while entries of an earlier link wait for the next link to confirm them. */
   expiry: Timer | undefined;
+  /** When a new link last confirmed such an entry, in milliseconds of the monotonic clock. */
+  progressAt: number;
 }
 
 /** The replica hears of every message through its listener, and a link of presence closes rather than lose a message. */
@@ -143,6 +146,7 @@ export class PresenceReplica implements SubscriberListener {
       );
       return this.#apply(owner, { ...announcement, kind: "removed" });
     }
+    if (known && known.link < owner.links) owner.progressAt = environment.context.clock.monotonic();
     this.#apply(owner, announcement);
   }
 
@@ -175,7 +179,8 @@ export class PresenceReplica implements SubscriberListener {
       owner.answers++;
       owner.refusing.clear();
       owner.expiry?.cancel();
-      owner.expiry = context.clock.after(tuning.peerWaitMs, () => {
+      const timeout = { idleMs: tuning.peerWaitMs, watched: () => [owner] };
+      owner.expiry = afterIdle(context.clock, timeout, () => {
         this.#drop(owner, ">", ({ link }) => link < owner.links);
         const { entries, refusing, refused } = owner;
         if (entries.size + refusing.size + refused.size === 0) this.#owners.delete(peer);
@@ -217,6 +222,7 @@ export class PresenceReplica implements SubscriberListener {
         links: 0,
         answers: 0,
         expiry: undefined,
+        progressAt: Number.NEGATIVE_INFINITY,
       };
       this.#owners.set(peer, owner);
     }

@@ -1,9 +1,10 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import type { Timer } from "@mosaik/primitives";
-import { ByteWriter, encodeHex, keepBorrowed, waitAtMost } from "@mosaik/primitives/internal";
+import { ByteWriter, encodeHex, keepBorrowed } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { frameHeaderBytes, payloadBytes } from "@mosaik/transport/internal";
+import { afterIdle, frameHeaderBytes, payloadBytes } from "@mosaik/transport/internal";
 import {
+  fullLinkStallMs,
   type StreamsEnvironment,
   stallMs,
   stallWarningMs,
@@ -327,8 +328,8 @@ export class FanOut {
   }
 
   /**
-   * Accepts no more items and ends each subscription once its consumer has received everything, or at
-   * the deadline. Idempotent.
+   * Accepts no more items and ends each subscription once its consumer has received everything, or when
+   * no subscription makes progress any more. Idempotent.
    */
   close(reason: "done" | "going-away"): Promise<void> {
     if (this.#closing === undefined) {
@@ -339,8 +340,7 @@ export class FanOut {
   }
 
   async #finish(reason: "done" | "going-away"): Promise<void> {
-    const { context } = this.#environment;
-    const closeDeadlineMs = context.lifecycle.limitMs(this.#environment.closeDeadlineMs);
+    const { context, closeDeadlineMs: idleMs } = this.#environment;
     this.#isOpen = false;
     this.#sampler?.close();
     this.#stopWaitingForFirst();
@@ -352,7 +352,14 @@ export class FanOut {
     const empty = Promise.withResolvers<void>();
     this.#onEmpty = empty.resolve;
     if (!this.#subscribers?.all.length) empty.resolve();
-    await waitAtMost(context.clock, closeDeadlineMs, empty.promise);
+    const watched = () => this.#subscribers?.all ?? [];
+    const timer = afterIdle(
+      context.clock,
+      { idleMs, watched, limit: context.lifecycle },
+      empty.resolve,
+    );
+    await empty.promise;
+    timer.cancel();
     this.#subscribers?.close(reason);
     this.#resolveFlushes(); // a group without members has no subscription whose end would do that
     this.connected.close();
@@ -489,16 +496,19 @@ export class FanOut {
   }
 
   /**
-   * Stops waiting for slow consumers after a while, if the producer can continue without them.
+   * Stops waiting for stuck consumers after a while, if the producer can continue without them.
    * Otherwise it only warns, because the producer would still have to wait for a consumer, and
    * their queues would be lost.
    */
   #watchStall(): Timer {
     const { clock } = this.#environment.context;
-    return clock.after(this.#needsNoOthers ? stallMs : stallWarningMs, () => {
+    const watched = () => [...(this.#subscribers?.direct ?? [])].filter(holdsUp);
+    const waitMs = watched().some(({ isLinkFull }) => isLinkFull) ? fullLinkStallMs : stallMs;
+    const idleMs = this.#needsNoOthers ? waitMs : stallWarningMs;
+    return afterIdle(clock, { idleMs, watched }, () => {
       this.#isStalled = this.#needsNoOthers;
       if (this.#isStalled) return this.#updateOutcome();
-      const slow = [...(this.#subscribers?.direct ?? [])].find(holdsUp);
+      const [slow] = watched();
       if (slow !== undefined) this.#stats.warnOfStall(slow.info.peer);
     });
   }

@@ -1,5 +1,6 @@
 import type { PeerId, Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
+import { afterIdle } from "@mosaik/transport/internal";
 import { groupsMax, groupsPerPeerMax, idleGroupMs, stallMs } from "../config.ts";
 import type { StreamIdentity } from "../define-stream.ts";
 import type { ProducedStream } from "../diagnostics.ts";
@@ -255,7 +256,8 @@ export class LiveGroups {
 
   #watchStall(isWaiting: boolean): void {
     if (isWaiting) {
-      this.#stall ??= this.#init.context.clock.after(stallMs, () => {
+      const timeout = { idleMs: stallMs, watched: () => this.members };
+      this.#stall ??= afterIdle(this.#init.context.clock, timeout, () => {
         this.#isStalled = true;
         this.#init.onProgress();
       });

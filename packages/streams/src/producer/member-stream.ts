@@ -85,6 +85,12 @@ export class MemberStream implements LinkListener<StreamMessage> {
   #isBusy = false;
   /** True once the member has said that none of its handlers runs or will start. */
   #hasStopped = false;
+  /** The id of the first item that may not have left yet, because the link is full. */
+  #unsentFrom = Number.POSITIVE_INFINITY;
+  /** The highest sequence that the member was sent since it last finished an item. */
+  #highestTried = -1;
+  /** When progress ended, while the member is only sent the same items again. */
+  #repeatsSince: number | undefined;
   #parcels = 0;
   #cost = 0;
   #sent = 0;
@@ -106,6 +112,11 @@ export class MemberStream implements LinkListener<StreamMessage> {
 
   get rttMs(): number {
     return this.#member.link.rttMs;
+  }
+
+  /** The progress of its link. Repetitions do not count, or an item that always fails would keep the producer open. */
+  get progressAt(): number {
+    return this.#repeatsSince ?? this.#member.link.progressAt;
   }
 
   get uptimeMs(): number {
@@ -148,7 +159,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
    * item.
    */
   workingSince(ms: number): GroupItem | undefined {
-    for (const { item, sinceMs } of this.#assigned.values()) {
+    for (const [id, { item, sinceMs }] of this.#assigned) {
+      if (id >= this.#unsentFrom) break;
       if (sinceMs <= ms && item === item.lane.first) return item;
     }
     return undefined;
@@ -194,6 +206,9 @@ export class MemberStream implements LinkListener<StreamMessage> {
     this.#bytes += batch.bytes - sequences.length * frameHeaderBytes;
     this.#pace.onSent(this.#sent, this.#clock.monotonic());
     this.#egress?.spend(batch.bytes);
+    const highest = Math.max(this.#highestTried, ...sequences);
+    this.#repeatsSince = highest > this.#highestTried ? undefined : this.progressAt;
+    this.#highestTried = highest;
     link.send({
       kind: "assign",
       sequences,
@@ -201,6 +216,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
       ...(failures.some((count) => count > 0) && { failures }),
     });
     for (const frames of batch.parts()) link.sendData(frames);
+    if (link.full) this.#unsentFrom = this.#sent - sequences.length;
   }
 
   /** Tells the member that the group will not get some items. */
@@ -229,6 +245,13 @@ export class MemberStream implements LinkListener<StreamMessage> {
   }
 
   drained(): void {
+    // The time that items have spent on a slow link is not the handler's.
+    const now = this.#clock.monotonic();
+    for (let id = this.#unsentFrom; id < this.#sent; id++) {
+      const assigned = this.#assigned.get(id);
+      if (assigned !== undefined) assigned.sinceMs = now;
+    }
+    if (!this.#member.link.full) this.#unsentFrom = Number.POSITIVE_INFINITY;
     this.#isPaced = false;
     this.#owner.onProgress();
   }
@@ -275,6 +298,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const item = this.#firstOfParcel(id);
     if (item === undefined) return false;
     this.#forget(id);
+    this.#highestTried = -1;
     if (this.#owner.queue.finish(item)) this.#parcels--;
     else {
       const next = this.#assigned.get(id + 1);

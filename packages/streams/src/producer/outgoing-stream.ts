@@ -3,7 +3,7 @@ import type { Clock } from "@mosaik/primitives";
 import { concatBytes } from "@mosaik/primitives/internal";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { frame, frameKinds } from "@mosaik/transport/internal";
-import { stallMs } from "../config.ts";
+import { fullLinkSlackBytes, stallMs } from "../config.ts";
 import { type StreamLink, type StreamMessage, StreamProtocol, type Subscribe } from "../wire.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
 import { NewestQueue } from "./newest-queue.ts";
@@ -48,6 +48,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   #needsCredit = false;
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
+  /** The bytes that were written since the link last had room. */
+  #burstBytes = 0;
   /**
    * When the consumer starts to count as stuck. `undefined` while its queue is empty, and infinite
    * if it has returned credit since the queue began to fill.
@@ -95,6 +97,14 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     return this.#link.rttMs;
   }
 
+  get progressAt(): number {
+    return this.#link.progressAt;
+  }
+
+  get isLinkFull(): boolean {
+    return this.#link.full;
+  }
+
   get uptimeMs(): number {
     return this.#clock.monotonic() - this.#since;
   }
@@ -109,9 +119,10 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     return this.#isPaced;
   }
 
-  /** True if it has returned no credit since its queue began to fill, {@link stallMs} ago or more. */
+  /** True if it has returned no credit since its queue began to fill, and nothing has moved for {@link stallMs}. */
   get isStuck(): boolean {
-    return this.#stuckAtMs !== undefined && this.#clock.monotonic() >= this.#stuckAtMs;
+    if (this.#stuckAtMs === undefined) return false;
+    return this.#clock.monotonic() >= Math.max(this.#stuckAtMs, this.progressAt + stallMs);
   }
 
   /** Sends queued items while there is credit and the link has room. */
@@ -124,7 +135,9 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   #send(): void {
     if (this.#needsCredit) return;
     for (let queue = this.#nextQueue(); !queue.empty; queue = this.#nextQueue()) {
-      if (this.#link.full) return;
+      if (!this.#link.full) this.#burstBytes = 0;
+      // With `latest`, items stay in the queue, where newer items can replace them.
+      else if (queue.policy === "latest" || this.#burstBytes >= fullLinkSlackBytes) return;
       const bytesMax = this.#pace && queue.ready ? this.#pace.allowance() : undefined;
       this.#isPaced = bytesMax !== undefined && bytesMax <= 0;
       if (this.#isPaced) return;
@@ -133,6 +146,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
         this.#needsCredit = true;
         return;
       }
+      this.#burstBytes += next.frames.byteLength;
       this.#pace?.spend(next.frames.byteLength);
       if (queue === this.queue) this.#sendLostKeys(0);
       if (next.runs !== undefined) this.#sendRuns(next.runs, next);

@@ -123,7 +123,7 @@ export const connectChecks = { intervalMs: 100, failuresMax: 2 } as const;
 /** The delays before a subscriber links to a publisher again. */
 export const relinkBackoff: BackoffPolicy = { firstMs: 50, longestMs: 5_000 };
 
-/** How long a closing node waits until its subscribers have received what it published, in milliseconds. */
+/** How long a closing node waits for its subscribers while their links make no progress, in milliseconds. */
 export const drainMs = 5_000;
 
 /** The shortest time between two warnings about losses of the same topic and reason, in milliseconds. */

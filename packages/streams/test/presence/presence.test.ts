@@ -160,6 +160,23 @@ test("after a link has overflowed, a watch reports only the difference", async (
   expect(rest).toEqual(["update bob busy", "leave cy idle"]);
 });
 
+test("entries do not leave while a new link is slowly confirming them", async (network) => {
+  const tuning = { queueBytes: 1_000_000 };
+  const [a, b] = [await network.node({}, tuning), await network.node({}, tuning)];
+  const large = { status: "large".padEnd(15_000) };
+  const bob = await a.presence.track(Online, "room.1", "bob", idle);
+  for (let at = 0; at < 30; at++) await a.presence.track(Online, "room.1", `user ${at}`, large);
+  const lines = record(await b.presence.watch(Online, "room.1"));
+  await network.sleep(5_000);
+
+  network.memory.change({ bytesPerSecond: 125_000 });
+  for (let at = 0; at < 400; at++) void bob.update({ status: `flooding${at}`.padEnd(15_000) });
+  await bob.update({ status: "busy" });
+  await network.sleep(15_000);
+  expect(lines).toContain("update bob busy");
+  expect(lines.filter((line) => line.startsWith("leave"))).toEqual([]);
+});
+
 test("a node can track as much as a snapshot can carry, and no more", async (network) => {
   const tuning = { queueBytes: 1_000_000 };
   const [a, b] = [await network.node({}, tuning), await network.node({}, tuning)];

@@ -2,7 +2,7 @@ import type { PeerInfo } from "@mosaik/discovery";
 import { type Counter, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { detached, OncePerTurn, waitAtMost } from "@mosaik/primitives/internal";
 import type { CloseReason } from "@mosaik/transport";
-import { itemCost } from "@mosaik/transport/internal";
+import { afterIdle, itemCost } from "@mosaik/transport/internal";
 import { backlogBytes, blockedMs, drainMs, registrarCount, turnBytes } from "../config.ts";
 import { type PublishedTopic, topicsMetrics } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";
@@ -200,7 +200,7 @@ export class Publisher {
     };
   }
 
-  /** Sends what is queued, and waits a limited time until the subscribers have confirmed it. */
+  /** Sends what is queued, and waits until the subscribers have confirmed it or their links make no progress. */
   async close(): Promise<void> {
     const { context } = this.environment;
     // Presence holds nothing back, and its entries must leave at once.
@@ -211,9 +211,11 @@ export class Publisher {
     this.#isEnding = true;
     this.#offer[Symbol.dispose]();
     for (const link of [...this.#links.values()]) link.end();
+    const watched = () => this.#links.values();
     await this.#until(
       () => this.#links.size === 0,
-      (giveUp) => context.clock.after(context.lifecycle.limitMs(drainMs), giveUp),
+      (giveUp) =>
+        afterIdle(context.clock, { idleMs: drainMs, watched, limit: context.lifecycle }, giveUp),
     );
     this.#reviews[Symbol.dispose]();
     for (const link of [...this.#links.values()]) {

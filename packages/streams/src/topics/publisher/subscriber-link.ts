@@ -91,6 +91,10 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     return this.#link.peer;
   }
 
+  get progressAt(): number {
+    return this.#link.progressAt;
+  }
+
   /** The state of the link, for diagnostics. */
   describe(): { patterns: number; queuedBytes: number; isSlow: boolean } {
     const { isSlow } = this.#pace;
