@@ -22,6 +22,8 @@ export interface Conditions {
   readonly snapshotEntries: number | undefined;
   /** A message takes between one and this many milliseconds. */
   readonly latencyMsMax: number;
+  /** The bandwidth of each connection in each direction. `sim.degradeNetwork` can change it. Default: no limit. */
+  readonly bytesPerSecond?: number | undefined;
   /** What the nemesis chooses from. A few faults that meet often find more bugs than all at once (swarm testing). */
   readonly faults: readonly FaultName[];
   /** The mean time between the beginnings of two faults, in milliseconds. */
@@ -66,6 +68,7 @@ export function combineConditions(
     seeds: wishes.find((one) => one.seeds)?.seeds ?? defaults.seeds,
     snapshotEntries: snapshots.length === 0 ? undefined : Math.min(...snapshots),
     latencyMsMax: Math.max(...all.map((one) => one.latencyMsMax)),
+    bytesPerSecond: all.find((one) => one.bytesPerSecond)?.bytesPerSecond,
     faults: faults.filter((fault) => !excludedFaults.includes(fault)),
     faultEveryMs: Math.min(...all.map((one) => one.faultEveryMs)),
     stormMs: Math.max(...all.map((one) => one.stormMs)),

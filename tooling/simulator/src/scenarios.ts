@@ -3,6 +3,7 @@ import { webStores } from "../../../packages/adapters/test/simulation/stores-wor
 import { webClients } from "../../../packages/adapters/test/simulation/workload.ts";
 import { verdict } from "../../../packages/cli/test/simulation/workload.ts";
 import { machines } from "../../../packages/groups/test/machines/simulation/workload.ts";
+import { slowLinks } from "../../../packages/mosaik/test/slow-links/simulation/workload.ts";
 import { definitions } from "../../../packages/store/test/bounds/simulation/workload.ts";
 import { reconnect } from "../../../packages/store/test/client/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
@@ -82,6 +83,8 @@ const solitary: readonly Workload[] = [
   machines,
   // It runs for minutes, and takes every problem that it has not caused for a false alarm.
   verdict,
+  // It fills its links, and takes every warning for a false alarm.
+  slowLinks,
 ];
 
 /** What `pnpm sim` can run, by name. */

@@ -57,6 +57,7 @@ export async function simulate(
   const settings = readClusterSettings({
     seed,
     latencyMs: [1, conditions.latencyMsMax],
+    bytesPerSecond: conditions.bytesPerSecond,
     patienceMs: 3_600_000, // nothing here waits for the real world, so a slow machine is no reason for a warning
   });
   await using cluster = new SimulatedCluster({ ...settings, skipsIdleTime: false });

@@ -169,8 +169,9 @@ export class Simulation {
   /** Makes the whole network worse until the result is disposed of. Several such changes may overlap. */
   degradeNetwork(change: Partial<MemoryConditions>): Disposable {
     const latencyMs = [1, this.conditions.latencyMsMax];
+    const { bytesPerSecond = Number.POSITIVE_INFINITY } = this.conditions;
     const apply = (): void => {
-      const healthy = { latencyMs, connectionLoss: 0, connectFailure: 0, split: 0 };
+      const healthy = { latencyMs, bytesPerSecond, connectionLoss: 0, connectFailure: 0, split: 0 };
       this.network.change(Object.assign(healthy, ...this.#degradations));
     };
     const own = { ...change };

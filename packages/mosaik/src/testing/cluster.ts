@@ -14,6 +14,7 @@ import {
   type AddNodeOptions,
   addNodeNames,
   type ClusterSettings,
+  checkBandwidth,
   readClusterSettings,
   type TestClusterOptions,
   type TestNodeOptions,
@@ -193,6 +194,17 @@ export interface TestCluster extends TestTime, AsyncDisposable {
   /** Ends all partitions. */
   heal(): void;
   /**
+   * Sets the bandwidth of each connection in each direction, in bytes per virtual second. It applies
+   * to what is sent from now on, and `Infinity` lifts the limit.
+   *
+   * @throws `TypeError` unless `bytesPerSecond` is a number above 0.
+   * @example
+   * ```ts
+   * cluster.throttle({ bytesPerSecond: 125_000 }); // 1 Mbit/s
+   * ```
+   */
+  throttle(options: { readonly bytesPerSecond: number }): void;
+  /**
    * Crashes, pauses and isolates random nodes while time advances. Faults hit one node at a time
    * and last up to 20 seconds, and the seed determines them. The promise resolves when the last
    * fault has been repaired.
@@ -226,6 +238,7 @@ export class SimulatedCluster implements TestCluster {
   readonly #machines: Machine[] = [];
   #lastNumber = 0;
   #dataNodeCount = 0;
+  #isThrottled: boolean;
   #closing: Promise<void> | undefined;
   #failure: Error | undefined;
 
@@ -253,12 +266,15 @@ export class SimulatedCluster implements TestCluster {
   }
 
   constructor(settings: ClusterSettings) {
+    this.#isThrottled = Number.isFinite(settings.bytesPerSecond);
     const leadMs = () => skipping.leadMs[this.#dataNodeCount === 1 ? "soleDataNode" : "cluster"];
     const driver = new Driver({
       seed: settings.seed,
       startMs: settings.startMs - startUpMs,
       patienceMs: settings.patienceMs,
-      leadMs: settings.skipsIdleTime ? leadMs : () => Number.POSITIVE_INFINITY,
+      // No bytes would travel in skipped time, so a transfer would take longer than its bandwidth says.
+      leadMs: () =>
+        settings.skipsIdleTime && !this.#isThrottled ? leadMs() : Number.POSITIVE_INFINITY,
       outlooks: () =>
         this.#running().flatMap(({ node }) => (node.dataNode ? outlooksOf(node.dataNode) : [])),
     });
@@ -267,6 +283,7 @@ export class SimulatedCluster implements TestCluster {
       clock: world.clock(),
       random: world.random("network"),
       latencyMs: settings.latencyMs,
+      bytesPerSecond: settings.bytesPerSecond,
     });
     // Nodes that close together complain of each other's absence.
     const log = whileTrue(settings.log ?? errorsOnly(libp2pLog()), () => !this.#closing);
@@ -348,6 +365,14 @@ export class SimulatedCluster implements TestCluster {
     this.#driver.disturbed();
   }
 
+  throttle(options: { readonly bytesPerSecond: number }): void {
+    checkOptions("throttle()", options, { bytesPerSecond: true });
+    checkBandwidth(options?.bytesPerSecond);
+    this.surroundings.network.change(options);
+    this.#isThrottled = Number.isFinite(options.bytesPerSecond);
+    this.#driver.disturbed();
+  }
+
   async disturb(options: DisturbOptions): Promise<string[]> {
     checkOptions("disturb()", options, disturbNames);
     checkDuration("forMs", options?.forMs);
@@ -394,6 +419,7 @@ export class SimulatedCluster implements TestCluster {
 
   async #close(timeoutMs: number): Promise<void> {
     this.surroundings.network.heal();
+    this.surroundings.network.change({ bytesPerSecond: Number.POSITIVE_INFINITY });
     for (const machine of this.#machines) if (machine.state === "paused") machine.resume();
     try {
       // The clients go first, since they need the data nodes to release their leases.

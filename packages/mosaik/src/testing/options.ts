@@ -53,6 +53,11 @@ export interface TestClusterOptions extends SimulationOptions, Pick<NodeOptions,
    * which messages arrive. Default: `[0, 0]`, so that calls take no time.
    */
   readonly latencyMs?: readonly [min: number, max: number] | undefined;
+  /**
+   * The bandwidth of each connection in each direction, in bytes per virtual second: 125,000 is 1 Mbit/s.
+   * `cluster.throttle()` changes it later. Default: `Infinity`.
+   */
+  readonly bytesPerSecond?: number | undefined;
 }
 
 /** Options of `cluster.addNode()`. */
@@ -94,6 +99,7 @@ export const testClusterNames: OptionNames<TestClusterOptions> = {
   space: true,
   dataNodes: true,
   latencyMs: true,
+  bytesPerSecond: true,
 };
 export const addNodeNames: OptionNames<AddNodeOptions> = {
   ...ownNames,
@@ -110,6 +116,7 @@ export interface ClusterSettings {
   readonly patienceMs: number;
   readonly dataNodes: number;
   readonly latencyMs: readonly [min: number, max: number];
+  readonly bytesPerSecond: number;
   readonly log: Logger | undefined;
   readonly quotaBytes: number | undefined;
   /** False if every heartbeat is simulated, however long nothing else happens. */
@@ -129,6 +136,24 @@ export function readClusterSettings(options: TestClusterOptions): ClusterSetting
   const [min = -1, max = -1] = Array.isArray(latencyMs) ? latencyMs : [];
   const isRange = min >= 0 && max >= min && Number.isFinite(max);
   checkType("latencyMs", "a range of milliseconds such as [1, 20]", latencyMs, isRange);
+  const { bytesPerSecond = Number.POSITIVE_INFINITY } = options;
+  checkBandwidth(bytesPerSecond);
   const log = options.log === undefined ? undefined : adaptLogger(options.log);
-  return { seed, startMs, patienceMs, dataNodes, latencyMs, log, quotaBytes, skipsIdleTime: true };
+  return {
+    seed,
+    startMs,
+    patienceMs,
+    dataNodes,
+    latencyMs,
+    bytesPerSecond,
+    log,
+    quotaBytes,
+    skipsIdleTime: true,
+  };
+}
+
+/** @throws `TypeError` unless the bandwidth is a number above 0. */
+export function checkBandwidth(bytesPerSecond: number): void {
+  const isValid = typeof bytesPerSecond === "number" && bytesPerSecond > 0;
+  checkType("bytesPerSecond", "a number above 0, or Infinity", bytesPerSecond, isValid);
 }

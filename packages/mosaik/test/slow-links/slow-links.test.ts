@@ -1,0 +1,77 @@
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { defineFunction, defineStream, defineTopic } from "../../src/index.ts";
+import { createTestCluster } from "../../src/testing.ts";
+
+const Rows = defineStream("rows", { schema: z.string() });
+const News = defineTopic("news", { schema: z.string() });
+const Download = defineFunction("download", { input: z.number(), output: z.string() });
+const row = "x".repeat(10_000);
+
+/** Two nodes with 1 Mbit/s between them. */
+async function slowPair() {
+  const cluster = await createTestCluster({ dataNodes: 1, bytesPerSecond: 125_000 });
+  const [server, client] = [await cluster.addNode(), await cluster.addNode()];
+  server.functions.serve(Download, (bytes) => "x".repeat(bytes));
+  await client.functions.call(Download, 0);
+  return { cluster, server, client, [Symbol.asyncDispose]: () => cluster.close() };
+}
+
+function collect(items: AsyncIterable<unknown>): unknown[] {
+  const all: unknown[] = [];
+  void (async () => {
+    for await (const item of items) all.push(item);
+  })();
+  return all;
+}
+
+test("a test cluster has the bandwidth that it was last given", async () => {
+  await using pair = await slowPair();
+  const { cluster, client } = pair;
+  const downloadSeconds = async (): Promise<number> => {
+    const startedAt = cluster.now();
+    await client.functions.call(Download, 500_000);
+    return Math.round((cluster.now() - startedAt) / 1_000);
+  };
+  expect(await downloadSeconds()).toBe(4);
+  cluster.throttle({ bytesPerSecond: 500_000 });
+  expect(await downloadSeconds()).toBe(1);
+  cluster.throttle({ bytesPerSecond: Number.POSITIVE_INFINITY });
+  expect(await downloadSeconds()).toBe(0);
+  expect(() => cluster.throttle({ bytesPerSecond: 0 })).toThrow(/above 0/);
+});
+
+test("a producer that closes after its last send loses nothing", async () => {
+  await using pair = await slowPair();
+  const rows = collect(pair.client.streams.consume(Rows));
+  const producer = pair.server.streams.produce(Rows);
+  for (let at = 0; at < 200; at++) await producer.send(row);
+  await producer.close();
+  expect(rows.length).toBe(200);
+});
+
+test("a closing node keeps its deadline although its items are still moving", async () => {
+  await using pair = await slowPair();
+  collect(pair.client.streams.consume(Rows));
+  const producer = pair.server.streams.produce(Rows);
+  for (let at = 0; at < 200; at++) await producer.send(row);
+  const startedAt = pair.cluster.now();
+  await pair.server.close({ timeoutMs: 5_000 });
+  expect(Math.ceil((pair.cluster.now() - startedAt) / 1_000)).toBe(5);
+});
+
+test("a closing node delivers what it has published", async () => {
+  await using pair = await slowPair();
+  const news = collect(await pair.client.topics.subscribe(News, "today"));
+  for (let at = 0; at < 150; at++) await pair.server.topics.publish(News, "today", row);
+  await pair.server.close();
+  expect(news.length).toBe(150);
+});
+
+test("a closing node delivers its large results", async () => {
+  await using pair = await slowPair();
+  const calls = [1, 2, 3].map(() => pair.client.functions.call(Download, 300_000));
+  await pair.cluster.advance(100);
+  const [results] = await Promise.all([Promise.all(calls), pair.server.close()]);
+  expect(results.map(({ length }) => length)).toEqual([300_000, 300_000, 300_000]);
+});
