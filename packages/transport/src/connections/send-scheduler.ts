@@ -6,7 +6,7 @@ import { CongestionWindow } from "./congestion-window.ts";
 
 /** The connection of a {@link SendScheduler}, as the scheduler uses it. */
 export interface SendSchedulerOwner {
-  /** Sends a mark at once, behind everything that has been written. */
+  /** Sends a mark at once, and not at the end of the turn. */
   mark(): void;
   /** Bytes have arrived on one of the channels. */
   received(): void;
@@ -46,6 +46,11 @@ export class SendScheduler {
     this.#sendWaiting();
   }
 
+  /** Handles a mark of the peer. */
+  peerMarked(): void {
+    this.#window.peerMarked();
+  }
+
   /** Called at each ping interval. */
   tick(): void {
     this.#window.age();
@@ -54,7 +59,7 @@ export class SendScheduler {
   /** Lets everything through from now on, because the connection is ending and no more receipts will come. */
   release(): void {
     this.#isLimited = false;
-    this.#pause.schedule();
+    this.#sendWaiting();
   }
 
   get now(): number {
@@ -122,7 +127,8 @@ class ScheduledChannel implements Channel {
   #waitingBytes = 0;
   #listener: ChannelListener | undefined;
   #wasFull = false;
-  #isOver = false;
+  /** An `ending` channel takes its turns until its last bytes are sent. */
+  #state: "open" | "ending" | "over" = "open";
 
   constructor(channel: Channel, scheduler: SendScheduler) {
     this.protocol = channel.protocol;
@@ -138,7 +144,7 @@ class ScheduledChannel implements Channel {
 
   write(bytes: Uint8Array, sent?: () => void): boolean {
     const { byteLength } = bytes;
-    if (this.#isOver) return true;
+    if (this.#state !== "open") return true;
     if (this.#writes.length === 0 && this.#scheduler.admits(byteLength)) {
       this.#channel.write(bytes, sent);
       this.sentAt = this.#scheduler.now;
@@ -164,11 +170,13 @@ class ScheduledChannel implements Channel {
     }
     this.sentAt = this.#scheduler.now;
     this.#scheduler.sent(bytes);
-    return this.#writes.length > 0;
+    if (this.#writes.length > 0) return true;
+    if (this.#state === "ending") this.#channel.end();
+    return false;
   }
 
   notifyIfDrained(): void {
-    if (!this.#wasFull || this.#isOver || this.full) return;
+    if (!this.#wasFull || this.#state !== "open" || this.full) return;
     this.#wasFull = false;
     this.#listener?.drained();
   }
@@ -189,19 +197,19 @@ class ScheduledChannel implements Channel {
   }
 
   end(): void {
-    // The last bytes exceed the window, because the connection or the process may end right after them.
-    this.send(this.#waitingBytes);
-    this.#stop();
-    this.#channel.end();
+    if (this.#state === "open") this.#state = "ending";
+    if (this.#writes.length === 0) this.#channel.end();
   }
 
   abort(): void {
+    // A link that has run out of time to close still delivers as much as the buffers below accept.
+    if (this.#state === "ending") this.send(this.#waitingBytes);
     this.#stop();
     this.#channel.abort();
   }
 
   #stop(): void {
-    this.#isOver = true;
+    this.#state = "over";
     this.#writes = [];
     this.#waitingBytes = 0;
     this.#scheduler.forget(this);
