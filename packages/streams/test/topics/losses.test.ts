@@ -185,7 +185,7 @@ it("rejects the part of a burst that a closing node has no time to send", () =>
       await publisher.topics.publish(Blocks, "warm-up", block);
       await cluster.sleep(500);
       const publishing = Promise.allSettled(burst(publisher, 400));
-      await publisher.topics.close();
+      await publisher.close({ timeoutMs: 5_000 });
       expect((await publishing).at(-1)).toMatchObject({ reason: { code: "UNKNOWN_OUTCOME" } });
     },
     { bytesPerSecond: 2e6 },
