@@ -195,9 +195,15 @@ export function listenFailure(cause: unknown, addresses: readonly string[]): Mos
   );
 }
 
+/** See findings/node-datachannel-keeps-its-udp-port.sh. Its error is the same whoever holds the port. */
+const webRtcPortTaken =
+  "the WebRTC Direct port is not available. It stays taken after close(), so restart this process if it has used the port before; otherwise check the address, or use another port";
+
 /** libp2p joins the errors of its listeners into one message, so their system codes exist only as text. */
 const listenReasons: readonly (readonly [string, string])[] = [
   ["EADDRINUSE", "the port is in use: stop the program that uses it, or use another port"],
+  ["ICE UDP mux listener", webRtcPortTaken],
+  ["already a listener for", webRtcPortTaken],
   ["EADDRNOTAVAIL", "this machine has no such address"],
   ["EACCES", "this user may not use the port: use one above 1023"],
 ];

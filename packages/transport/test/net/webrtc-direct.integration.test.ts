@@ -19,6 +19,18 @@ it("a node that keeps its certificate has it in its address after every start", 
   }
 });
 
+it("each further start on the port of a closed node says that the process must restart", async () => {
+  const start = (addresses: string[]) =>
+    createEchoNode({ transport: libp2pTransport({ listen: addresses, webrtc: webrtc() }) });
+  const first = await start(listen);
+  const used = first.addresses.map((address) => address.replace(/\/certhash.*/, ""));
+  await first.close();
+  // The first attempt fails in node-datachannel, and the second in libp2p.
+  for (let attempt = 0; attempt < 2; attempt++) {
+    await expect(start(used)).rejects.toThrow("restart this process");
+  }
+});
+
 it("a node that has no WebRTC says so when it is to listen by webrtc-direct", async () => {
   await expect(createEchoNode({ transport: libp2pTransport({ listen }) })).rejects.toMatchObject({
     message: expect.stringContaining("needs the option 'webrtc'"),
