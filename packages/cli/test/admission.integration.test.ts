@@ -1,4 +1,4 @@
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { issueRevocation, issueTicket, jwtTickets } from "@mosaik/discovery/tickets";
@@ -86,6 +86,27 @@ test("a command that listens with a ticket for joining warns if it asks for none
   const args = `peers ls --network ${network} --seed ${seed.addresses[0]} --listen 127.0.0.1:0`;
   const { err } = await invoke([...args.split(" "), "--ticket-file", file]);
   expect(err).toContain(`admits peers that have none: add --admit ${issuer}`);
+});
+
+test("a running command takes up a renewed ticket file", async () => {
+  await using seed = await createNode(local);
+  const file = join(emptyFolder, "renewed.ticket");
+  writeFileSync(file, "first\n");
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const args = `peers watch --network ${network} --seed ${seed.addresses[0]} --timeout 2m`;
+  const watching = invoke([...args.split(" "), "--ticket-file", file], { signal: stop.signal });
+  const whenShown = (ticket: string) =>
+    seed.discovery.when.discovered({
+      tags: ["cli"],
+      peers: ({ tickets }) => tickets.join() === ticket,
+    });
+  await whenShown("first");
+  writeFileSync(`${file}.new`, "second\n");
+  renameSync(`${file}.new`, file);
+  await whenShown("second");
+  stop.abort();
+  await watching;
 });
 
 test("the inspector's page acts with the ticket of the command, and never sees it", async () => {

@@ -23,14 +23,25 @@ export interface AddressBook {
 export class PeerMemory {
   readonly #book: AddressBook;
   readonly #catalog: () => Catalog;
+  readonly #lost: () => readonly (readonly string[])[];
   readonly #log: Logger;
   readonly #stop: () => void;
   readonly #chosen = new Map<PeerId, string>();
+  #saved = "";
   #saving: Promise<void> = Promise.resolve();
 
-  constructor(book: AddressBook, init: { clock: Clock; log: Logger; catalog: () => Catalog }) {
+  constructor(
+    book: AddressBook,
+    init: {
+      clock: Clock;
+      log: Logger;
+      catalog: () => Catalog;
+      lost: () => readonly (readonly string[])[];
+    },
+  ) {
     this.#book = book;
     this.#catalog = init.catalog;
+    this.#lost = init.lost;
     this.#log = init.log;
     this.#stop = every(init.clock, bootstrapLimits.rememberMs, () => this.#look());
   }
@@ -45,14 +56,16 @@ export class PeerMemory {
   #look(): void {
     const { peers } = this.#catalog();
     if (peers.size === 0) return;
-    const before = [...this.#chosen.values()].join("\n");
     for (const peer of this.#chosen.keys()) if (!peers.has(peer)) this.#chosen.delete(peer);
     for (const { peer, addresses } of peers.values()) {
       const isWanted = this.#chosen.has(peer) || this.#chosen.size < bootstrapLimits.rememberedMax;
       if (isWanted && addresses.length > 0) this.#chosen.set(peer, addresses.join(" "));
     }
-    const now = [...this.#chosen.values()];
-    if (now.length === 0 || now.join("\n") === before) return;
+    // Lost peers come last, because a node that starts alone dials only the first few at once.
+    const lost = this.#lost().map((addresses) => addresses.join(" "));
+    const now = [...new Set([...this.#chosen.values(), ...lost.sort()])];
+    if (now.length === 0 || now.join("\n") === this.#saved) return;
+    this.#saved = now.join("\n");
     const save = () => this.#book.save(now.map((addresses) => addresses.split(" ")));
     this.#saving = this.#saving.then(save).catch((error: unknown) => {
       this.#log.warn(

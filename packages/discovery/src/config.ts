@@ -368,6 +368,30 @@ export const bootstrapLimits = {
   search: { stepMs: 50, stepsMin: 6, stepsMax: 30 },
 } as const;
 
+/** Peers that may be on the other side of a partition: see `lost-peers.ts`. */
+export const lostPeerLimits = {
+  /** How many are kept. Dialling all of them takes this many times `gapMs`, about five minutes. */
+  peersMax: 32,
+  /** The shortest time between the dials of two peers. */
+  gapMs: 10_000,
+  /** The shortest time between two dials of the same peer. */
+  redialMs: 60_000,
+  /** A peer that was known for this long is certainly not a visitor. */
+  establishedMs: 3_600_000,
+  /** A peer that was lost this long ago is worth half as much as a peer that was lost just now. */
+  halfWorthMs: 86_400_000,
+} as const;
+
+/** How long before a ticket expires its node warns. */
+export const ticketWarning = {
+  /** Tools commonly renew when a third or a fifth of the lifetime is left, which must not warn. */
+  lifetimeFraction: 0.1,
+  /** Two sweeps, so that even the shortest ticket has a warning. */
+  minMs: 2_000,
+  /** A week is enough to renew a ticket by hand. */
+  maxMs: 7 * 86_400_000,
+} as const;
+
 /** Checks of suspected peers: see `failure-detector.ts`. */
 export const failureDetectorLimits = {
   /**

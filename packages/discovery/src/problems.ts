@@ -19,6 +19,26 @@ export const SeedRefused = defineProblem<{ address: string; code: string; detail
   },
 );
 
+const renewalRemedy = "write a renewed ticket to its ticket file, or pass it to addTicket()";
+
+export const TicketExpiring = defineProblem<{ id: string }>("ticket.expiring", {
+  severity: "warning",
+  title: (_, node) => `A ticket of ${node} expires soon`,
+  remedy: renewalRemedy,
+});
+
+export const TicketExpired = defineProblem<{ id: string }>("ticket.expired", {
+  severity: "error",
+  title: (_, node) => `A ticket of ${node} has expired`,
+  remedy: renewalRemedy,
+});
+
+export const TicketsUnreadable = defineProblem("ticket.unreadable", {
+  severity: "warning",
+  title: (_, node) => `${node} cannot read its tickets`,
+  remedy: "find the reason in its log, and write its ticket file again",
+});
+
 export const CatalogUnavailable = defineProblem("catalog.unavailable", {
   severity: "warning",
   title: (_, node) => `${node} reaches no node with the full catalog`,

@@ -99,6 +99,14 @@ export class Replication {
     return this.#sync.sync(peer);
   }
 
+  /** Joins the catalog and the gossip of this node to those of a peer from across a partition. */
+  reunite(peer: PeerId): void {
+    this.#isBack();
+    this.#sync.meet(peer);
+    // On both sides, every node may already have as many neighbours as it wants.
+    this.#gossip.neighbours.reunite(peer);
+  }
+
   /** Forgets that a peer refused to be a neighbour, as it has restarted. */
   resetBackoff(peer: PeerId): void {
     this.#gossip.neighbours.resetBackoff(peer);

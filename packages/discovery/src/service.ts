@@ -13,7 +13,6 @@ import {
   abortable,
   Cleanup,
   checkOptions,
-  decodeUtf8,
   EventStream,
   every,
   hideOptions,
@@ -24,7 +23,6 @@ import {
   waitOptions,
 } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext, ServiceFactory } from "@mosaik/transport";
-import { fromBase64Url } from "@mosaik/transport/internal";
 import { type AddressBook, PeerMemory } from "./address-book.ts";
 import { Bootstrap } from "./bootstrap.ts";
 import { openEntry } from "./catalog/entry.ts";
@@ -56,7 +54,10 @@ import type {
   PeerEntry,
   PeerInfo,
 } from "./discovery.ts";
+import { LostPeers } from "./lost-peers.ts";
 import { OfferQueries } from "./offer-queries.ts";
+import { hasExpired, TicketExpiry } from "./own-tickets/expiry.ts";
+import { TicketRenewal } from "./own-tickets/renewal.ts";
 import { CatalogWatcher, fullSeedsRemedy } from "./partial/catalog-watcher.ts";
 import { selectors } from "./partial/selectors.ts";
 import { WatchServer } from "./partial/watch-server.ts";
@@ -143,6 +144,9 @@ class RunningDiscovery implements Discovery {
   /** Serves the peers with partial catalogs. It exists only if this node's catalog is full. */
   readonly #server: WatchServer | undefined;
   readonly #bootstrap: Bootstrap;
+  readonly #lost: LostPeers;
+  readonly #ticketExpiry: TicketExpiry;
+  readonly #ticketRenewal: TicketRenewal;
   readonly #clock: ClockWatch;
   readonly #streams = new Set<EventStream<DiscoveryEvent>>();
   readonly #cleanup = new Cleanup();
@@ -198,6 +202,16 @@ class RunningDiscovery implements Discovery {
       addressesOf: (peer) => this.#store.catalog.peers.get(peer)?.addresses,
       alone: () => this.#joined.set(true),
     });
+    this.#lost = new LostPeers(context, {
+      isKnown: (address) => this.#store.areKnown([address]),
+      hasLeft: (peer) => this.#hasLeft(peer),
+      reached: (peer) => this.#replication.reunite(peer),
+    });
+    this.#ticketExpiry = new TicketExpiry(context);
+    this.#ticketRenewal = new TicketRenewal(context, (before, after) =>
+      this.#changeTickets((own) => own.replaceTickets(before, after)),
+    );
+    this.#ticketExpiry.review(context.tickets);
     this.#follow();
     context.diagnostics.addSection(CatalogEntrySection, ({ peer }) =>
       describeEntry(this.#store, peer as PeerId, context.ed25519),
@@ -217,6 +231,8 @@ class RunningDiscovery implements Discovery {
     this.#cleanup.add(() => this.#server?.close()); // after the leave message
     this.#cleanup.add(() => this.#replication.close());
     this.#cleanup.add(() => this.#bootstrap.close());
+    this.#cleanup.add(() => this.#lost.close());
+    this.#cleanup.add(() => this.#ticketRenewal.close());
     if (addressBook !== undefined) this.#rememberPeers(addressBook);
   }
 
@@ -376,11 +392,18 @@ class RunningDiscovery implements Discovery {
 
   #rememberPeers(addressBook: AddressBook): void {
     const { clock, log } = this.#context;
-    const memory = new PeerMemory(addressBook, { clock, log, catalog: () => this.#store.catalog });
+    const memory = new PeerMemory(addressBook, {
+      clock,
+      log,
+      catalog: () => this.#store.catalog,
+      lost: () => this.#lost.addresses,
+    });
     this.#cleanup.add(() => memory.close());
     addressBook.load().then(
       (peers) => {
-        if (!this.#cleanup.closed) this.#bootstrap.remember(peers);
+        if (this.#cleanup.closed) return;
+        this.#bootstrap.remember(peers);
+        this.#lost.remember(peers);
       },
       (error: unknown) => log.warn("cannot read the addresses of peers of earlier runs", { error }),
     );
@@ -408,6 +431,10 @@ class RunningDiscovery implements Discovery {
     this.#replication.sweep();
     this.#bootstrap.review();
     this.#reportPartialSeeds();
+    // A partial catalog learns of the other side of a partition from its source.
+    if (this.#watcher?.hasSource !== true) this.#lost.review();
+    void this.#ticketRenewal.review();
+    this.#ticketExpiry.review(this.#store.catalog.me.tickets);
   }
 
   /**
@@ -426,13 +453,16 @@ class RunningDiscovery implements Discovery {
 
   #sweepDisappeared(): void {
     const { catalog } = this.#store;
-    const hasLeft = (peer: PeerId): boolean =>
-      !catalog.peers.has(peer) && this.#store.bytesOf(peer) !== undefined; // a leave message
     const now = this.#context.clock.now();
     for (const [peer, { silentMs }] of this.#context.connections.value) {
       if (catalog.peers.has(peer)) this.#disappeared.noteAlive(peer, Math.round(now - silentMs));
     }
-    this.#disappeared.sweep(now, hasLeft);
+    this.#disappeared.sweep(now, (peer) => this.#hasLeft(peer));
+  }
+
+  /** True if the catalog holds the leave message of a peer. */
+  #hasLeft(peer: PeerId): boolean {
+    return !this.#store.catalog.peers.has(peer) && this.#store.bytesOf(peer) !== undefined;
   }
 
   #describeDisappeared(): Infer<typeof DisappearedSection.value> {
@@ -475,6 +505,7 @@ class RunningDiscovery implements Discovery {
   #note(event: CatalogChange): void {
     if (event.kind !== "departed") this.#context.names.learn(event.entry.peer, event.entry.tags);
     this.#offers.apply(event);
+    this.#lost.apply(event);
     this.#server?.changed(event.entry.peer);
     if (event.kind !== "updated") this.#disappeared.apply(event, this.#context.clock.now());
     const facts = event.kind === "departed" ? { reason: event.reason } : {};
@@ -571,18 +602,4 @@ function entryValue(entry: PeerEntry, ageMs: number): CatalogEntry {
     signedAt: entry.at,
     ageMs,
   };
-}
-
-/**
- * True if a ticket is a JWT whose `exp` has passed. For any other kind of ticket, only the rule
- * that checks it knows when it expires.
- */
-function hasExpired(ticket: string, nowMs: number): boolean {
-  try {
-    const claims = fromBase64Url(ticket.split(".")[1] ?? "") ?? new Uint8Array(0);
-    const { exp } = JSON.parse(decodeUtf8(claims));
-    return typeof exp === "number" && exp * 1_000 <= nowMs;
-  } catch {
-    return false;
-  }
 }

@@ -37,6 +37,8 @@ export interface ClusterNode {
 
 export interface NodeInit {
   readonly network?: string;
+  /** Default: the address that goes with its name. */
+  readonly address?: string;
   readonly tags?: readonly string[];
   /** Names of nodes, or addresses. Default: the first node. */
   readonly seeds?: readonly string[];
@@ -83,7 +85,7 @@ export class Cluster {
 
   /** Starts a node; a stopped one of the same name again, with its key and address. */
   async start(name: string, init: NodeInit = {}): Promise<ClusterNode> {
-    const address = this.addressOf(name);
+    const { address = this.addressOf(name) } = init;
     const first = this.#addresses.keys().next().value;
     const seeds = init.seeds ?? (first === undefined || first === name ? [] : [first]);
     const { skewMs = 0 } = init;

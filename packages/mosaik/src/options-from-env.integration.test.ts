@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { issueTicket } from "@mosaik/discovery/tickets";
@@ -101,4 +101,26 @@ test("with MOSAIK_ADMIT, an invite lets in only a node that has a ticket", async
   };
   await using member = await createNode(optionsFromEnv(defaults, env));
   expect([...member.connections.value.keys()]).toEqual([hub.peer]);
+});
+
+test("the ticket file is followed through a swap of symbolic links, a rename and a rewrite", async () => {
+  // This is how Kubernetes updates a mounted secret.
+  const mount = (version: string): void => {
+    mkdirSync(join(folder, version));
+    fileWith(`${version}/mounted`, version);
+    symlinkSync(version, join(folder, "..data_tmp"));
+    renameSync(join(folder, "..data_tmp"), join(folder, "..data"));
+  };
+  const path = join(folder, "mounted");
+  mount("first");
+  symlinkSync("..data/mounted", path);
+  const { tickets } = optionsFromEnv({ network: "shop" }, { MOSAIK_TICKET_FILE: path });
+  if (typeof tickets !== "function") return expect.unreachable();
+  expect(await tickets()).toEqual(["first"]);
+  mount("second");
+  expect(await tickets()).toEqual(["second"]);
+  renameSync(fileWith("next", "third\nfourth\n"), path);
+  expect(await tickets()).toEqual(["third", "fourth"]);
+  writeFileSync(path, "eyJhbGci");
+  await expect(tickets()).rejects.toThrow("ends in the middle of a ticket");
 });

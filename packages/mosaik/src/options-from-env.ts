@@ -1,4 +1,4 @@
-import { isLabel } from "@mosaik/discovery/internal";
+import { isLabel, parseTicketFile } from "@mosaik/discovery/internal";
 import { MosaikError } from "@mosaik/primitives";
 import { checkType, checkVariables, isId } from "@mosaik/primitives/internal";
 import { checkServedSpaces } from "@mosaik/store/internal";
@@ -54,6 +54,8 @@ const variableNames = [
  * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
  * | `MOSAIK_MDNS`, `MOSAIK_RELAY` | `mdns`, `relay` |
  *
+ * The node reads the ticket file again every second, so a renewed ticket needs no restart.
+ *
  * @param defaults - the options that apply if their variables are not set. `MOSAIK_DIR` also
  * overrides a default for `data`.
  * @param env - the variables to read. Default: `process.env`.
@@ -103,7 +105,7 @@ export function optionsFromEnv(
       ),
       quotaBytes: read.parsed("QUOTA", "a size such as 500M or 20G", parseSize),
       secretKey: secretKeyOf(read),
-      tickets: read.file("TICKET_FILE")?.match(/\S+/g) ?? undefined,
+      tickets: ticketsOf(read),
       admit: read.parsed("ADMIT", "the peer id of an issuer", joinRuleOf),
       authorities: read.list("AUTHORITY", expecting("a peer id", isId)),
       // The transport itself reads "off", and the number of a port.
@@ -249,6 +251,16 @@ function secretKeyOf(read: EnvReader): Uint8Array | undefined {
   const key = parseSecretKey(text);
   if (key !== undefined) return key;
   throw invalid("MOSAIK_KEY_FILE does not name a node key: expected 32 bytes in hex or base64");
+}
+
+function ticketsOf(read: EnvReader): NodeOptions["tickets"] {
+  const given = read.text("TICKET_FILE");
+  if (given === undefined) return undefined;
+  read.file("TICKET_FILE"); // a wrong path fails here, with the name of its variable
+  const { process } = globalThis;
+  const path = process.getBuiltinModule("node:path").resolve(given);
+  const { readFile } = process.getBuiltinModule("node:fs/promises");
+  return async () => parseTicketFile(await readFile(path, "utf8"), given);
 }
 
 function joinRuleOf(issuer: string): TicketRule | undefined {

@@ -107,8 +107,12 @@ export interface ComposeNodeOptions<M = object> {
   /**
    * Up to 8 tickets that this node shows to its peers. Add a renewed ticket later with
    * `node.discovery.addTicket()`. Default: none.
+   *
+   * A function is called at the start and then every second, so it should only read a file or a
+   * variable. A new list replaces the previous list once it has been returned twice in a row. If a
+   * later call fails or returns an empty list, the node keeps its tickets and reports a problem.
    */
-  readonly tickets?: readonly string[];
+  readonly tickets?: readonly string[] | (() => Promise<readonly string[]>);
   /**
    * The peer ids of the keys that may ban peers, revoke tickets and appoint operators. Give all
    * nodes the same list. **Do not store these keys on the nodes.** Default: none, so nothing can be
@@ -488,6 +492,8 @@ async function startNode<const M extends ServiceFactories>(
   const { system, connections: tuning } = init.tuning ?? {};
   const known = hideOptions(connectionDefaults, ["handshakeTimeoutMs", "idleMs"]);
   const connectionTuning = readTuning("tuning.connections", tuning, known);
+  const { tickets = [] } = init;
+  const ownTickets = typeof tickets === "function" ? checkTickets(await tickets()) : tickets;
   init.signal?.throwIfAborted();
   const services: ServiceFactories = init.services;
   const order = buildOrder(services, reservedNames);
@@ -552,7 +558,7 @@ async function startNode<const M extends ServiceFactories>(
     admit: init.admit,
     grants: init.grants,
     authorities: init.authorities ?? [],
-    ownTickets: init.tickets ?? [],
+    ownTickets,
     ed25519: crypto,
     clock,
     random,
@@ -588,6 +594,8 @@ async function startNode<const M extends ServiceFactories>(
     names,
     tags,
     addresses: transport.addresses,
+    readTickets:
+      typeof tickets === "function" ? async () => checkTickets(await tickets()) : undefined,
     ...connections.context,
   });
   try {
@@ -759,15 +767,19 @@ function checkNodeOptions(init: ComposeNodeOptions): void {
   }
   checkType("admit", "a rule", init.admit, ["undefined", "function"].includes(typeof init.admit));
   checkConfiguredGrants(init.grants);
-  checkStrings("tickets", init.tickets);
-  const { tickets = [] } = init;
+  if (typeof init.tickets !== "function") checkTickets(init.tickets);
+  if (typeof secret !== "string") checkStrings("secret", secret);
+  if (!(joinWithinMs > 0))
+    throw new RangeError(`joinWithinMs must be a number above 0, got ${joinWithinMs}`);
+}
+
+function checkTickets(tickets: readonly string[] = []): readonly string[] {
+  checkStrings("tickets", tickets);
   const { countMax } = ticketLimits;
   if (tickets.length > countMax) {
     throw new RangeError(`tickets has ${tickets.length} tickets: expected at most ${countMax}`);
   }
-  if (typeof secret !== "string") checkStrings("secret", secret);
-  if (!(joinWithinMs > 0))
-    throw new RangeError(`joinWithinMs must be a number above 0, got ${joinWithinMs}`);
+  return [...tickets];
 }
 
 function checkConfiguredGrants(grants: ConfiguredGrants | undefined): void {

@@ -82,8 +82,10 @@ export interface ServiceContext {
   readonly names: PeerNames;
   /** The tags given to `composeNode`, and the tag of the node's default name. */
   readonly tags: readonly string[];
-  /** The tickets given to `composeNode`. */
+  /** The tickets with which the node has started. */
   readonly tickets: readonly string[];
+  /** Reads the current tickets, if `composeNode` was given a function for them. */
+  readonly readTickets?: (() => Promise<readonly string[]>) | undefined;
   /**
    * Sets the tickets that this node shows to its current and future peers, replacing the previous
    * list.
@@ -161,7 +163,14 @@ export interface ServiceContext {
    * connection.
    * @throws The reason of `signal` if it aborts.
    */
-  connect(address: string, options?: { readonly signal?: AbortSignal }): Promise<PeerId>;
+  connect(
+    address: string,
+    options?: {
+      readonly signal?: AbortSignal;
+      /** If true, a failure is expected, and is left out of the diagnostics and metrics. Default: false. */
+      readonly quiet?: boolean;
+    },
+  ): Promise<PeerId>;
 }
 
 /**

@@ -1,5 +1,7 @@
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { parseTicketFile } from "@mosaik/discovery/internal";
 import { digest } from "@mosaik/primitives";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import type { ComposeNodeOptions, NodeHandle } from "@mosaik/transport";
@@ -29,13 +31,13 @@ export async function admissionOf(
   options: JoinFlags & CredentialFiles,
   network: string,
 ): Promise<Admission> {
-  const { admit: issuer, authority: authorities = [] } = options;
+  const { admit: issuer, authority: authorities = [], ticketFile } = options;
   const { secretKey, tickets } = await credentialsOf(environment, options, network);
   // Without a given key, a node takes the key in its folder.
   const isKeyFixed = options.keyFile !== undefined || options.authorityKey !== undefined;
   return {
     ...(isKeyFixed && { secretKey }),
-    tickets,
+    tickets: ticketFile === undefined ? tickets : ticketReader(environment, ticketFile, tickets),
     ...(issuer !== undefined && {
       admit: (await import("@mosaik/discovery/tickets")).jwtTickets({ issuer, class: "join" }),
     }),
@@ -56,7 +58,7 @@ export async function warnIfAdmittingAll(
 ): Promise<void> {
   if (admit !== undefined || ticketFile === undefined) return;
   const { decodeJwt } = await import("jose");
-  for (const ticket of tickets) {
+  for (const ticket of typeof tickets === "function" ? await tickets() : tickets) {
     try {
       const { class: purpose, iss } = decodeJwt(ticket);
       if (purpose !== "join") continue;
@@ -70,10 +72,9 @@ export async function warnIfAdmittingAll(
   }
 }
 
-/** The files with the key and tickets of a command's node. */
+/** The files with the keys of a command's node. */
 interface CredentialFiles {
   readonly keyFile?: string | undefined;
-  readonly ticketFile?: string | undefined;
   readonly authorityKey?: string | undefined;
 }
 
@@ -81,21 +82,19 @@ interface CredentialFiles {
 const operatorTicketMs = 12 * 3_600_000;
 
 /**
- * The key and the tickets of a node. With the key of an authority, the node also gets a new ticket that makes it an
+ * The key of a node. With the key of an authority, the node also gets a new ticket that makes it an
  * operator. That ticket has the class "join", so it admits the node as well if the authority is the network's issuer.
  *
  * @throws `FILE_ERROR` or `USAGE` if a file cannot be read.
  */
 async function credentialsOf(
   environment: Environment,
-  { keyFile, ticketFile, authorityKey }: CredentialFiles,
+  { keyFile, authorityKey }: CredentialFiles,
   network: string,
 ): Promise<{ readonly secretKey: Uint8Array; readonly tickets: readonly string[] }> {
   const secretKey =
     keyFile === undefined ? systemRandom.bytes(32) : readSecretKey(environment, keyFile);
-  const text = ticketFile === undefined ? "" : readText(environment, ticketFile);
-  const tickets = text.split(/\s+/).filter((ticket) => ticket !== "");
-  if (authorityKey === undefined) return { secretKey, tickets };
+  if (authorityKey === undefined) return { secretKey, tickets: [] };
   const { issueTicket } = await import("@mosaik/discovery/tickets");
   const { ticket } = await issueTicket({
     secretKey: readSecretKey(environment, authorityKey),
@@ -105,7 +104,23 @@ async function credentialsOf(
     grants: ["operate:node"],
     lifetimeMs: operatorTicketMs,
   });
-  return { secretKey, tickets: [...tickets, ticket] };
+  return { secretKey, tickets: [ticket] };
+}
+
+/**
+ * Returns the function by which a node follows its ticket file.
+ *
+ * @param issued - the tickets that the command has issued to itself.
+ * @throws `FILE_ERROR` or `USAGE` if the file cannot be read now.
+ */
+function ticketReader(environment: Environment, file: string, issued: readonly string[]) {
+  let hadTickets = readText(environment, file).trim() !== "";
+  return async (): Promise<readonly string[]> => {
+    const tickets = parseTicketFile(await readFile(resolve(environment.cwd, file), "utf8"), file);
+    hadTickets ||= tickets.length > 0;
+    // The issued tickets must not hide from the node that its file has been emptied.
+    return hadTickets && tickets.length === 0 ? [] : [...tickets, ...issued];
+  };
 }
 
 /**

@@ -416,10 +416,7 @@ export class OwnEntry {
    * @throws `RangeError`, `TOO_LARGE`
    */
   addTicket(ticket: string, isExpired = (_ticket: string): boolean => false): boolean {
-    if (!isTicket(ticket)) {
-      const message = `invalid ticket of ${ticket.length} characters: expected 1 to ${entryLimits.ticketBytesMax} printable ASCII characters without spaces`;
-      throw new RangeError(message);
-    }
+    checkTicket(ticket);
     return this.#count(`ticket ${ticket}`, 1, () => {
       const { tickets } = this.#entry;
       // Expired tickets stay until their room is needed, because this node's clock may be wrong.
@@ -436,6 +433,25 @@ export class OwnEntry {
     return this.#count(`ticket ${ticket}`, -1, () => {
       this.#change({ tickets: this.#entry.tickets.filter((other) => other !== ticket) });
     });
+  }
+
+  /**
+   * Exchanges references to tickets in one step, so that the old and the new need not fit together.
+   *
+   * @throws `RangeError`, `TOO_LARGE`
+   */
+  replaceTickets(before: readonly string[], after: readonly string[]): true {
+    for (const ticket of after) checkTicket(ticket);
+    const references = this.#entry.tickets.flatMap((ticket) => {
+      const held = new Array<string>(this.#counts.get(`ticket ${ticket}`) ?? 0).fill(ticket);
+      return held.slice(before.filter((other) => other === ticket).length);
+    });
+    references.push(...after);
+    const { tickets } = this.#entry;
+    this.#change({ tickets: [...new Set(references)] });
+    for (const ticket of tickets) this.#counts.delete(`ticket ${ticket}`);
+    for (const ticket of references) this.#count(`ticket ${ticket}`, 1, () => {});
+    return true;
   }
 
   /** Replaces the addresses, leaving out what does not fit; returns whether that changed anything. */
@@ -499,6 +515,13 @@ export class OwnEntry {
   #advance(): void {
     const { epoch, sequence } = this.#entry.version;
     this.#entry = { ...this.#entry, version: { epoch, sequence: sequence + 1 } };
+  }
+}
+
+function checkTicket(ticket: string): void {
+  if (!isTicket(ticket)) {
+    const message = `invalid ticket of ${ticket.length} characters: expected 1 to ${entryLimits.ticketBytesMax} printable ASCII characters without spaces`;
+    throw new RangeError(message);
   }
 }
 

@@ -227,9 +227,9 @@ export class ConnectionManager {
         return await this.#openLink(protocol, peer, this.#orClosing(options?.signal));
       },
       connect: async (address, options) => {
-        checkOptions("connect()", options, waitOptions);
+        checkOptions("connect()", options, { ...waitOptions, quiet: "boolean" });
         try {
-          return await this.#connect(address, this.#orClosing(options?.signal));
+          return await this.#connect(address, this.#orClosing(options?.signal), options?.quiet);
         } catch (error) {
           if (reachedSelf(error)) return environment.local;
           throw error;
@@ -401,9 +401,12 @@ export class ConnectionManager {
   }
 
   /** Each call dials anew, because a load balancer may have passed a running dial to a node that hangs. */
-  async #connect(address: string, signal: AbortSignal): Promise<PeerId> {
+  async #connect(address: string, signal: AbortSignal, quiet = false): Promise<PeerId> {
     const before = this.#open.value;
-    const managed = await abortable(this.#dialAnew(address, { addresses: [address] }), signal);
+    const managed = await abortable(
+      this.#dialAnew(address, { addresses: [address] }, quiet),
+      signal,
+    );
     const { peer, address: reached } = managed.connection;
     // Repeated dials must not use up the connections of the peer.
     if (before.get(peer)?.address === reached && this.#admitted.get(peer)?.[0] !== managed)
@@ -517,10 +520,12 @@ export class ConnectionManager {
     return dial;
   }
 
-  #dialAnew(target: string, to: DialTarget): Promise<ManagedConnection> {
+  #dialAnew(target: string, to: DialTarget, quiet = false): Promise<ManagedConnection> {
     // A socket keeps the context in which it was created, and this connection will serve all requests.
     const dial = detached(() => this.#dialAndAdmit(to));
-    this.#history.dialling(target, dial); // also handles its rejection, as the caller may have aborted
+    // Both branches handle its rejection, as the caller may have aborted.
+    if (quiet) dial.catch(() => {});
+    else this.#history.dialling(target, dial);
     return dial;
   }
 
