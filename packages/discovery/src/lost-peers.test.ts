@@ -8,7 +8,7 @@ import { LostPeers } from "./lost-peers.ts";
 const [minuteMs, dayMs] = [60_000, 86_400_000];
 
 /** Each peer has its name as its address, and never answers. */
-function setUp(error = new MosaikError("UNAVAILABLE", "no answer")) {
+function setUp(error: Error = new MosaikError("UNAVAILABLE", "no answer")) {
   const world = new World({ seed: 1 });
   const dialled: string[] = [];
   const context: Partial<ServiceContext> = {
