@@ -23,7 +23,11 @@ async function bindAndClose(wanted) {
   return port;
 }
 const port = await bindAndClose(0);
-const listenAndStop = async () => new IceUdpMuxListener(port, "127.0.0.1").stop();
+async function listenAndStop() {
+  const listener = new IceUdpMuxListener(port, "127.0.0.1");
+  await sleep(500); // a listener that is stopped at once sometimes frees its port
+  listener.stop();
+}
 const outcome = (promise) => promise.then(() => "works", (error) => error.code ?? error.message);
 console.log(`first listener: ${await outcome(listenAndStop())}`);
 await sleep(2_000);

@@ -197,7 +197,7 @@ export function listenFailure(cause: unknown, addresses: readonly string[]): Mos
 
 /** See findings/node-datachannel-keeps-its-udp-port.sh. Its error is the same whoever holds the port. */
 const webRtcPortTaken =
-  "the WebRTC Direct port is not available. It stays taken after close(), so restart this process if it has used the port before; otherwise check the address, or use another port";
+  "the WebRTC Direct port is not available. It can stay taken after close(), so restart this process if it has used the port before; otherwise check the address, or use another port";
 
 /** libp2p joins the errors of its listeners into one message, so their system codes exist only as text. */
 const listenReasons: readonly (readonly [string, string])[] = [

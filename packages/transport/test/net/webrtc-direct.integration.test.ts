@@ -19,15 +19,15 @@ it("a node that keeps its certificate has it in its address after every start", 
   }
 });
 
-it("each further start on the port of a closed node says that the process must restart", async () => {
-  const start = (addresses: string[]) =>
-    createEchoNode({ transport: libp2pTransport({ listen: addresses, webrtc: webrtc() }) });
-  const first = await start(listen);
-  const used = first.addresses.map((address) => address.replace(/\/certhash.*/, ""));
-  await first.close();
+it("each start on a port that is still taken says that the process may have to restart", async () => {
+  // A closed node does not always keep its port. A plain socket causes the same errors every time.
+  await using socket = createSocket("udp4");
+  await new Promise<void>((resolve) => socket.bind(0, "127.0.0.1", resolve));
+  const taken = [`/ip4/127.0.0.1/udp/${socket.address().port}/webrtc-direct`];
   // The first attempt fails in node-datachannel, and the second in libp2p.
   for (let attempt = 0; attempt < 2; attempt++) {
-    await expect(start(used)).rejects.toThrow("restart this process");
+    const transport = libp2pTransport({ listen: taken, webrtc: webrtc() });
+    await expect(createEchoNode({ transport })).rejects.toThrow("restart this process");
   }
 });
 
