@@ -19,6 +19,18 @@ it("a node that keeps its certificate has it in its address after every start", 
   }
 });
 
+it("each start on a port that is still taken says that the process may have to restart", async () => {
+  // A closed node does not always keep its port. A plain socket causes the same errors every time.
+  await using socket = createSocket("udp4");
+  await new Promise<void>((resolve) => socket.bind(0, "127.0.0.1", resolve));
+  const taken = [`/ip4/127.0.0.1/udp/${socket.address().port}/webrtc-direct`];
+  // The first attempt fails in node-datachannel, and the second in libp2p.
+  for (let attempt = 0; attempt < 2; attempt++) {
+    const transport = libp2pTransport({ listen: taken, webrtc: webrtc() });
+    await expect(createEchoNode({ transport })).rejects.toThrow("restart this process");
+  }
+});
+
 it("a node that has no WebRTC says so when it is to listen by webrtc-direct", async () => {
   await expect(createEchoNode({ transport: libp2pTransport({ listen }) })).rejects.toMatchObject({
     message: expect.stringContaining("needs the option 'webrtc'"),
