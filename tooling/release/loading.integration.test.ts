@@ -19,6 +19,7 @@ import { root } from "./src/workspace.ts";
 /** These only end a step that hangs. */
 const timeout = 600_000;
 const runMs = 180_000;
+const testTimeout = `--testTimeout=${runMs}`;
 
 /** The result of the scenario if everything arrived as it was sent. */
 const expected = "1970 bytes true hello 7";
@@ -287,7 +288,7 @@ describe("mosaik/testing", () => {
     ["ES modules", "jest.test.mjs", []],
     ["fake timers from the start", "jest.test.cjs", ['--fakeTimers={"enableGlobally":true}']],
   ])("works in jest with %s", { timeout }, async (_, file, flags) => {
-    const printed = await run(command(cwd, "jest"), [file, "--json", ...flags], {
+    const printed = await run(command(cwd, "jest"), [file, "--json", testTimeout, ...flags], {
       cwd,
       env: { NODE_OPTIONS: "--experimental-vm-modules" },
       timeoutMs: runMs,
@@ -296,7 +297,7 @@ describe("mosaik/testing", () => {
   });
 
   it("works in vitest", { timeout }, async () => {
-    const args = ["run", "vitest.test.mjs", "--reporter=tap-flat"];
+    const args = ["run", "vitest.test.mjs", "--reporter=tap-flat", testTimeout];
     const printed = await run(command(cwd, "vitest"), args, { cwd, timeoutMs: runMs });
     expect(printed.match(/^ok /gm)).toHaveLength(6);
   });

@@ -118,7 +118,9 @@ describe("a stream", () => {
         expect((await consumer.receive())?.byteLength).toBe(large.byteLength);
         expect(await consumer.receive()).toEqual(Uint8Array.of(1));
         // `toEqual` takes seconds to compare this many bytes.
-        expect(Buffer.compare((await consumer.receive()) ?? expect.unreachable(), large)).toBe(0);
+        const received = await consumer.receive();
+        expect(received?.byteLength).toBe(large.byteLength);
+        expect(received?.every((byte, at) => byte === large[at])).toBe(true);
         const larger = new Uint8Array(4 * 1024 * 1024 + 1);
         expect(() => producer.trySend(larger)).toThrow(
           expect.objectContaining({ code: "TOO_LARGE" }),
