@@ -218,7 +218,8 @@ class RunningDiscovery implements Discovery {
     this.#ticketRenewal = new TicketRenewal(context, (before, after) =>
       this.#changeTickets((own) => own.replaceTickets(before, after)),
     );
-    this.#ticketExpiry.review(context.tickets);
+    // A node that only dials first gets a moment to learn the time.
+    if (!context.dialsOnly) this.#ticketExpiry.review(context.tickets, this.#clock.now());
     this.#follow();
     context.diagnostics.addSection(CatalogEntrySection, ({ peer }) =>
       describeEntry(this.#store, peer as PeerId, context.ed25519),
@@ -442,7 +443,7 @@ class RunningDiscovery implements Discovery {
     // A partial catalog learns of the other side of a partition from its source.
     if (this.#watcher?.hasSource !== true) this.#lost.review();
     void this.#ticketRenewal.review();
-    this.#ticketExpiry.review(this.#store.catalog.me.tickets);
+    this.#ticketExpiry.review(this.#store.catalog.me.tickets, this.#clock.now());
   }
 
   /**

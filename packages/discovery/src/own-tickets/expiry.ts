@@ -28,11 +28,10 @@ export class TicketExpiry {
     this.#problems = context.diagnostics.problems();
   }
 
-  /** Call it every second, with the tickets that the node shows. */
-  review(tickets: readonly string[]): void {
+  /** Call it every second, with the tickets that the node shows and the time by which its peers judge them. */
+  review(tickets: readonly string[], now: number): void {
     const known = this.#terms;
     if (tickets.length === 0 && known.size === 0) return;
-    const now = this.#context.clock.now();
     this.#terms = new Map(
       tickets.map((each) => [each, known.has(each) ? known.get(each) : termsOf(each, now)]),
     );
