@@ -5,6 +5,9 @@ interface PendingMark {
   /** The bytes that were sent between the previous mark and this mark. */
   readonly bytes: number;
   readonly sentAt: number;
+  /** The bytes in flight when it was sent, all of which arrive within its round trip. */
+  readonly inFlightBytes: number;
+  readonly spacedPeerMarks: number;
   /** True if it was sent into an empty link, so that its round trip replaces the shortest. */
   readonly isProbe: boolean;
 }
@@ -34,6 +37,9 @@ export class CongestionWindow {
   #roundTripMsMin = Number.POSITIVE_INFINITY;
   /** True if the last round trip took clearly longer than the two horizons that a full window explains. */
   #isDelayUnexplained = false;
+  /** Counts the peer's marks that arrived one by one, as on a full link. Those of a busy process arrive together. */
+  #spacedPeerMarks = 0;
+  #peerMarkedAt = Number.NEGATIVE_INFINITY;
   #ticksUntilProbe: number = congestionLimits.probeTicks;
 
   /** The most bytes to send at once, and the distance between marks. */
@@ -66,7 +72,13 @@ export class CongestionWindow {
     const isAlone = this.#marks.length === 0 && this.#unmarkedBytes < 2 * this.segmentBytes;
     const isProbe = this.#needsProbe && isAlone;
     if (isProbe) this.#ticksUntilProbe = congestionLimits.probeTicks;
-    this.#marks.push({ bytes: this.#unmarkedBytes, sentAt: now, isProbe });
+    this.#marks.push({
+      bytes: this.#unmarkedBytes,
+      sentAt: now,
+      inFlightBytes: this.#inFlightBytes,
+      spacedPeerMarks: this.#spacedPeerMarks,
+      isProbe,
+    });
     this.#unmarkedBytes = 0;
   }
 
@@ -86,13 +98,23 @@ export class CongestionWindow {
     const recentShare = horizonMs / Math.max(horizonMs, Math.min(roundTripMs, sinceReceiptMs));
     this.#recentBytes *= Math.exp(-sinceReceiptMs / horizonMs);
     this.#recentBytes += mark.bytes * recentShare;
+    // Receipts that have waited behind the peer's own window arrive together, and make the link look fast. The round
+    // trip must then stay within four horizons, two for each direction.
+    if (this.#spacedPeerMarks - mark.spacedPeerMarks >= 3)
+      this.#recentBytes = Math.min(
+        this.#recentBytes,
+        (2 * horizonMs * mark.inFlightBytes) / roundTripMs,
+      );
     // Few bytes are no sign of a slow link unless they are late: there may have been little to send.
     const floor = roundTripMs > horizonMs ? congestionLimits.windowBytesMin : this.#bytes;
     this.#bytes = Math.max(floor, 2 * this.#recentBytes);
   }
 
-  /** Postpones the probe while the peer sends much. Otherwise each end would take the other's queue for distance. */
-  peerMarked(): void {
+  /** Handles a mark of the peer. */
+  peerMarked(now: number): void {
+    if (now - this.#peerMarkedAt >= congestionLimits.horizonMarginMs / 5) this.#spacedPeerMarks++;
+    this.#peerMarkedAt = now;
+    // A probe would take the peer's queue for distance, and the two windows would drive each other up.
     this.#ticksUntilProbe = Math.max(this.#ticksUntilProbe, 2);
   }
 

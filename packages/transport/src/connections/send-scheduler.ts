@@ -48,7 +48,7 @@ export class SendScheduler {
 
   /** Handles a mark of the peer. */
   peerMarked(): void {
-    this.#window.peerMarked();
+    this.#window.peerMarked(this.now);
   }
 
   /** Called at each ping interval. */
