@@ -198,6 +198,7 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     this.#guard(() => {
       outcome = this.#reader?.push(bytes, this.#sink) ?? outcome;
       if (outcome === "too-long") this.close("frame-too-large");
+      if (outcome === "copied" && !this.closed) this.#listener?.receiving?.();
     });
     return outcome;
   }

@@ -211,6 +211,11 @@ export interface LinkListener<Value> {
    * protocol violation.
    */
   data?(frames: Uint8Array, count: number): void;
+  /**
+   * Called for the parts of a large message or data frame as they arrive. On a slow link, this shows that the peer is
+   * alive long before the frame is complete.
+   */
+  receiving?(): void;
   /** Called when the buffers have room again after a send returned `false`. */
   drained?(): void;
   /**
