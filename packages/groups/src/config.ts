@@ -226,8 +226,8 @@ export const recordReserveBytes: number = 1_024 * 1_024;
  */
 export const snapshotBackoff = { firstMs: 1_000, longestMs: 300_000 } as const;
 /**
- * Chunks requested from one member at a time: 4 MiB per round trip. Heartbeats do not wait behind
- * them, because a chunk is only sent when the link's queue has room.
+ * Chunks requested from one member at a time: 4 MiB per round trip. Other frames wait behind only one of
+ * them, because a chunk is sent only when the link's queue has room.
  */
 export const snapshotChunksPerMember = 16;
 /** Chunk hashes in one frame of an offer: 512 KiB, for 4 GiB of state. Larger states take several frames. */
@@ -241,6 +241,8 @@ export const snapshotWindowChunks = 32;
  * time.
  */
 export const snapshotChunkTimeoutMs = 5_000;
+/** The same while bytes of that member keep arriving, ms. It is enough for a chunk at 35 kbit/s. */
+export const slowChunkTimeoutMs = 60_000;
 /** Wait before a member that did not have the snapshot is asked again, ms. */
 export const snapshotUnavailableMs = 1_000;
 /**
@@ -353,6 +355,10 @@ export const bondLimits = {
   handshakeTimeoutMs: 5_000,
   /** Time for a dial, ms. */
   dialTimeoutMs: 10_000,
+  /** The pause before a priority link that has failed is opened again, ms. */
+  priorityRetryMs: 1_000,
+  /** For how long a bond still counts as congested after the last sign of it, since bytes are in flight, ms. */
+  congestedMs: 1_000,
   /** Head start of the peer with the lower id when both could dial, ms. */
   dialDeferMs: 200,
   /** First and longest wait between two dials, ms. */

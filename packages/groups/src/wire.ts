@@ -9,7 +9,13 @@ const bytes32 = v.pipe(
 );
 
 /** First message of the dialler: the announced id of the group, and a fresh nonce. */
-const Hello = v.object({ kind: v.literal("hello"), announced: bytes32, nonce: bytes32 });
+const Hello = v.object({
+  kind: v.literal("hello"),
+  announced: bytes32,
+  nonce: bytes32,
+  /** Set on a priority link of an existing bond. The nonce is then the receiver's, from the handshake of that bond. */
+  isPriority: v.optional(v.boolean()),
+});
 
 /** The acceptor's nonce. */
 const Challenge = v.object({ kind: v.literal("challenge"), nonce: bytes32 });
@@ -45,6 +51,7 @@ export type BondMessage = v.InferOutput<typeof BondMessage>;
 
 /**
  * The protocol between two members of a group: a handshake, then everything else on the same link.
+ * Only urgent frames may take another, see `peers/priority-links.ts`.
  * Its version is also the latest feature level that a member knows (R20).
  */
 export const GroupProtocol = defineProtocol("groups", {

@@ -189,7 +189,7 @@ export class ClientSession<Result> implements Sender<Result> {
     const policy = { firstMs: retryMs, longestMs: retryMs * retryGrowthMax };
     const waitMs = backoffMs(policy, this.#vainRetries + 1, "no-jitter");
     const timer = this.#init.clock.after(waitMs, () => {
-      if (this.#inflight.oldest === first) {
+      if (this.#inflight.oldest === first && !this.#init.isCongested?.()) {
         this.#vainRetries++;
         return this.#resend();
       }
@@ -250,7 +250,10 @@ export class ClientSession<Result> implements Sender<Result> {
 const retryGrowthMax = 32;
 
 /** The member that the sessions send commands through. */
-type MemberPort<Result> = Pick<SenderInit<Result>, "position" | "isOpen" | "submit"> & {
+type MemberPort<Result> = Pick<
+  SenderInit<Result>,
+  "position" | "isOpen" | "isCongested" | "submit"
+> & {
   readonly replica: AnyReplica<Result>;
 };
 
@@ -275,6 +278,7 @@ export class ClientSessions<Result> {
       ...init,
       position: () => this.#member?.position() ?? 0,
       isOpen: () => this.#member?.isOpen() === true,
+      isCongested: () => this.#member?.isCongested?.() === true,
       submit: (entries, answered) => {
         const member = this.#member;
         member?.submit(entries, (index, refusal) => {

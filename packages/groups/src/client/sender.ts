@@ -44,6 +44,8 @@ export interface SenderInit<Result> {
   readonly position: () => number;
   /** True if a leader can be reached. */
   readonly isOpen: () => boolean;
+  /** True while commands may be waiting on a full link, where copies of them would only add to the delay. */
+  readonly isCongested?: () => boolean;
   /** Sends entries to the leader. */
   readonly submit: (entries: readonly Uint8Array[], answered: LeaderAnswer) => void;
   /** Records the duration of applied commands, ms. */

@@ -227,6 +227,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.commands.connect({
       position,
       isOpen,
+      isCongested: () => this.bonds.isCongested,
       replica: this.replica,
       submit: (entries, answered) => this.#leaderClient.submit(entries, answered),
     });
@@ -550,6 +551,10 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#updateObstacle();
   }
 
+  receiving(from: MemberId): void {
+    this.#snapshots.receiving(from);
+  }
+
   drained(): void {
     this.#snapshots.drained();
   }
@@ -603,8 +608,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   // Events of the Raft driver.
 
-  send(to: MemberId, frame: Uint8Array, sent?: () => void): void {
-    this.bonds.sendEncoded(to, frame, sent);
+  send(to: MemberId, frame: Uint8Array, sent?: () => void, isUrgent?: boolean): void {
+    this.bonds.sendEncoded(to, frame, sent, isUrgent);
   }
 
   sendSnapshot(to: MemberId, message: InstallSnapshot): void {

@@ -3,7 +3,7 @@ import { encodeHex } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { loopDelayMinMs, resultsWriteMs } from "../config.ts";
 import type { MemberWiring } from "../groups.ts";
-import { encodeFrame, encodeSharedFrame } from "../peers/frames.ts";
+import { encodeFrame, encodeSharedFrame, isUrgent } from "../peers/frames.ts";
 import type { Company } from "../raft/bootstrap.ts";
 import type { RaftLimits } from "../raft/limits.ts";
 import type { HardState, HashRecord, RaftEntry, SnapshotMeta } from "../raft/log.ts";
@@ -34,8 +34,8 @@ import { AppendPacer } from "./append-pacer.ts";
 
 /** Effects that the driver leaves to its owner, in the order in which they are called. */
 export interface DriverListener {
-  /** `sent` may be called once, when the bytes are no longer needed. */
-  send(to: MemberId, frame: Uint8Array, sent?: () => void): void;
+  /** `sent` may be called once, when the bytes are no longer needed. An urgent frame may overtake others. */
+  send(to: MemberId, frame: Uint8Array, sent?: () => void, isUrgent?: boolean): void;
   /** Sends a member the current snapshot, then the message. */
   sendSnapshot(to: MemberId, message: InstallSnapshot): void;
   /** Replaces the state by the snapshot, which is current once `durable` resolves, or already. */
@@ -322,7 +322,8 @@ export class RaftDriver {
   #send(to: MemberId, message: Message): void {
     const { listener } = this.#init;
     if (message.kind === "snapshot") return listener.sendSnapshot(to, message);
-    if (message.kind === "committed") return listener.send(to, this.#sharedFrame(message));
+    if (message.kind === "committed")
+      return listener.send(to, this.#sharedFrame(message), undefined, isUrgent(message));
     if (message.kind === "append" && this.#pacer) return this.#pacer.send(to, message);
     this.#sendEncoded(to, message);
   }
@@ -349,7 +350,7 @@ export class RaftDriver {
     }
     const { bytes, buffer } = this.#encoded;
     buffer.hold();
-    this.#init.listener.send(to, bytes, buffer.release);
+    this.#init.listener.send(to, bytes, buffer.release, isUrgent(message));
   }
 
   #releaseEncoded(): void {

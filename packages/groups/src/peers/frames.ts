@@ -203,6 +203,24 @@ export function decodeFrames(bytes: Uint8Array, count: number): Frame[] {
   return frames;
 }
 
+/**
+ * True if a timeout waits for this message, so that it should overtake entries and chunks. Raft is safe with messages
+ * in any order, but entries out of order would be sent again.
+ */
+export function isUrgent(message: Message): boolean {
+  switch (message.kind) {
+    case "heartbeat":
+    case "heartbeat-reply":
+    case "vote-request":
+    case "vote-reply":
+      return true;
+    case "committed":
+      return message.entries.length === 0;
+    default:
+      return false;
+  }
+}
+
 function sizeOf(frame: Frame): number {
   return frameHeaderBytes + 1 + bodySizeOf(frame);
 }

@@ -45,6 +45,17 @@ export class PeerHandshake {
     return { send: [{ kind: "hello", announced: encodeId(announced), nonce }] };
   }
 
+  /** The first message on a priority link of this bond. */
+  get priorityHello(): BondMessage {
+    const announced = encodeId(this.#init.announced);
+    return { kind: "hello", announced, nonce: this.#remoteNonce, isPriority: true };
+  }
+
+  /** True if a priority link with this nonce belongs to this bond, and not to another process of the same peer. */
+  isOwnNonce(nonce: Uint8Array): boolean {
+    return equalBytes(nonce, this.#init.nonce);
+  }
+
   /** Handles a message of the other end. */
   receive(message: BondMessage): BondStep {
     const step = this.#step(message);

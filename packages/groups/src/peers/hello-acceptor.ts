@@ -1,10 +1,9 @@
 import type { Clock, PeerId } from "@mosaik/primitives";
-import type { CloseReason } from "@mosaik/transport";
+import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { bondLimits } from "../config.ts";
 import type { BondMessage, GroupLink } from "../wire.ts";
-import type { PeerLink } from "./peer-links.ts";
 
-type Listener = PeerLink["listener"];
+type Listener = LinkListener<BondMessage>;
 type BondHello = Extract<BondMessage, { kind: "hello" }>;
 
 /**
@@ -47,7 +46,6 @@ export class HelloAcceptor {
         if (ended !== undefined) next?.closed(ended); // it closed before
       },
       data: () => link.close("protocol-violation", "data before the handshake was complete"),
-      drained: () => {},
       closed: (reason) => {
         introduced();
         ended = reason;

@@ -2,7 +2,7 @@ import type { Discovery, PeerInfo } from "@mosaik/discovery";
 import type { PreferredPeers } from "@mosaik/discovery/internal";
 import { decodeId, encodeId, isMosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { Deadline, every } from "@mosaik/primitives/internal";
-import type { CloseReason, Grant, Right, ServiceContext } from "@mosaik/transport";
+import type { CloseReason, Grant, LinkListener, Right, ServiceContext } from "@mosaik/transport";
 import { bondLimits } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupPolicy } from "../machine-definition.ts";
@@ -11,6 +11,7 @@ import type { BondMessage, GroupLink, GroupProtocol } from "../wire.ts";
 import { BondDialer, BondedPeers } from "./dialing.ts";
 import { decodeFrames, encodeFrame, encodeSharedFrame, type Frame } from "./frames.ts";
 import { type BondRole, type BondStep, type Introduction, PeerHandshake } from "./handshake.ts";
+import { PriorityLinks } from "./priority-links.ts";
 import { judgeFrame } from "./sender-roles.ts";
 import { type LocalMachine, SignatureCheck } from "./signature-check.ts";
 
@@ -22,6 +23,8 @@ export interface PeerLinksListener {
   down(member: MemberId): void;
   /** Frames of a member, in order. */
   received(member: MemberId, frames: readonly Frame[]): void;
+  /** A part of a large frame of a member has arrived. */
+  receiving(member: MemberId): void;
   /** A send queue that `isFull` reported as full has room again. */
   drained(): void;
   /** The peers that may be members may have changed, and with them the `obstacle`. */
@@ -89,6 +92,8 @@ export class PeerLinks {
   readonly #stopComparing: (() => void) | undefined;
   #timer: Timer | undefined;
   #announcement: Timer | undefined;
+  /** When a part of a large frame last arrived, or a full link last drained. */
+  #congestedMs = Number.NEGATIVE_INFINITY;
   #isHalted = false;
   #closed = false;
 
@@ -161,6 +166,12 @@ export class PeerLinks {
     return this.#byMember.get(member)?.link.full ?? true;
   }
 
+  /** True while large frames are on their way to or from a member, so that a late answer need not be lost. */
+  get isCongested(): boolean {
+    if (this.#now - this.#congestedMs < bondLimits.congestedMs) return true;
+    return this.#peers.some((peer) => this.#bonds.get(peer)?.link.full);
+  }
+
   /** Sends a frame to a member; dropped without a bond. */
   send(to: MemberId, frame: Frame): void {
     const { bytes, buffer } = encodeSharedFrame(frame);
@@ -169,9 +180,10 @@ export class PeerLinks {
 
   /**
    * Like `send`, for an encoded frame whose bytes may be shared. `sent` works as it does on a link.
+   * An urgent frame may overtake earlier frames.
    */
-  sendEncoded(to: MemberId, frame: Uint8Array, sent?: () => void): void {
-    this.#byMember.get(to)?.link.sendData(frame, sent);
+  sendEncoded(to: MemberId, frame: Uint8Array, sent?: () => void, isUrgent = false): void {
+    this.#byMember.get(to)?.send(frame, sent, isUrgent);
   }
 
   /** Sends to all members, or to all observers. */
@@ -296,8 +308,13 @@ export class PeerLinks {
   }
 
   /** Accepts a link that another node opened, with its first message. */
-  accept(link: GroupLink, hello: BondMessage): PeerLink["listener"] | undefined {
+  accept(link: GroupLink, hello: BondMessage): LinkListener<BondMessage> | undefined {
     const { peer } = link;
+    if (hello.kind === "hello" && hello.isPriority) {
+      const listener = this.#bonds.get(peer)?.acceptPriority(link, hello.nonce);
+      if (listener === undefined) link.close("not-found");
+      return listener;
+    }
     const now = this.#now;
     const refused = this.#refusal(peer, now);
     if (refused !== undefined) {
@@ -406,8 +423,16 @@ export class PeerLinks {
     this.#init.listener.received(member, taken);
   }
 
+  /** Handles a part of a large frame. */
+  receiving({ member }: PeerLink): void {
+    if (member === undefined) return;
+    this.#congestedMs = this.#now;
+    this.#init.listener.receiving(member);
+  }
+
   /** Handles room in the send queue of a link. */
   drained(): void {
+    this.#congestedMs = this.#now;
     this.#init.listener.drained();
   }
 
@@ -521,7 +546,7 @@ export class PeerLinks {
       holdsState: machine.holdsState(),
       latestVersion: machine.latestVersion,
     });
-    const bond = new PeerLink(context, link, session, this, hello);
+    const bond = new PeerLink(this.#init, link, session, this, hello);
     if (link.closed) this.#plan.failed(link.peer, this.#now);
     else this.#pending.add(bond);
     return bond;
@@ -615,9 +640,10 @@ export class PeerLink {
   readonly #session: PeerHandshake;
   readonly #owner: PeerLinks;
   readonly #deadline: Timer;
+  readonly #priority: PriorityLinks;
 
   constructor(
-    context: ServiceContext,
+    { context, protocol }: Pick<PeerLinksInit, "context" | "protocol">,
     link: GroupLink,
     session: PeerHandshake,
     owner: PeerLinks,
@@ -626,6 +652,13 @@ export class PeerLink {
     this.link = link;
     this.#session = session;
     this.#owner = owner;
+    this.#priority = new PriorityLinks({
+      context,
+      protocol,
+      main: link,
+      hello: () => session.priorityHello,
+      received: this.listener.data,
+    });
     this.#deadline = context.clock.after(bondLimits.handshakeTimeoutMs, () => {
       if (!session.established) link.close("timeout");
     });
@@ -642,9 +675,11 @@ export class PeerLink {
       if (message.kind === "bonds" && !this.link.closed) this.#owner.announced(this, message);
     },
     data: (frames: Uint8Array, count: number) => this.#data(frames, count),
+    receiving: () => this.#owner.receiving(this),
     drained: () => this.#owner.drained(),
     closed: (reason: CloseReason) => {
       this.#deadline.cancel();
+      this.#priority.close();
       this.#owner.ended(this, reason);
     },
   };
@@ -657,6 +692,17 @@ export class PeerLink {
   /** The kind of the member at the other end. */
   get memberKind(): MemberKind {
     return this.#memberKind;
+  }
+
+  /** Sends a frame. An urgent frame takes the priority link while the main link is full. */
+  send(frame: Uint8Array, sent: (() => void) | undefined, isUrgent: boolean): void {
+    const link = (isUrgent && this.link.full && this.#priority.outbound) || this.link;
+    if (!link.sendData(frame, sent)) this.#priority.open();
+  }
+
+  /** Returns the listener for a priority link of the other end, or `undefined` if it belongs to another bond. */
+  acceptPriority(link: GroupLink, nonce: Uint8Array): LinkListener<BondMessage> | undefined {
+    return this.#session.isOwnNonce(nonce) ? this.#priority.accept(link) : undefined;
   }
 
   #perform(step: BondStep): void {

@@ -242,6 +242,12 @@ export const observerMessageBytes: number = 64 * 1_024;
  */
 export const sourceTimeoutElections = 3;
 
+/**
+ * A probe goes without its entries if they have more bytes than this. It is repeated with each reply to a heartbeat,
+ * and heartbeats overtake it, so large copies would pile up on a slow link.
+ */
+export const probeBytesMax: number = 4 * 1_024;
+
 /** Default timings and limits. */
 export const raftLimits: RaftLimits = {
   heartbeatMs: 500,

@@ -81,7 +81,7 @@ export class ObserverRole implements Observing {
   received(core: Core, from: MemberId, message: Committed): void {
     const candidate = this.#candidates.get(from);
     if (candidate === undefined) return;
-    candidate.received = message;
+    if (!isOvertaken(message, candidate.received)) candidate.received = message;
     candidate.statusMs = core.now;
     const { instance, leader } = message;
     if (core.instance !== noInstance && instance !== core.instance) {
@@ -269,6 +269,12 @@ export class ObserverRole implements Observing {
     this.#isWithholding = core.isBacklogFull || isDiskBehind;
     if (!this.#isWithholding) this.#say(core, "further");
   }
+}
+
+/** True if a later report has passed these entries on a full link, so that their news of the member is out of date. */
+function isOvertaken(message: Committed, last: Committed | undefined): boolean {
+  if (message.entries.length === 0 || message.instance !== last?.instance) return false;
+  return message.term < last.term || message.commit < last.commit;
 }
 
 /** The time after which a silent or unsuitable source is replaced, in milliseconds. */

@@ -1,6 +1,11 @@
 import { invariant } from "@mosaik/primitives/internal";
 import type { LogRead } from "./effects.ts";
-import { observerMessageBytes, observerSendMs, observerWindowBytes } from "./limits.ts";
+import {
+  observerMessageBytes,
+  observerSendMs,
+  observerWindowBytes,
+  probeBytesMax,
+} from "./limits.ts";
 import { entryBytes, type RaftEntry, rangeBytes } from "./log.ts";
 import { isMajority, type MemberId, reachedBy } from "./membership.ts";
 import type { CheckpointRange, Committed, Follow } from "./messages.ts";
@@ -44,7 +49,9 @@ function replicateTo(core: Core, leader: Leader, to: MemberId, progress: Progres
     const most = Math.min(limits.appendEntriesMax, log.lastIndex - prevIndex);
     const entries = nextEntries(core, to, progress, most, limits.appendBytesMax);
     if (entries === undefined) return;
-    sendAppend(core, to, progress, prevTerm, entries, isNew || progress.state === "probe");
+    const isProbe = progress.state === "probe";
+    const sent = isProbe && rangeBytes(entries) > probeBytesMax ? [] : entries;
+    sendAppend(core, to, progress, prevTerm, sent, isNew || isProbe);
   }
 }
 

@@ -1,5 +1,6 @@
 import { backoffMs } from "@mosaik/primitives/internal";
 import {
+  slowChunkTimeoutMs,
   snapshotChunksPerMember,
   snapshotChunkTimeoutMs,
   snapshotUnavailableMs,
@@ -12,6 +13,8 @@ interface Provider {
   readonly asked: Set<number>;
   /** End of its time limit, while chunks are requested from it. */
   deadlineMs: number;
+  /** When that time limit began. */
+  sinceMs: number;
   /** Earliest time of the next request. */
   notBeforeMs: number;
   /** Number of timeouts and disconnects with open requests. */
@@ -98,7 +101,14 @@ export class ChunkScheduler {
     if (this.#providers.has(id) || this.#rejected.has(id)) return;
     const asked = new Set<number>();
     const { timeouts, notBeforeMs } = this.#disconnected.get(id) ?? { timeouts: 0, notBeforeMs: 0 };
-    this.#providers.set(id, { asked, deadlineMs: 0, notBeforeMs, timeouts, hasNone: false });
+    this.#providers.set(id, {
+      asked,
+      deadlineMs: 0,
+      sinceMs: 0,
+      notBeforeMs,
+      timeouts,
+      hasNone: false,
+    });
   }
 
   /** Removes a member that cannot be reached any more. */
@@ -118,13 +128,22 @@ export class ChunkScheduler {
     rest(provider, nowMs + snapshotUnavailableMs);
   }
 
+  /** Gives a member more time, because its bytes are arriving. Returns false if it owes no chunk. */
+  receiving(id: MemberId, nowMs: number): boolean {
+    const provider = this.#providers.get(id);
+    if (provider === undefined || provider.asked.size === 0) return false;
+    const latestMs = provider.sinceMs + slowChunkTimeoutMs;
+    provider.deadlineMs = Math.min(nowMs + snapshotChunkTimeoutMs, latestMs);
+    return true;
+  }
+
   /** Handles a chunk from a member. */
   arrived(id: MemberId, chunk: number, bytes: Uint8Array, nowMs: number): Arrival {
     const provider = this.#providers.get(id);
     if (provider === undefined) return "needless";
     const isWanted = this.#isWanted(chunk);
     if (provider.asked.delete(chunk) || isWanted) {
-      provider.deadlineMs = nowMs + snapshotChunkTimeoutMs; // unrequested chunks do not extend the limit
+      awaitChunk(provider, nowMs); // unrequested chunks do not extend the limit
     }
     if (!isWanted) return "needless";
     if (!this.#isGenuine(chunk, bytes)) {
@@ -167,7 +186,7 @@ export class ChunkScheduler {
   #ask(to: MemberId, chunk: number, nowMs: number): void {
     const provider = this.#providers.get(to);
     if (provider === undefined) return;
-    if (provider.asked.size === 0) provider.deadlineMs = nowMs + snapshotChunkTimeoutMs;
+    if (provider.asked.size === 0) awaitChunk(provider, nowMs);
     provider.asked.add(chunk);
   }
 
@@ -195,6 +214,11 @@ export class ChunkScheduler {
   #asked(): Set<number> {
     return new Set([...this.#providers.values()].flatMap(({ asked }) => [...asked]));
   }
+}
+
+function awaitChunk(provider: Provider, nowMs: number): void {
+  provider.sinceMs = nowMs;
+  provider.deadlineMs = nowMs + snapshotChunkTimeoutMs;
 }
 
 function rest(provider: Provider, notBeforeMs: number): void {

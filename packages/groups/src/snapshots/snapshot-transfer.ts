@@ -47,13 +47,16 @@ export interface SnapshotTransferInit extends SnapshotSenderInit {
 
 /** The transfer of snapshots to members that are far behind: sender and receiver. */
 export class SnapshotTransfer {
+  readonly #init: SnapshotTransferInit;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   /** Bonded members that keep the state, without observers. */
   readonly #providers = new Set<MemberId>();
+  #progressedMs = 0;
 
   constructor(init: SnapshotTransferInit) {
     const { kind, status, post, send } = init;
+    this.#init = init;
     this.#sender = new SnapshotSender(init);
     this.#receiver = new SnapshotReceiver({
       ...init,
@@ -87,6 +90,17 @@ export class SnapshotTransfer {
   /** Handles room in a send queue that was full. */
   drained(): void {
     this.#sender.serve();
+  }
+
+  /** Handles a part of a large frame from a member. */
+  receiving(from: MemberId): void {
+    this.#receiver.receiving(from);
+    const { kind, clock, status, post } = this.#init;
+    if (kind !== "observer" || clock.monotonic() - this.#progressedMs < snapshotProgressMs) return;
+    if (status().source !== from) return;
+    // An observer would otherwise take its source for stuck, and ask for the same entries again.
+    this.#progressedMs = clock.monotonic();
+    post({ kind: "snapshot-progress", to: from });
   }
 
   /** Handles a new bond. */
@@ -438,6 +452,12 @@ export class SnapshotReceiver {
       this.#init.log.warn("a member sent a chunk that does not match the offer", { from, chunk });
     }
     this.#advance();
+  }
+
+  /** Handles a part of a large frame, which is a chunk or holds one up. */
+  receiving(from: MemberId): void {
+    if (this.#transfer?.scheduler.receiving(from, this.#init.clock.monotonic()))
+      this.#reportProgress(false);
   }
 
   /** Handles a member's reply that it does not have the snapshot. */

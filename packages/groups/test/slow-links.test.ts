@@ -1,0 +1,130 @@
+/** @module-tag slow */
+
+import { describe, expect, inject, it } from "vitest";
+import { defineMachine, type GroupTuning, type Preference } from "../src/index.ts";
+import { memoryStorage } from "../src/storage/memory/index.ts";
+import { type Cluster, inCluster, testKey } from "./cluster.ts";
+
+const bytesPerSecond = 125_000;
+
+const Blobs = defineMachine("blobs", {
+  create: () => {
+    const blobs: Uint8Array[] = [];
+    return {
+      apply: (blob: Uint8Array) => blobs.push(blob.slice()),
+      query: (_: "count") => blobs.length,
+      snapshot: () => [...blobs],
+      restore: (chunk) => void blobs.push(chunk),
+    };
+  },
+});
+
+/** Joins with the default timings, and records each leader that the member sees from its first leader on. */
+async function join(cluster: Cluster, tuning: GroupTuning = {}, preference: Preference = "normal") {
+  const node = await cluster.node();
+  const group = await node.groups.join({
+    key: testKey(),
+    machine: Blobs,
+    storage: memoryStorage(),
+    founders: 1,
+    preference,
+    tuning: { minVoters: 1, ...tuning },
+  });
+  const leaders = new Set<string>();
+  group.status.subscribe(({ leader, term }) => {
+    if (leader !== undefined || leaders.size > 0) leaders.add(`${leader} in term ${term}`);
+  });
+  return { node, group, leaders };
+}
+
+/** Three voters, the leader first, whose links then become slow. */
+async function slowVoters(cluster: Cluster) {
+  const first = await join(cluster);
+  await cluster.until(() => first.group.status.value.online, 20_000);
+  const members = [first, await join(cluster), await join(cluster)] as const;
+  await cluster.sleep(10_000);
+  cluster.memory.change({ bytesPerSecond });
+  return members;
+}
+
+describe("a group on slow links", () => {
+  const snapshot = { snapshotEntries: 8, snapshotTrailing: 0 };
+  /** Two large entries follow this snapshot. */
+  const earlySnapshot = { ...snapshot, snapshotEntries: 6 };
+
+  it.each([
+    { what: "a snapshot", tuning: snapshot, preference: "normal", rate: bytesPerSecond },
+    { what: "a snapshot", tuning: earlySnapshot, preference: "observer", rate: 40_000 },
+    { what: "the log", tuning: {}, preference: "normal", rate: bytesPerSecond },
+    { what: "the log", tuning: {}, preference: "observer", rate: bytesPerSecond },
+  ] as const)(
+    "copies $what once, to a member that keeps its leader ($preference, $rate bytes a second)",
+    ({ what, tuning, preference, rate }) =>
+      inCluster(async (cluster) => {
+        const { group } = await join(cluster, tuning);
+        await cluster.until(() => group.status.value.online, 20_000);
+        for (let count = 0; count < 6; count++) await group.execute(new Uint8Array(500_000));
+        for (let count = 0; count < 12; count++) await group.execute(new Uint8Array(1));
+        cluster.memory.change({ bytesPerSecond: rate });
+
+        const late = await join(cluster, tuning, preference);
+        let hasDownloaded = false;
+        late.group.status.subscribe(({ catchUp }) => {
+          hasDownloaded ||= catchUp?.phase === "download";
+        });
+        const copyMs = (3_000_000 / rate) * 1_000;
+        await cluster.within(
+          1.05 * copyMs + 500,
+          late.group.when.committed(group.status.value.commit),
+        );
+        // Anything that was sent twice would still be in the way.
+        await cluster.within(1_000, late.group.execute(new Uint8Array(1)));
+        expect(hasDownloaded).toBe(what === "a snapshot");
+        expect(late.leaders.size).toBe(1);
+      }),
+  );
+
+  it("replaces a leader in the usual time if it stops in the middle of a large append", () =>
+    inCluster(async (cluster) => {
+      const [first, ...others] = await slowVoters(cluster);
+      void first.group.execute(new Uint8Array(500_000)).catch(() => {});
+      await cluster.sleep(1_000);
+      cluster.pause(first.node);
+      await cluster.until(
+        () => others.some(({ group }) => group.status.value.role === "leader"),
+        3_000,
+      );
+      cluster.resume(first.node);
+    }));
+
+  it.each([1, 2, 3].slice(0, inject("casesMax")))(
+    "applies commands of any size without an election (seed %i)",
+    (seed) =>
+      inCluster(
+        async (cluster) => {
+          const members = await slowVoters(cluster);
+          const [leader, follower] = members;
+          const before = leader.group.status.value.commit;
+          const random = cluster.world.random("commands");
+          for (let count = 1; count <= 8; count++) {
+            // A follower's command crosses the link twice within its time limit.
+            const [{ group }, bytesMax] =
+              random.next() < 0.5 ? [leader, 500_000] : [follower, 250_000];
+            const writing = group.execute(new Uint8Array(Math.ceil(random.next() * bytesMax)));
+            await cluster.sleep(100);
+            await Promise.all([
+              writing,
+              cluster.within(3_000, leader.group.query("count", { consistency: "strong" })),
+            ]);
+            expect((await follower.group.query("count", { consistency: "strong" })).value).toBe(
+              count,
+            );
+          }
+          await cluster.sleep(1_000);
+          expect(leader.group.status.value.commit - before, "entries, without copies").toBe(8);
+          expect(members.map(({ leaders }) => leaders.size)).toEqual([1, 1, 1]);
+        },
+        { seed, latencyMs: [10, 40] },
+      ),
+  );
+});
