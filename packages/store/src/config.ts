@@ -87,8 +87,8 @@ export const overlappedWritesMin = 96;
 /** The maximum number of unanswered frames in one session. */
 export const framesInFlightMax = 32;
 /**
- * A session stops sending frames while this many bytes are unanswered. Lease renewals travel behind
- * those bytes, so on a slow uplink a larger window would cost a busy writer its locks.
+ * A session stops sending frames while this many bytes are unanswered. Reads and the grants of leases travel
+ * behind those bytes, so on a slow uplink a larger window would delay them.
  */
 export const bytesInFlightMax: number = 512 * KiB;
 /** The maximum number of unanswered reads of one client. */
@@ -100,12 +100,17 @@ export const readsInFlightMax = 1_024;
 export const pendingBytesMax: number = 64 * MiB;
 /** The memory that a pending request or an unsaved row needs beside its own bytes. */
 export const bookkeepingBytes = 200;
+/**
+ * The bytes of changes that a link still takes once it is full. A new connection is full after a few kilobytes, which
+ * does not show that its watches cannot keep up.
+ */
+export const watchBacklogBytes: number = 512 * KiB;
 /** The most watches of one client at one data node. */
 export const watchesMax = 65_536;
 
 /** The resources that one peer may use on a data node, summed over all its links. */
 export const peerLimits = {
-  /** A node has one link for its client and one for comparing clocks. The rest is room for links that are being replaced. */
+  /** A node has up to two links for its client and one for comparing clocks. The rest is room for links that are being replaced. */
   links: 32,
   watches: watchesMax as number,
   /** The bytes of the names and prefixes of those watches, with their bookkeeping. */

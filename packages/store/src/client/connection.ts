@@ -23,6 +23,12 @@ interface DataNodeCandidate {
   missedPings: number;
   /** True if its last status lacked writes that another data node had reported before. */
   isBehind?: boolean;
+  /** Whether a part of a large message, and whether a whole answer or change, has arrived since the last ping. */
+  isReceiving?: boolean;
+  hasAnswered?: boolean;
+  /** A second link, on which renewals pass large values. The flag is set from the start of its dial. */
+  priorityLink?: KeyspaceLink | undefined;
+  hasPriorityLink?: boolean;
 }
 
 /** What a connection tells its client. */
@@ -39,6 +45,8 @@ export interface ConnectionListener {
   metOther(status: DataNodeStatus): void;
   /** The link in use has ended or was given up. No further answers arrive over it. */
   detached(): void;
+  /** The priority link has opened or ended, so unanswered renewals should be sent again. */
+  priorityChanged(): void;
   /** The data nodes no longer admit this node, so waiting for them is of no use until it has a new ticket. */
   refused(error: MosaikError): void;
   /** Every seed refuses this node, so requests need not wait for a data node. */
@@ -113,6 +121,40 @@ export class DataNodeConnection {
       : undefined;
   }
 
+  /** Like {@link link}, for renewals. */
+  get priorityLink(): KeyspaceLink | undefined {
+    return this.link && (this.#current?.priorityLink ?? this.link);
+  }
+
+  /** True if a large message has occupied the link since the last ping, in either direction, and is advancing. */
+  get isTransferring(): boolean {
+    const current = this.#current;
+    return this.#isLoaded && this.#isUsable(current) && !current?.hasAnswered;
+  }
+
+  get #isLoaded(): boolean {
+    return Boolean(this.#current?.isReceiving || this.link?.full);
+  }
+
+  /**
+   * Opens the priority link if large messages are under way. Nothing overtakes them on their own link, but the links of
+   * a connection take turns. It never rejects.
+   */
+  async openPriorityLink(): Promise<void> {
+    const current = this.#current;
+    if (current === undefined || current.hasPriorityLink || !this.#isLoaded) return;
+    current.hasPriorityLink = true;
+    const link = await this.#openLink(current.peer).catch(() => undefined); // the next ping tries again
+    if (current !== this.#current) return link?.close();
+    const use = (next?: KeyspaceLink): void => {
+      current.priorityLink = next;
+      current.hasPriorityLink = next !== undefined;
+      this.#listener.priorityChanged();
+    };
+    use(link);
+    link?.listen({ message: (message) => this.#listener.message(message), closed: () => use() });
+  }
+
   /** The link that earlier requests went over, even if its data node is not ready at the moment. */
   get attachedLink(): KeyspaceLink | undefined {
     return this.#current?.link;
@@ -136,6 +178,8 @@ export class DataNodeConnection {
       if (candidate.link === undefined) continue;
       // Pings are counted rather than time, so a client whose own event loop was blocked blames nobody.
       candidate.missedPings++;
+      candidate.isReceiving = false;
+      candidate.hasAnswered = false;
       if (!candidate.link.full) candidate.link.send({ kind: "ping" });
     }
     if (!this.#isUsable(this.#current) && ++this.#pingsWithoutLink > missedPingsMax) {
@@ -300,6 +344,7 @@ export class DataNodeConnection {
     if (this.#candidates.get(candidate.peer) !== candidate) return;
     this.#candidates.delete(candidate.peer);
     candidate.link?.close();
+    candidate.priorityLink?.close();
     if (candidate !== this.#current) return;
     this.#current = undefined;
     this.#listener.detached();
@@ -388,21 +433,23 @@ export class DataNodeConnection {
     void this.#open(candidate);
   }
 
-  async #open(candidate: DataNodeCandidate): Promise<void> {
-    const deadline = new Deadline(this.#context.clock, dataNodeDialTimeoutMs, {
+  async #openLink(peer: PeerId): Promise<KeyspaceLink> {
+    using deadline = new Deadline(this.#context.clock, dataNodeDialTimeoutMs, {
       signal: this.#closing.signal,
     });
+    return await this.#context.open(keyspaceProtocol(this.#space), peer, {
+      signal: deadline.signal,
+    });
+  }
+
+  async #open(candidate: DataNodeCandidate): Promise<void> {
     let link: KeyspaceLink;
     try {
-      link = await this.#context.open(keyspaceProtocol(this.#space), candidate.peer, {
-        signal: deadline.signal,
-      });
+      link = await this.#openLink(candidate.peer);
     } catch (error) {
       this.#lastDialError = error;
       if (isMosaikError(error, "NOT_ALLOWED", "not-admitted")) this.#refusedBy(candidate.peer);
       return this.#lost(candidate);
-    } finally {
-      deadline[Symbol.dispose]();
     }
     // The catalog may be out of date. The tickets that the data node has shown on its connection decide.
     if (!this.#context.gate.allows({ peer: candidate.peer }, keepData)) {
@@ -412,6 +459,10 @@ export class DataNodeConnection {
     candidate.link = link;
     link.listen({
       message: (message) => this.#receive(candidate, message),
+      receiving: () => {
+        candidate.missedPings = 0;
+        candidate.isReceiving = true;
+      },
       closed: () => this.#lost(candidate),
     });
     if (this.#candidates.get(candidate.peer) === candidate) link.send({ kind: "ping" });
@@ -426,7 +477,10 @@ export class DataNodeConnection {
       if (candidate === this.#current && this.#isReady(candidate))
         this.#listener.status(message.status);
       this.review();
-    } else if (candidate === this.#current) this.#listener.message(message);
+    } else if (candidate === this.#current) {
+      candidate.hasAnswered = true;
+      this.#listener.message(message);
+    }
   }
 
   #lost(candidate: DataNodeCandidate): void {

@@ -131,7 +131,7 @@ export class SpaceClient {
   #idleSinceMs = 0;
   /**
    * The clock that deadlines use. It counts pings, so that data nodes are not blamed for time in
-   * which this process was paused.
+   * which this process was paused, or in which a large message crossed a slow link.
    */
   #waitedMs = 0;
   #closing: Promise<void> | undefined;
@@ -150,6 +150,10 @@ export class SpaceClient {
         this.#leader = undefined;
         for (const part of [...this.#sessions, this.#reads, this.#subscriptions]) part.detached();
       },
+      priorityChanged: () => {
+        this.#renewals.detached();
+        this.#renewals.resume();
+      },
       refused: (error) => this.#subscriptions.fail(error, () => true),
       cannotJoin: (error) => {
         for (const queue of [...this.#sessions, this.#reads]) queue.failAll(error);
@@ -166,14 +170,14 @@ export class SpaceClient {
       waitedMs: () => this.#waitedMs,
     };
     let lastId = 0;
-    const newSession = () =>
-      new WriteSession(host, () => ++lastId, {
+    const newSession = (link = host.link) =>
+      new WriteSession({ ...host, link }, () => ++lastId, {
         holdsUp: (write) => this.#rerouter.holdsUp(write),
         add: (write, notice) => this.#rerouter.add(write, notice),
       });
     this.#writes = newSession();
     this.#leaseWrites = newSession();
-    this.#renewals = newSession();
+    this.#renewals = newSession(() => this.#connection.priorityLink);
     this.#sessions = [this.#renewals, this.#leaseWrites, this.#writes];
     this.#rerouter = new WriteRerouter({
       ...spaceHost,
@@ -495,7 +499,8 @@ export class SpaceClient {
     const { clock } = this.context;
     const queues = [...this.#sessions, this.#reads];
     this.#stopPinging = every(clock, pingIntervalMs, () => {
-      this.#waitedMs += pingIntervalMs;
+      if (!this.#connection.isTransferring) this.#waitedMs += pingIntervalMs;
+      if (this.leases.isBusy) void this.#connection.openPriorityLink();
       for (const queue of queues) queue.expire();
       // After a loss the client keeps looking, because the former data nodes or a backup may come back.
       const isBusy = [...queues, this.#subscriptions, this.leases].some((part) => part.isBusy);

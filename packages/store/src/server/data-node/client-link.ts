@@ -6,6 +6,7 @@ import {
   encodedKeyBytesMax,
   messageBytesTarget,
   peerLimits,
+  pingIntervalMs,
   readBytesMax,
   turnLimits,
 } from "../../config.ts";
@@ -88,10 +89,11 @@ export class ClientLink implements FrameSource {
   };
   /** The cost of that work since there was last none left. */
   #backlogCost = 0;
-  /** The refusals that were sent since the link was last seen to have room. */
-  #unreadRefusals = 0;
+  /** The notices that were sent since the link was last seen to have room. */
+  #unreadNotices = 0;
   /** Whether the peer has asked for the status, and so wants to hear when it changes. */
   #wantsStatus = false;
+  #statusSentMs = 0;
 
   constructor(link: KeyspaceLink, server: Server, load: PeerLoad, closed: () => void) {
     this.#link = link;
@@ -104,6 +106,10 @@ export class ClientLink implements FrameSource {
     this.#followRate();
     link.listen({
       message: (message) => this.#receive(message),
+      receiving: () => {
+        // The client's pings wait behind this message.
+        if (clock.monotonic() - this.#statusSentMs >= pingIntervalMs) this.sendStatus();
+      },
       drained: () => this.#resume(),
       closed: () => {
         for (const id of this.#watches.keys()) this.#unwatch(id);
@@ -119,7 +125,7 @@ export class ClientLink implements FrameSource {
     });
   }
 
-  /** False for the links over which data nodes only compare their clocks. */
+  /** False for the links over which data nodes only compare their clocks, and for those that only carry renewals. */
   get isOfClient(): boolean {
     return this.#wantsStatus;
   }
@@ -138,10 +144,8 @@ export class ClientLink implements FrameSource {
 
   /** Tells the peer which of its reservations have begun, and proposes its writes that no longer have to wait. */
   followReservations(begun: readonly Reservation[]): void {
-    // If the link is full, the client finds out when it repeats its request.
     for (const { peer, id } of begun)
-      if (peer === this.#link.peer && this.isOfClient && !this.#link.full)
-        this.#link.send({ kind: "reserved", id });
+      if (peer === this.#link.peer && this.isOfClient) this.#sendNotice({ kind: "reserved", id });
     this.#server.writeScheduler.serve(this.#load);
   }
 
@@ -180,13 +184,14 @@ export class ClientLink implements FrameSource {
   }
 
   notWritten(id: number, failure: FrameFailure): void {
-    this.#sendRefusal({ kind: "not-written", id, failure, version: this.#server.status().version });
+    this.#sendNotice({ kind: "not-written", id, failure, version: this.#server.status().version });
   }
 
   sendStatus(): void {
     // The traffic on a full link already shows that this node is alive. The status is sent once the
     // link has drained.
     if (!this.#wantsStatus || this.#link.full) return;
+    this.#statusSentMs = this.#server.context.clock.monotonic();
     this.#server.watches.flush();
     const areWatchesCurrent = this.#starting.size + this.#behind.size === 0;
     this.#link.send({ kind: "status", status: { ...this.#server.status(), areWatchesCurrent } });
@@ -294,11 +299,11 @@ export class ClientLink implements FrameSource {
     this.#server.writeScheduler.serve(load);
   }
 
-  /** Refusals are sent even if the link is full, so a peer that never reads them is cut off before they pile up. */
-  #sendRefusal(refusal: Reply): void {
-    this.#unreadRefusals = this.#link.full ? this.#unreadRefusals + 1 : 0;
-    if (this.#unreadRefusals > peerLimits.watches) this.#link.close("overloaded");
-    else this.#link.send(refusal);
+  /** Refusals and other short notices are sent even if the link is full, so a peer that never reads them is cut off before they pile up. */
+  #sendNotice(notice: Reply): void {
+    this.#unreadNotices = this.#link.full ? this.#unreadNotices + 1 : 0;
+    if (this.#unreadNotices > peerLimits.watches) this.#link.close("overloaded");
+    else this.#link.send(notice);
   }
 
   async #read(reads: readonly Numbered[]): Promise<void> {
@@ -399,7 +404,7 @@ export class ClientLink implements FrameSource {
 
   #notRead(reads: readonly Numbered[]): void {
     this.#load.reads -= reads.length;
-    this.#sendRefusal({ kind: "not-read", ids: reads.map(([id]) => id) });
+    this.#sendNotice({ kind: "not-read", ids: reads.map(([id]) => id) });
   }
 
   async #watch(request: WatchRequest): Promise<void> {
@@ -461,7 +466,7 @@ export class ClientLink implements FrameSource {
   }
 
   #notWatched({ id, collection }: Pick<WatchRequest, "id" | "collection">, error: unknown): void {
-    this.#sendRefusal({ kind: "not-watched", id, outcome: encodeRefusal(collection, error) });
+    this.#sendNotice({ kind: "not-watched", id, outcome: encodeRefusal(collection, error) });
   }
 
   #unwatch(id: number): void {

@@ -1,5 +1,10 @@
 import type { MosaikError, PeerId } from "@mosaik/primitives";
-import { messageBytesTarget, peerLimits } from "../../config.ts";
+import {
+  bookkeepingBytes,
+  messageBytesTarget,
+  peerLimits,
+  watchBacklogBytes,
+} from "../../config.ts";
 import { changeBytes, type LoggedChange } from "../../engine/change-log.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import type { CollectionRef, Requirement } from "../../engine/operation.ts";
@@ -101,6 +106,8 @@ interface ChangeChunk {
  * when the link has drained, it catches up from the change log, or gets a `resync` if that no longer reaches back.
  */
 export class Watches {
+  /** The bytes of changes that each link has taken since it last had room. */
+  readonly #backlogs = new WeakMap<ServedWatch["link"], number>();
   readonly #machine: KeyspaceMachine;
   /** The feeds of each collection that has any. */
   readonly #feeds = new Map<string, Feeds>();
@@ -152,13 +159,11 @@ export class Watches {
       for (const watch of [...feed.watches]) {
         const count = (served?.get(watch.link.peer) ?? 0) + 1;
         served?.set(watch.link.peer, count);
-        if (watch.link.full || count > peerLimits.sameWatches) {
+        if (this.#isBackedUp(watch) || count > peerLimits.sameWatches) {
           this.remove(watch);
           watch.cursor = from;
           watch.fellBehind(watch);
-        } else
-          for (const { version, changes } of parts)
-            watch.link.send({ kind: "changes", id: watch.id, version, changes });
+        } else for (const part of parts) this.#send(watch, part);
       }
     }
   }
@@ -169,7 +174,7 @@ export class Watches {
    */
   catchUp(watch: ServedWatch): void {
     this.flush();
-    const { link, id } = watch;
+    const { link } = watch;
     const { moves } = this.#machine;
     const subject = subjectOf(watch.collection);
     const { arrival, departure } = moves.placeOf(subject);
@@ -192,7 +197,7 @@ export class Watches {
         cursor,
         this.#sentVersion,
       )) {
-        link.send({ kind: "changes", id, ...part });
+        this.#send(watch, part);
         watch.cursor = part.version;
         // A version must not be sent in part and then again, so the watch pauses only at the end of
         // a version.
@@ -225,15 +230,32 @@ export class Watches {
     }
   }
 
-  /** Sends what had changed before a collection was frozen. If the link fills up, the target reports a gap instead. */
+  /** Sends what had changed before a collection was frozen. If they are too many, the target reports a gap instead. */
   #sendLastChanges(watch: ServedWatch, upTo: number): void {
-    const { link, id, cursor, collection, prefix } = watch;
+    const { cursor, collection, prefix } = watch;
     const logged = this.#machine.store.log.after(cursor, collection.name, prefix);
     const changes = [...changesFor(watch, logged)].filter(({ version }) => version < upTo);
     for (const { isWhole, ...part } of inMessages(changes, cursor, upTo)) {
-      link.send({ kind: "changes", id, ...part });
-      if (isWhole && link.full) return;
+      this.#send(watch, part);
+      if (isWhole && this.#isBackedUp(watch)) return;
     }
+  }
+
+  #send(
+    { link, id }: ServedWatch,
+    { version, changes }: { version: number; changes: Uint8Array },
+  ): void {
+    if (link.full)
+      this.#backlogs.set(
+        link,
+        (this.#backlogs.get(link) ?? 0) + changes.byteLength + bookkeepingBytes,
+      );
+    else this.#backlogs.delete(link);
+    link.send({ kind: "changes", id, version, changes });
+  }
+
+  #isBackedUp({ link }: ServedWatch): boolean {
+    return link.full && (this.#backlogs.get(link) ?? 0) >= watchBacklogBytes;
   }
 
   #add(watch: ServedWatch): void {
