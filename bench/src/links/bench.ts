@@ -52,7 +52,7 @@ async function measure(
     const seed = `${scheme}127.0.0.1:${proxy?.port ?? port}`;
     const site = stack.use(await Site.create<Calls>(name, checkout, seats, worker));
     site.flags = turnFlags;
-    const [server, reader] = [site.start("server"), site.start("client")];
+    const [server, reader] = [site.start("member"), site.start("client")];
     await server.call("serve", { listen: `${scheme}127.0.0.1:${port}`, announce: seed });
     await reader.call("join", { seed });
     await reader.call("read", { items: Math.ceil(items / 3) }); // to warm up

@@ -179,8 +179,11 @@ function nameOf(peer: PeerId, token: Uint8Array): string {
 export interface LinkOwner {
   /** Its round-trip time, in milliseconds. */
   readonly rttMs: number;
-  /** Until when it counts as delivering a backlog behind which pings are overdue, in milliseconds of the monotonic clock. */
-  readonly congestedUntil: number;
+  /**
+   * Until when bytes that were sent at `sentAt` count as moving: while they lack their receipt and the peer is heard, or
+   * while pings wait behind a backlog in either direction. Times are on the monotonic clock, in milliseconds.
+   */
+  deliveringUntil(sentAt: number): number;
   /** Returns a channel whose writes to a channel of this connection take turns with its other channels. */
   schedule(channel: Channel): Channel;
   /** A link has migrated to this connection. */

@@ -97,7 +97,11 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     const { sentAt = Number.NEGATIVE_INFINITY } = this.#writer.channel;
     return Math.max(
       sentAt,
-      Math.min(this.#init.clock.monotonic(), this.#home.congestedUntil, sentAt + congestedMsMax),
+      Math.min(
+        this.#init.clock.monotonic(),
+        this.#home.deliveringUntil(sentAt),
+        sentAt + congestedMsMax,
+      ),
     );
   }
 

@@ -40,6 +40,8 @@ export class CongestionWindow {
   /** Counts the peer's marks that arrived one by one, as on a full link. Those of a busy process arrive together. */
   #spacedPeerMarks = 0;
   #peerMarkedAt = Number.NEGATIVE_INFINITY;
+  /** When the last mark that has been answered was sent. */
+  #confirmedUntil = Number.NEGATIVE_INFINITY;
   #ticksUntilProbe: number = congestionLimits.probeTicks;
 
   /** The most bytes to send at once, and the distance between marks. */
@@ -58,6 +60,21 @@ export class CongestionWindow {
   /** A route that has become longer looks like a full link. They differ only once the link has run empty. */
   get #needsProbe(): boolean {
     return this.#ticksUntilProbe <= 0 && this.#isDelayUnexplained;
+  }
+
+  /** True if so many bytes follow the last mark that they would take long on a slow link. */
+  get hasLongTail(): boolean {
+    return this.#unmarkedBytes >= congestionLimits.windowBytesMin;
+  }
+
+  /** True if bytes that were sent at this time are still waiting for their receipt. */
+  isInFlight(sentAt: number): boolean {
+    return this.#marks.length > 0 && sentAt >= this.#confirmedUntil;
+  }
+
+  /** Adds the round trip of a ping. If both ends begin to send at once, no mark ever finds the link empty. */
+  pinged(roundTripMs: number): void {
+    this.#roundTripMsMin = Math.min(this.#roundTripMsMin, roundTripMs);
   }
 
   /** Counts bytes that were sent. Returns true if a mark must follow them. */
@@ -87,6 +104,7 @@ export class CongestionWindow {
     const mark = this.#marks.shift();
     if (mark === undefined) return;
     this.#inFlightBytes -= mark.bytes;
+    this.#confirmedUntil = mark.sentAt;
     const roundTripMs = now - mark.sentAt;
     const sinceReceiptMs = now - this.#receiptAt;
     this.#receiptAt = now;

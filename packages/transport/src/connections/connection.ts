@@ -149,9 +149,11 @@ export class ManagedConnection implements LinkOwner {
     return this.#state === "admitted";
   }
 
-  get congestedUntil(): number {
+  deliveringUntil(sentAt: number): number {
     // A ping and a pong in the backlog each suspend the signs of life for an interval.
-    return this.#congestedAt + 2 * this.#environment.options.pingIntervalMs;
+    const congestedUntil = this.#congestedAt + 2 * this.#environment.options.pingIntervalMs;
+    if (!this.#scheduler.window.isInFlight(sentAt)) return congestedUntil;
+    return Math.max(congestedUntil, this.#heardAt);
   }
 
   get rttMs(): number {
@@ -388,7 +390,7 @@ export class ManagedConnection implements LinkOwner {
       this.#take(step);
     } else if (message.kind === "ping") this.#pinged(message, now);
     else if (message.kind === "pong") this.#ponged(message, now);
-    else if (message.kind === "mark") this.#marked();
+    else if (message.kind === "mark") this.#marked(now);
     else if (message.kind === "receipt") this.#scheduler.confirmed();
     else if (message.kind === "alive") {
       this.#congestedAt = now;
@@ -424,10 +426,10 @@ export class ManagedConnection implements LinkOwner {
     this.#signal("alive");
   }
 
-  #marked(): void {
+  #marked(now: number): void {
     const unreadBytes = this.#control?.traffic.backlogBytes ?? 0;
     if (unreadBytes > congestionLimits.unreadBytesMax) return this.#end("overloaded");
-    this.#scheduler.peerMarked();
+    this.#scheduler.window.peerMarked(now);
     this.#signal("receipt");
   }
 
@@ -474,6 +476,7 @@ export class ManagedConnection implements LinkOwner {
 
   #measured(roundTripMs: number): void {
     this.#roundTrip.sample(roundTripMs);
+    this.#scheduler.window.pinged(roundTripMs);
     // Metrics and the coordinate cost more than the ping itself, and need not be as fresh.
     if (this.#roundTrips++ % roundTripsPerReport !== 0) return;
     this.#environment.measured(this, roundTripMs);
@@ -550,7 +553,7 @@ export class ManagedConnection implements LinkOwner {
     if (this.#state !== "admitted" && this.#state !== "retired") return;
     const { clock, options } = this.#environment;
     const now = clock.monotonic();
-    this.#scheduler.tick();
+    this.#scheduler.window.age();
     const { ping, dead } = this.#liveness?.tick(now) ?? {};
     if (ping !== undefined) {
       const coordinate = this.#tellCoordinate();

@@ -1,10 +1,11 @@
+import { World } from "@mosaik/testing";
 import { expect, test, vi } from "vitest";
 import { SendScheduler } from "./send-scheduler.ts";
 
 /** A scheduled channel whose peer never sends a receipt. */
 function create() {
   const pieces: { bytes: Uint8Array; sent: (() => void) | undefined }[] = [];
-  const scheduler = new SendScheduler({ monotonic: () => 0 }, { mark() {}, received() {} });
+  const scheduler = new SendScheduler(new World({ seed: 1 }).clock(), { mark() {}, received() {} });
   const end = vi.fn();
   const channel = scheduler.schedule({
     protocol: "test",

@@ -1,4 +1,4 @@
-import type { Clock } from "@mosaik/primitives";
+import type { Clock, Timer } from "@mosaik/primitives";
 import { microtasks, OncePerTurn } from "@mosaik/primitives/internal";
 import { coalesceBytesMax, congestionLimits } from "../config.ts";
 import type { Channel, ChannelListener } from "../transport.ts";
@@ -19,8 +19,8 @@ export interface SendSchedulerOwner {
  */
 export class SendScheduler {
   readonly owner: SendSchedulerOwner;
-  readonly #clock: Pick<Clock, "monotonic">;
-  readonly #window = new CongestionWindow();
+  readonly window: CongestionWindow = new CongestionWindow();
+  readonly #clock: Pick<Clock, "monotonic" | "after">;
   /** The channels that have bytes to send, in the order of their turns. */
   readonly #waiting = new Set<ScheduledChannel>();
   /**
@@ -28,9 +28,10 @@ export class SendScheduler {
    * WebSocket message, of which the peer sees nothing until it is complete.
    */
   readonly #pause = new OncePerTurn(microtasks, () => this.#sendWaiting());
+  #tailTimer: Timer | undefined;
   #isLimited = true;
 
-  constructor(clock: Pick<Clock, "monotonic">, owner: SendSchedulerOwner) {
+  constructor(clock: Pick<Clock, "monotonic" | "after">, owner: SendSchedulerOwner) {
     this.#clock = clock;
     this.owner = owner;
   }
@@ -42,23 +43,14 @@ export class SendScheduler {
 
   /** Handles a receipt of the peer. */
   confirmed(): void {
-    this.#window.confirmed(this.#clock.monotonic());
+    this.window.confirmed(this.#clock.monotonic());
     this.#sendWaiting();
-  }
-
-  /** Handles a mark of the peer. */
-  peerMarked(): void {
-    this.#window.peerMarked(this.now);
-  }
-
-  /** Called at each ping interval. */
-  tick(): void {
-    this.#window.age();
   }
 
   /** Lets everything through from now on, because the connection is ending and no more receipts will come. */
   release(): void {
     this.#isLimited = false;
+    this.#tailTimer?.cancel();
     this.#sendWaiting();
   }
 
@@ -68,15 +60,25 @@ export class SendScheduler {
 
   /** True if so many bytes may be written without waiting for a turn. */
   admits(bytes: number): boolean {
-    return this.#waiting.size === 0 && bytes <= this.#window.segmentBytes && this.#maySend;
+    return this.#waiting.size === 0 && bytes <= this.window.segmentBytes && this.#maySend;
   }
 
   /** Counts bytes that a channel has written. */
   sent(bytes: number): void {
-    if (!this.#isLimited || !this.#window.sent(bytes)) return;
-    this.#window.marked(this.#clock.monotonic());
+    if (!this.#isLimited) return;
+    if (this.window.sent(bytes)) return this.#mark();
+    if (!this.window.hasLongTail) return;
+    // The last bytes of a burst need a mark too, or nobody could tell whether they are still on their way.
+    this.#tailTimer ??= this.#clock.after(congestionLimits.horizonMarginMs, () => {
+      this.#tailTimer = undefined;
+      if (this.window.hasLongTail) this.#mark();
+    });
+  }
+
+  #mark(): void {
+    this.window.marked(this.#clock.monotonic());
     this.owner.mark();
-    if (this.#window.segmentBytes < coalesceBytesMax) this.#pause.schedule();
+    if (this.window.segmentBytes < coalesceBytesMax) this.#pause.schedule();
   }
 
   /** Gives a channel turns until it has nothing left to send. */
@@ -92,14 +94,14 @@ export class SendScheduler {
   }
 
   get #maySend(): boolean {
-    return !this.#isLimited || (this.#window.hasRoom && !this.#pause.isScheduled);
+    return !this.#isLimited || (this.window.hasRoom && !this.#pause.isScheduled);
   }
 
   #sendWaiting(): void {
     // The loop also visits the channels that are added again while it runs.
     for (const channel of this.#waiting) {
       if (!this.#maySend) return;
-      const shareBytes = Math.floor(this.#window.segmentBytes / this.#waiting.size);
+      const shareBytes = Math.floor(this.window.segmentBytes / this.#waiting.size);
       this.#waiting.delete(channel);
       if (channel.send(Math.max(congestionLimits.turnBytesMin, shareBytes)))
         this.#waiting.add(channel);

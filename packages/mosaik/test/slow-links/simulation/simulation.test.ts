@@ -3,8 +3,11 @@ import { expect, test } from "vitest";
 import { slowLinks } from "./workload.ts";
 
 // In even seeds, the link turns slow in mid-flow. More seeds: pnpm sim slow-links --seeds 200
-test.each([1, 2, 3, 4])("a slow link loses nothing and raises no alarm (seed %i)", async (seed) => {
-  const { violations, errors, counts } = await simulate([slowLinks], seed);
-  expect([...errors, ...violations]).toEqual([]);
-  expect(counts["items"]).toBeGreaterThan(0);
-});
+test.each([1, 2, 3, 4, 7, 22])(
+  "a slow link loses nothing and raises no alarm (seed %i)",
+  async (seed) => {
+    const { violations, errors, counts } = await simulate([slowLinks], seed);
+    expect([...errors, ...violations]).toEqual([]);
+    expect(counts["items"]).toBeGreaterThan(0);
+  },
+);
