@@ -1,4 +1,4 @@
-import { nodeName } from "@mosaik/primitives/internal";
+import { isId, nodeName } from "@mosaik/primitives/internal";
 import { shortenId } from "./printer.ts";
 
 /** The names of the peers that this process has met, by id. Ids are unique in all networks. */
@@ -25,8 +25,10 @@ export function isSelected(
   options: { readonly peer?: string | undefined; readonly withTag?: readonly string[] | undefined },
 ): boolean {
   const { peer: text = "", withTag = [] } = options;
-  const isNamed =
-    peer.startsWith(text) || tags.has(`name=${text}`) || nodeName(tags, peer) === text;
+  // A peer chooses its own name, which could be the id of another peer.
+  const isNamed = isId(text)
+    ? peer === text
+    : peer.startsWith(text) || tags.has(`name=${text}`) || nodeName(tags, peer) === text;
   return isNamed && withTag.every((tag) => tags.has(tag));
 }
 

@@ -12,6 +12,7 @@ import { nameWithoutZone } from "@mosaik/primitives/internal";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { parseJson, readArgument, readLines } from "../../config/input.ts";
 import type { CallFlags } from "../../config/options.ts";
+import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import {
@@ -43,6 +44,7 @@ export async function callFunction(
   given: string | undefined,
   options: CallFlags & { readonly all?: true | undefined },
 ): Promise<void> {
+  checkZonePeer(name, options.peer);
   const printer = new Printer(environment, options, "value");
   if (given !== undefined && given !== "-") parseJson(given); // fails early if it is not valid
   await withCustomNode(environment, options, startFunctionNode, async (session) => {

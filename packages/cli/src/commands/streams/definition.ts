@@ -4,6 +4,7 @@ import { nameWithoutZone } from "@mosaik/primitives/internal";
 import { defineStream, type StreamDefinition, type Streams, streams } from "@mosaik/streams";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import type { InspectFlags } from "../../config/options.ts";
+import { isInZone } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import type { BaseInit, CliNode, NodeSession } from "../../network/join.ts";
@@ -54,7 +55,7 @@ export async function definitionOf(
   const version = streamVersion ?? reported?.version ?? 1;
   // Only the program that defines the stream knows the type of its items.
   const plain = defineStream(nameWithoutZone(name), { codec: codec as Codec<unknown>, version });
-  return { ...plain, name, id: streamId(name) };
+  return { ...plain, name, id: streamId(name), sensitive: isInZone(name) };
 }
 
 async function reportedStream(

@@ -1,6 +1,7 @@
 import type { Producer } from "@mosaik/streams";
 import { parseJson, readLines } from "../../config/input.ts";
 import type { InspectFlags } from "../../config/options.ts";
+import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
 import { withCustomNode } from "../../network/join.ts";
 import { Printer } from "../../output/printer.ts";
@@ -23,6 +24,7 @@ export async function publish(
   given: string,
   options: PubOptions,
 ): Promise<void> {
+  checkZonePeer(name, undefined, "publish from a program that defines the zone");
   const item = options.size === undefined ? given : fillOf(options.size, options);
   const printer = new Printer(environment, options);
   if (item !== "-") itemOf(item, options); // fails early if the item is not valid

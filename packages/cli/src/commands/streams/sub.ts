@@ -5,6 +5,7 @@ import { onAbort, validate } from "@mosaik/primitives/internal";
 import type { Consumer, Delivery } from "@mosaik/streams";
 import { roleFrom } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
+import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, messageOf } from "../../errors.ts";
 import { type CliNode, type NodeSession, withCustomNode } from "../../network/join.ts";
@@ -31,6 +32,7 @@ export async function subscribe(
   name: string,
   options: SubOptions,
 ): Promise<void> {
+  checkZonePeer(name, options.peer);
   const printer = new Printer(environment, options, "ndjson");
   const conditions = (options.filter ?? []).map(parseFilter);
   const schema = options.schema === undefined ? undefined : schemaOf(environment, options.schema);
