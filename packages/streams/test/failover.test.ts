@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { ProduceOptions, StreamStart } from "../src/index.ts";
 import { type Cluster, inCluster } from "./cluster.ts";
-import { Feed } from "./feed.ts";
+import { Feed, Ticks } from "./feed.ts";
 
 interface Setup {
   readonly main?: ProduceOptions<number>;
@@ -82,6 +82,23 @@ describe("a consumer of the best producers", () => {
       await feed.run(500);
       expect(story()).toBe("main gap standby gap third");
       expect(consumer.when.caughtUp().met).toBe(true);
+    }));
+
+  it("has not caught up while a producer has failed and nothing replaces it", () =>
+    inCluster(async (cluster) => {
+      const feed = new Feed(cluster);
+      await feed.source(0, keeping);
+      const { node } = await feed.source(1, { ...keeping, maxConsumers: 1 });
+      const occupant = node.streams.consume(Ticks);
+      const home = await cluster.node();
+      await feed.run(2_000);
+      const { consumer } = feed.read(home, 2, "first");
+      await feed.run(1_000);
+      expect(consumer.refusals.get(node.peer)).toBe("no-capacity");
+      expect(consumer.when.caughtUp().met).toBe(false);
+      await occupant.close();
+      await cluster.until(() => consumer.when.caughtUp().met, 60_000);
+      expect(consumer.producers).toHaveLength(2);
     }));
 
   it("reports a gap for a replacement, but not for the second of two producers", () =>

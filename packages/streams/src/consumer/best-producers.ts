@@ -48,6 +48,11 @@ export class BestProducers {
     this.needsLoads = prefer === "least-busy";
   }
 
+  /** True while as many producers are active as the consumer wants. */
+  get hasEnoughActive(): boolean {
+    return this.#active.size >= this.#count;
+  }
+
   /** Updates the choice of producers. */
   choose(candidates: readonly ProducerCandidate[]): void {
     this.#candidates = candidates;

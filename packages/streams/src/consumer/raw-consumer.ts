@@ -248,6 +248,7 @@ export class RawConsumer {
         context.clock.soon(() => this.review());
         return this.#best.setActive(producer, isActive);
       },
+      hasEnoughActive: () => this.#best?.hasEnoughActive === true,
       acquireSlot: () => this.#acquireSlot(),
       onSubscribed: (subscription, stream) => this.#subscribed(subscription, stream),
       onEnd: (subscription, stream) => this.#ended(subscription, stream),

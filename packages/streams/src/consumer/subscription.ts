@@ -32,6 +32,8 @@ export interface SubscribingConsumer extends ConsumerContext {
    * takes the place of another of the `best`.
    */
   onActive(producer: PeerId, isActive: boolean): boolean;
+  /** True while at least `best` producers are subscribed and online. */
+  hasEnoughActive(): boolean;
   /**
    * Reserves a slot for an attempt. If no slot is free, all producers are reviewed as soon as a
    * slot is freed.
@@ -105,7 +107,7 @@ export class Subscription implements IncomingStreamEvents {
   get isBehind(): boolean {
     if (this.#former.some(({ waiting, isCaughtUp }) => waiting > 0 && !isCaughtUp)) return true;
     if (this.stream !== undefined) return !this.stream.isCaughtUp;
-    if (this.isUnavailable) return false; // another producer takes its place
+    if (this.isUnavailable && this.#consumer.hasEnoughActive()) return false; // it has been replaced
     const { refusal } = this;
     if (refusal === "not-wanted") return this.#consumer.isUndecided(this.info);
     return this.#isOffered && refusal !== "not-allowed" && refusal !== "incompatible";
