@@ -219,7 +219,7 @@ const End = v.object({ kind: v.literal("end") });
  */
 const AskLoad = v.object({ kind: v.literal("ask-load"), stream: bytes(32, 32) });
 
-/** Answer to `ask-load`. */
+/** Answer to `ask-load`. If items are waiting for the consumer, it is sent with the next of them. */
 const Load = v.object({ kind: v.literal("load"), consumers: count(0) });
 
 /** State of a consumer's selection at its producer, see `accepted`. */

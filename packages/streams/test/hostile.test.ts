@@ -123,6 +123,43 @@ describe("a producer", () => {
       expect(producer.consumers).toEqual([]);
     }));
 
+  it.each([
+    { who: "a consumer without credit", items: 20, more: {} },
+    { who: "a consumer that ignores the end", items: 0, more: {} },
+    { who: "a group's member", items: 20, more: { group: { name: "workers", concurrency: 1 } } },
+  ])("closes although $who keeps asking for the load", ({ items, more }) =>
+    inCluster(async (cluster) => {
+      const { node, producer, open } = await rig(cluster);
+      const { link } = await open();
+      link.send({ ...subscribe(node), ...more });
+      await cluster.until(() => producer.consumers.length === 1);
+      for (let item = 0; item < items; item++) producer.trySend("x".repeat(1_000));
+      const closing = producer.close();
+      for (let round = 0; round < 10; round++) {
+        link.send({ kind: "ask-load", stream: encodeId(Text.id) });
+        await cluster.sleep(500);
+      }
+      expect(link.closed).toBe(true);
+      await closing;
+    }),
+  );
+
+  it("tells a consumer without credit its load only with the next items", () =>
+    inCluster(async (cluster) => {
+      const { node, producer, open } = await rig(cluster);
+      const { link, messages } = await open();
+      const hasAnswer = () => messages.some(({ kind }) => kind === "load");
+      link.send(subscribe(node));
+      await cluster.until(() => producer.consumers.length === 1);
+      for (let item = 0; item < 20; item++) producer.trySend("x".repeat(1_000));
+      await cluster.sleep(100);
+      link.send({ kind: "ask-load", stream: encodeId(Text.id) });
+      await cluster.sleep(500);
+      expect(hasAnswer()).toBe(false);
+      link.send({ kind: "credit", bytes: 3_000 });
+      await cluster.until(hasAnswer);
+    }));
+
   it("closes the link of a group's member that acknowledges items that it does not have", () =>
     inCluster(async (cluster) => {
       const { node, producer, open } = await rig(cluster);

@@ -7,7 +7,10 @@ const delayMsMax = 2 ** 31 - 1;
 interface IdleTimeout {
   /** How long there may be no progress, in milliseconds. */
   readonly idleMs: number;
-  /** Returns what is waited for, such as links. Progress of any of them counts. */
+  /**
+   * Returns what is waited for, such as links. Progress of any of them counts. That includes every answer on a link, so
+   * a wait needs a `limit` if the peer can ask for answers at will.
+   */
   watched(): Iterable<{ readonly progressAt: number }>;
   /** Shortens each wait to what an overall limit leaves, as the lifecycle of a node does. */
   readonly limit?: { limitMs(ms: number): number };

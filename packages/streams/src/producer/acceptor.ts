@@ -6,8 +6,13 @@ import { type Holds, isRestricted, judge, type StreamRights } from "../rights.ts
 import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 import { SharedSlots } from "./shared-slots.ts";
 
+interface SubscriptionListener extends LinkListener<StreamMessage> {
+  /** Answers `ask-load`. A group's member gets no answer, because it does not choose its producers. */
+  reportLoad?(consumers: number): void;
+}
+
 /** The listener of a link that was accepted; `undefined` if the link was closed. */
-type AcceptedListener = LinkListener<StreamMessage> | undefined;
+type AcceptedListener = SubscriptionListener | undefined;
 
 /** Handles the first message of a link. Returns the link's listener, or closes the link. */
 type SubscribeHandler = (
@@ -53,7 +58,9 @@ export class SubscribeAcceptor {
     link.listen({
       message: (message) => {
         if (message.kind === "ask-load") {
-          return void link.send({ kind: "load", consumers: this.#countConsumers(message.stream) });
+          const consumers = this.#countConsumers(message.stream);
+          if (listener !== undefined) return listener.reportLoad?.(consumers);
+          return void link.send({ kind: "load", consumers });
         }
         if (listener !== undefined) return listener.message(message);
         if (message.kind !== "subscribe" || isAsked) return link.close("protocol-violation");

@@ -61,6 +61,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   #unsent: QueuedBacklog | undefined;
   readonly #reportsOnline: boolean;
   #toldOnline: boolean | undefined;
+  /** The answer to `ask-load` that waits for the next items. */
+  #unsentLoad: number | undefined;
   #state: "open" | "finishing" | "finished" = "open";
 
   constructor(init: {
@@ -153,6 +155,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
       }
       this.#burstBytes += next.frames.byteLength;
       this.#pace?.spend(next.frames.byteLength);
+      this.#sendLoad();
       if (queue === this.queue) this.#sendLostKeys(0);
       if (next.runs !== undefined) this.#sendRuns(next.runs, next);
       else {
@@ -203,6 +206,21 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     if (!this.#reportsOnline || isOnline === this.#toldOnline) return;
     this.#toldOnline = isOnline;
     this.#link.send({ kind: "online", isOnline });
+  }
+
+  /**
+   * Answers `ask-load`. Whatever is sent counts as progress, so while the producer waits for this
+   * consumer, the answer goes with the next items. Otherwise, asking would hold off every timeout.
+   */
+  reportLoad(consumers: number): void {
+    this.#unsentLoad = consumers;
+    if (this.#state === "open" && this.queue.empty && !this.#needsCredit) this.#sendLoad();
+  }
+
+  #sendLoad(): void {
+    if (this.#unsentLoad === undefined) return;
+    this.#link.send({ kind: "load", consumers: this.#unsentLoad });
+    this.#unsentLoad = undefined;
   }
 
   /** Asks the consumer to close the link after the last queued item. */
