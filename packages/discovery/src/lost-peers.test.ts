@@ -26,6 +26,7 @@ function setUp(error: Error = new MosaikError("UNAVAILABLE", "no answer")) {
     lost.apply(event as CatalogChange); // it reads no other field
   };
   return {
+    lost,
     async visit(names: readonly string[], ms: number, reason = "unreachable") {
       for (const name of names) apply(name, { kind: "discovered" });
       await world.run(ms);
@@ -74,4 +75,11 @@ it("forgets an address that now belongs to another network", async () => {
   const { visit, dialsInSixMinutes } = setUp(refusal);
   await visit(["lost"], dayMs);
   expect(await dialsInSixMinutes()).toEqual(["lost"]);
+});
+
+it("keeps both the live and the lost peers of a full address book, and no more", () => {
+  const { lost } = setUp();
+  const book = [...many("live", 16), ...many("lost", 32)].map((name) => [name]);
+  lost.remember([...book, ["excess"]]);
+  expect(lost.addresses).toEqual(book);
 });

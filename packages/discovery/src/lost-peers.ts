@@ -70,9 +70,15 @@ export class LostPeers {
     }
   }
 
-  /** Adds the peers of an earlier run, which may have ended during a partition. */
+  /**
+   * Adds the peers of an earlier run, which may have ended during a partition. Any of them may be on
+   * the other side, so there are extra places for those that were alive, until they are found again.
+   */
   remember(peers: readonly (readonly string[])[]): void {
-    for (const addresses of peers) this.#add({ addresses, knownMs: lostPeerLimits.establishedMs });
+    const places = lostPeerLimits.peersMax + bootstrapLimits.rememberedMax;
+    for (const addresses of peers.slice(0, places)) {
+      this.#add({ addresses, knownMs: lostPeerLimits.establishedMs }, places);
+    }
   }
 
   /** Dials the next peer if its time has come. Call it every second. */
@@ -100,14 +106,17 @@ export class LostPeers {
     this.#closed = true;
   }
 
-  #add(peer: Pick<LostPeer, "peer" | "addresses" | "knownMs">): void {
+  #add(
+    peer: Pick<LostPeer, "peer" | "addresses" | "knownMs">,
+    places: number = lostPeerLimits.peersMax,
+  ): void {
     const { peersMax, establishedMs, halfWorthMs } = lostPeerLimits;
     const nowMs = this.#context.clock.monotonic();
     // A peer behind a relay is found through that relay, which is a peer too.
     const addresses = peer.addresses.filter((address) => !address.includes("/p2p-circuit"));
     if (addresses.length === 0) return;
     this.#lost.push({ ...peer, addresses, lostAtMs: nowMs, dialledAtMs: nowMs });
-    if (this.#lost.length <= peersMax) return;
+    if (this.#lost.length <= places) return;
     // Half of the places go to the peers that were known longest, so that visitors cannot displace
     // them. The rest favour recent losses, so that long-retired machines cannot fill all places.
     const worth = ({ knownMs, lostAtMs }: LostPeer): number =>
