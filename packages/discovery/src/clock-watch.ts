@@ -1,6 +1,7 @@
 import type { PeerId } from "@mosaik/primitives";
 import { ClockSteps } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
+import { pathOf } from "@mosaik/transport/internal";
 import { clockChecks } from "./config.ts";
 import { discoveryMetrics } from "./diagnostics.ts";
 import type { ClockStatus } from "./discovery.ts";
@@ -53,11 +54,17 @@ export class ClockWatch {
     const { clock, connections } = this.#context;
     const ownMs = clock.now() - clock.monotonic();
     const all = [...connections.value.values()].flatMap(
-      ({ peer, clockAheadMs, clockWitnesses = 0 }) =>
-        clockAheadMs === undefined ? [] : { peer, ms: ownMs + clockAheadMs, clockWitnesses },
+      ({ peer, direction, address, clockAheadMs, clockWitnesses = 0 }) =>
+        clockAheadMs === undefined
+          ? []
+          : { peer, direction, address, ms: ownMs + clockAheadMs, clockWitnesses },
     );
     const seeds = all.filter(({ peer }) => isSeed(peer));
-    const voters = seeds.length > 0 ? seeds : all;
+    // A visitor can claim to listen, but cannot be dialled without a relay.
+    const servers = all.filter(
+      ({ direction, address }) => direction === "outbound" && pathOf(address) === "direct",
+    );
+    const voters = seeds.length > 0 ? seeds : servers;
     const [best] = voters
       .map((one) => ({
         ...one,

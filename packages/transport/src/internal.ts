@@ -57,3 +57,4 @@ export { FilesRemoved, PeerUnreachable } from "./problems.ts";
 export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
 export { checkSecrets, looksLikeSecret } from "./secrets.ts";
 export type { Coordinates } from "./service.ts";
+export { pathOf } from "./transport.ts";
