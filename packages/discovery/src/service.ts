@@ -345,7 +345,7 @@ class RunningDiscovery implements Discovery {
   }
 
   addTicket(ticket: string): Disposable {
-    const nowMs = this.#context.clock.now();
+    const nowMs = this.#clock.now();
     this.#changeTickets((own) => own.addTicket(ticket, (other) => hasExpired(other, nowMs)));
     return once(() => this.#changeTickets((own) => own.removeTicket(ticket)));
   }

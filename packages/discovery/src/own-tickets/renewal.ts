@@ -1,6 +1,7 @@
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { sameTexts } from "../catalog/entry.ts";
 import { TicketsUnreadable } from "../problems.ts";
+import { isWholeJwt } from "./ticket-file.ts";
 
 type Tickets = readonly string[];
 
@@ -54,8 +55,13 @@ export class TicketRenewal {
     this.#lastRead = tickets;
     if (!isSettled) return;
     if (!sameTexts(tickets, this.#shown)) {
-      // A failed `issue > file` leaves an empty file behind.
+      // A failed `issue > file` leaves an empty file, an error message or a part of a ticket behind.
       if (tickets.length === 0) throw new RangeError("the list of tickets is empty");
+      if (this.#shown.some(isWholeJwt) && !tickets.some(isWholeJwt)) {
+        throw new RangeError(
+          "the new list of tickets has no complete JWT, so it cannot replace a JWT",
+        );
+      }
       this.#replace(this.#shown, tickets);
       this.#shown = tickets;
       this.#context.log.info("this node shows new tickets", { count: tickets.length });

@@ -24,6 +24,12 @@ export function parseTicketFile(text: string, path: string): string[] {
   return words.filter((word) => word !== "");
 }
 
+/** True if a ticket has all three parts of a JWT. It does not verify the signature. */
+export function isWholeJwt(ticket: string): boolean {
+  const parts = ticket.split(".");
+  return parts.length === 3 && parseJwtPart(parts[0])?.["alg"] !== undefined && !isCutShort(ticket);
+}
+
 function isCutShort(ticket: string): boolean {
   // A JWT begins with `{"` and a letter, in base64url.
   if (ticket === "" || !"eyJ".startsWith(ticket.slice(0, 3))) return false;

@@ -72,6 +72,30 @@ test("a full list is replaced at once, keeps added tickets, and ignores a passin
   await cluster.close();
 });
 
+test("neither an error message nor a part of a JWT replaces a JWT", async () => {
+  const { cluster, world, issue, file, problems, shown } = await setUp(4);
+  const before = shown();
+  const cutInSignature = `${btoa('{"alg":"EdDSA"}')}.${issue(200).split(".")[1]}.abc`;
+  for (const garbage of ["Unauthorized", "a.b.c", issue(200).slice(0, 30), cutInSignature]) {
+    file.content = [garbage];
+    await world.run(4_000);
+    expect([shown(), problems()]).toEqual([before, ["ticket.unreadable"]]);
+  }
+  await cluster.close();
+});
+
+test("a node that only dials makes room for a ticket by the time of its seeds", async () => {
+  const { cluster, world, issue } = await setUp(5);
+  const valid = Array.from({ length: 7 }, (_, at) => issue(100 + at));
+  const node = { tickets: [issue(-1), ...valid] };
+  const { discovery } = await cluster.start("page", { isHidden: true, skewMs: 86_400_000, node });
+  await world.run(2_000);
+  const added = issue(500);
+  discovery.addTicket(added);
+  expect(discovery.catalog.value.me.tickets).toEqual([...valid, added]);
+  await cluster.close();
+});
+
 test.each(Array.from({ length: Math.min(3, inject("seedsMax")) }, (_, index) => index + 1))(
   "whatever happens to its file, a node shows the last good tickets, and is admitted or says why not (seed %d)",
   async (seed) => {
