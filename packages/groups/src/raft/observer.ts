@@ -81,13 +81,14 @@ export class ObserverRole implements Observing {
   received(core: Core, from: MemberId, message: Committed): void {
     const candidate = this.#candidates.get(from);
     if (candidate === undefined) return;
-    if (!isOvertaken(message, candidate.received)) candidate.received = message;
+    const isLatest = !isOvertaken(message, candidate.received);
+    if (isLatest) candidate.received = message;
     candidate.statusMs = core.now;
     const { instance, leader } = message;
     if (core.instance !== noInstance && instance !== core.instance) {
       core.events.push({ kind: "instance-conflict", from, instance, isLed: leader !== undefined });
     }
-    if (from === this.#source) this.#take(core, from, message);
+    if (from === this.#source) this.#take(core, from, message, isLatest);
     if (this.#source === undefined || !this.#isUseful(core, this.#source)) this.#choose(core);
   }
 
@@ -236,11 +237,11 @@ export class ObserverRole implements Observing {
       core.leaderContactMs = Math.max(core.leaderContactMs, core.now - silentMs);
   }
 
-  #take(core: Core, from: MemberId, message: Committed): void {
+  #take(core: Core, from: MemberId, message: Committed, isLatest: boolean): void {
     const { log } = core;
     const { entries, prevIndex, prevTerm, answered } = message;
     if (message.instance !== core.instance) return;
-    this.#learn(core, message);
+    if (isLatest) this.#learn(core, message);
     if (entries.length === 0) return;
     if (prevIndex > log.lastIndex) {
       const isDue = core.now - this.#askedMs > core.limits.heartbeatMs;
@@ -274,7 +275,10 @@ export class ObserverRole implements Observing {
 /** True if a later report has passed these entries on a full link, so that their news of the member is out of date. */
 function isOvertaken(message: Committed, last: Committed | undefined): boolean {
   if (message.entries.length === 0 || message.instance !== last?.instance) return false;
-  return message.term < last.term || message.commit < last.commit;
+  if (message.term !== last.term) return message.term < last.term;
+  if (message.commit !== last.commit) return message.commit < last.commit;
+  // A member announces each change of leader in a report without entries, so entries need not be believed.
+  return message.leader !== last.leader;
 }
 
 /** The time after which a silent or unsuitable source is replaced, in milliseconds. */
