@@ -84,6 +84,24 @@ describe("a group on slow links", () => {
       }),
   );
 
+  it("answers small calls of another group within three seconds while it copies a snapshot", () =>
+    inCluster(async (cluster) => {
+      const { node, group } = await join(cluster, snapshot);
+      const other = { key: testKey(2), timings: {}, tuning: { minVoters: 1 } };
+      await cluster.join(node, other);
+      await cluster.until(() => group.status.value.online, 20_000);
+      for (let count = 0; count < 18; count++) await group.execute(new Uint8Array(100_000));
+      cluster.memory.change({ bytesPerSecond });
+
+      const late = await join(cluster, snapshot);
+      const counter = await cluster.join(late.node, { ...other, preference: "observer" });
+      const isCopying = () => late.group.status.value.catchUp?.phase === "download";
+      await cluster.until(() => isCopying() && counter.status.value.online);
+      let calls = 0;
+      for (; isCopying(); calls++) await cluster.within(3_000, counter.execute({ add: 1 }));
+      expect(calls).toBeGreaterThan(2);
+    }));
+
   it("replaces a leader in the usual time if it stops in the middle of a large append", () =>
     inCluster(async (cluster) => {
       const [first, ...others] = await slowVoters(cluster);
