@@ -183,6 +183,8 @@ export const candidatesMax = 5;
 export const dataNodeDialTimeoutMs = 5_000;
 /** The pause before a data node is dialled again. */
 export const dialBackoff: BackoffPolicy = { firstMs: 100, longestMs: 2_000 };
+/** The pause before the link for renewals is opened again. It is long, because each new link repeats the renewals. */
+export const priorityLinkBackoff: BackoffPolicy = { firstMs: 800, longestMs: 10_000 };
 /** The pause before a request that a data node could not carry out is sent again. */
 export const retryBackoff: BackoffPolicy = { firstMs: 20, longestMs: 500 };
 /** How long a closing client waits for its pending writes and the release of its leases, in milliseconds. */

@@ -2,7 +2,13 @@ import type { Discovery, PeerEntry } from "@mosaik/discovery";
 import { isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
 import { backoffMs, Deadline, sample } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { candidatesMax, dataNodeDialTimeoutMs, dialBackoff, missedPingsMax } from "../config.ts";
+import {
+  candidatesMax,
+  dataNodeDialTimeoutMs,
+  dialBackoff,
+  missedPingsMax,
+  priorityLinkBackoff,
+} from "../config.ts";
 import { keepData } from "../engine/rights.ts";
 import { defaultSpace } from "../engine/spaces/names.ts";
 import {
@@ -23,13 +29,24 @@ interface DataNodeCandidate {
   missedPings: number;
   /** True if its last status lacked writes that another data node had reported before. */
   isBehind?: boolean;
-  /** Whether a part of a large message, and whether a whole answer or change, has arrived since the last ping. */
-  isReceiving?: boolean;
-  hasAnswered?: boolean;
-  /** A second link, on which renewals pass large values. The flag is set from the start of its dial. */
+  /** What has arrived since the last ping: a part of a large message, a whole answer, or a whole message for a watch or reservation. */
+  readonly arrived: Set<"part" | "answer" | "notice">;
+  /** True if a part of a large message arrived between the last two pings. */
+  wasReceiving?: boolean;
+  /** A second link, on which renewals pass large values. */
   priorityLink?: KeyspaceLink | undefined;
-  hasPriorityLink?: boolean;
+  /** The monotonic time from which that link may be opened. It is infinite while the link is opening or open. */
+  priorityDueMs: number;
+  /** How often that link has failed since it last carried an answer. */
+  priorityFailures: number;
 }
+
+const answerKinds: ReadonlySet<KeyspaceMessage["kind"]> = new Set([
+  "written",
+  "not-written",
+  "answers",
+  "not-read",
+]);
 
 /** What a connection tells its client. */
 export interface ConnectionListener {
@@ -126,14 +143,18 @@ export class DataNodeConnection {
     return this.link && (this.#current?.priorityLink ?? this.link);
   }
 
-  /** True if a large message has occupied the link since the last ping, in either direction, and is advancing. */
+  /**
+   * True if a large message has occupied the link since the last ping, in either direction. The end of a message
+   * interrupts this, so that endless traffic cannot put off a timeout for ever. For an upload, that end is its answer.
+   */
   get isTransferring(): boolean {
-    const current = this.#current;
-    return this.#isLoaded && this.#isUsable(current) && !current?.hasAnswered;
+    const arrived = this.#current?.arrived;
+    if (!arrived || !this.#isUsable(this.#current) || arrived.has("answer")) return false;
+    return this.link?.full || (arrived.has("part") && !arrived.has("notice"));
   }
 
   get #isLoaded(): boolean {
-    return Boolean(this.#current?.isReceiving || this.link?.full);
+    return Boolean(this.#current?.arrived.has("part") || this.link?.full);
   }
 
   /**
@@ -142,17 +163,30 @@ export class DataNodeConnection {
    */
   async openPriorityLink(): Promise<void> {
     const current = this.#current;
-    if (current === undefined || current.hasPriorityLink || !this.#isLoaded) return;
-    current.hasPriorityLink = true;
-    const link = await this.#openLink(current.peer).catch(() => undefined); // the next ping tries again
+    const { clock, random } = this.#context;
+    if (current === undefined || clock.monotonic() < current.priorityDueMs || !this.#isLoaded)
+      return;
+    current.priorityDueMs = Number.POSITIVE_INFINITY;
+    const link = await this.#openLink(current.peer).catch(() => undefined); // a later ping tries again
     if (current !== this.#current) return link?.close();
-    const use = (next?: KeyspaceLink): void => {
-      current.priorityLink = next;
-      current.hasPriorityLink = next !== undefined;
-      this.#listener.priorityChanged();
+    const backOff = (): void => {
+      const pauseMs = backoffMs(priorityLinkBackoff, ++current.priorityFailures, random);
+      current.priorityDueMs = clock.monotonic() + pauseMs;
     };
-    use(link);
-    link?.listen({ message: (message) => this.#listener.message(message), closed: () => use() });
+    if (link === undefined || link.closed) return backOff();
+    current.priorityLink = link;
+    this.#listener.priorityChanged();
+    link.listen({
+      message: (message) => {
+        current.priorityFailures = 0;
+        this.#listener.message(message);
+      },
+      closed: () => {
+        current.priorityLink = undefined;
+        backOff();
+        if (current === this.#current) this.#listener.priorityChanged();
+      },
+    });
   }
 
   /** The link that earlier requests went over, even if its data node is not ready at the moment. */
@@ -178,8 +212,8 @@ export class DataNodeConnection {
       if (candidate.link === undefined) continue;
       // Pings are counted rather than time, so a client whose own event loop was blocked blames nobody.
       candidate.missedPings++;
-      candidate.isReceiving = false;
-      candidate.hasAnswered = false;
+      candidate.wasReceiving = candidate.arrived.has("part");
+      candidate.arrived.clear();
       if (!candidate.link.full) candidate.link.send({ kind: "ping" });
     }
     if (!this.#isUsable(this.#current) && ++this.#pingsWithoutLink > missedPingsMax) {
@@ -428,6 +462,9 @@ export class DataNodeConnection {
       link: undefined,
       status: undefined,
       missedPings: 0,
+      arrived: new Set(),
+      priorityDueMs: Number.NEGATIVE_INFINITY,
+      priorityFailures: 0,
     };
     this.#candidates.set(peer, candidate);
     void this.#open(candidate);
@@ -461,7 +498,7 @@ export class DataNodeConnection {
       message: (message) => this.#receive(candidate, message),
       receiving: () => {
         candidate.missedPings = 0;
-        candidate.isReceiving = true;
+        candidate.arrived.add("part");
       },
       closed: () => this.#lost(candidate),
     });
@@ -473,12 +510,14 @@ export class DataNodeConnection {
     candidate.missedPings = 0;
     if (message.kind === "status") {
       candidate.status = message.status;
-      candidate.isBehind = message.status.version < this.#versionAtPing;
+      // A status that has waited behind a large message is old even if its data node is up to date.
+      const isDelayed = candidate.wasReceiving || candidate.arrived.has("part");
+      candidate.isBehind = !isDelayed && message.status.version < this.#versionAtPing;
       if (candidate === this.#current && this.#isReady(candidate))
         this.#listener.status(message.status);
       this.review();
     } else if (candidate === this.#current) {
-      candidate.hasAnswered = true;
+      candidate.arrived.add(answerKinds.has(message.kind) ? "answer" : "notice");
       this.#listener.message(message);
     }
   }

@@ -2,7 +2,7 @@ import type { MosaikError, Timer } from "@mosaik/primitives";
 import { backoffMs, OncePerTurn } from "@mosaik/primitives/internal";
 import { readsInFlightMax, requestTimeoutMs, retryBackoff } from "../config.ts";
 import { inMessages, type Numbered } from "../engine/wire.ts";
-import { ByteBudget, hasStalled, type PendingRequest, type QueueHost } from "./requests.ts";
+import { ByteBudget, type PendingRequest, type QueueHost, StallDetector } from "./requests.ts";
 
 /**
  * A client's pending reads. The reads of one turn of the event loop share a message, and therefore
@@ -11,6 +11,7 @@ import { ByteBudget, hasStalled, type PendingRequest, type QueueHost } from "./r
 export class ReadQueue {
   readonly #host: QueueHost;
   readonly #budget = new ByteBudget();
+  readonly #stall = new StallDetector();
   readonly #sending: OncePerTurn;
   #waiting: PendingRequest[] = [];
   /**
@@ -33,9 +34,9 @@ export class ReadQueue {
     return this.#pending > 0;
   }
 
-  get isStalled(): boolean {
-    const oldest = [...this.#sent.values()].find((read) => read !== undefined) ?? this.#waiting[0];
-    return hasStalled(this.#host, oldest, this.#answeredAtMs);
+  /** Returns whether the requests have stalled. Call it once for each ping. */
+  checkStall(): boolean {
+    return this.#stall.tick(this.isBusy);
   }
 
   /** @throws `OVERLOADED` if too many bytes are pending. */
@@ -58,6 +59,7 @@ export class ReadQueue {
 
   answered(answers: readonly Numbered[]): void {
     this.#failures = 0;
+    this.#stall.answered();
     this.#answeredAtMs = this.#host.waitedMs();
     for (const [id, outcome] of answers) {
       const read = this.#sent.get(id);

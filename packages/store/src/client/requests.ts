@@ -2,8 +2,8 @@ import { type Clock, isMosaikError, MosaikError, type Random } from "@mosaik/pri
 import {
   bookkeepingBytes,
   pendingBytesMax,
+  pingIntervalMs,
   readBytesMax,
-  requestTimeoutMs,
   reservedPrefix,
   stallMs,
   writeBytesMax,
@@ -50,14 +50,22 @@ export interface PendingRequest {
   failed(error: unknown): void;
 }
 
-/** Whether the oldest request of a queue has waited for unusually long, while no other was answered. */
-export function hasStalled(
-  host: QueueHost,
-  oldest: PendingRequest | undefined,
-  answeredAtMs: number,
-): boolean {
-  if (oldest === undefined) return false;
-  return host.waitedMs() >= Math.max(oldest.deadlineMs - requestTimeoutMs, answeredAtMs) + stallMs;
+/**
+ * Notices that a queue has waited for unusually long without any answer. Unlike deadlines, it keeps counting during a
+ * transfer, because a data node that is cut off from the others can still send a large message.
+ */
+export class StallDetector {
+  #silentMs = 0;
+
+  /** Counts one ping interval, and returns whether the queue has stalled. */
+  tick(isWaiting: boolean): boolean {
+    this.#silentMs = isWaiting ? this.#silentMs + pingIntervalMs : 0;
+    return this.#silentMs >= stallMs;
+  }
+
+  answered(): void {
+    this.#silentMs = 0;
+  }
 }
 
 /** A write of the application, which is not bound to a space. */

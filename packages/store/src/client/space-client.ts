@@ -502,10 +502,11 @@ export class SpaceClient {
       if (!this.#connection.isTransferring) this.#waitedMs += pingIntervalMs;
       if (this.leases.isBusy) void this.#connection.openPriorityLink();
       for (const queue of queues) queue.expire();
+      const stalled = queues.filter((queue) => queue.checkStall());
       // After a loss the client keeps looking, because the former data nodes or a backup may come back.
       const isBusy = [...queues, this.#subscriptions, this.leases].some((part) => part.isBusy);
       if (isBusy || this.#loss !== undefined || this.#connection.isStalled)
-        return this.#connection.ping(queues.some((queue) => queue.isStalled));
+        return this.#connection.ping(stalled.length > 0);
       this.#stopPinging?.();
       this.#stopPinging = undefined;
       this.#idleSinceMs = clock.monotonic();

@@ -16,10 +16,10 @@ import { type MoveNotice, moveNoticeOf } from "../engine/spaces/subject-location
 import type { KeyspaceLink } from "../engine/wire.ts";
 import {
   ByteBudget,
-  hasStalled,
   type PendingRequest,
   type QueueHost,
   type RoutedWrite,
+  StallDetector,
 } from "./requests.ts";
 
 /** Writes that have their sequence numbers. They keep them however often they are sent. */
@@ -59,6 +59,7 @@ export class WriteSession {
   readonly #nextId: () => number;
   readonly #session: Uint8Array;
   readonly #budget = new ByteBudget();
+  readonly #stall = new StallDetector();
   readonly #sending: OncePerTurn;
   readonly #delivering: OncePerTurn;
   #heldBack: WriteAnswer[] = [];
@@ -99,8 +100,9 @@ export class WriteSession {
     return this.#waiting.length > 0 || this.#frames.length > 0 || this.#series.size > 0;
   }
 
-  get isStalled(): boolean {
-    return hasStalled(this.#host, this.#frames[0]?.writes[0], this.#answeredAtMs);
+  /** Returns whether the requests have stalled. Call it once for each ping. */
+  checkStall(): boolean {
+    return this.#stall.tick(this.#frames.length > 0);
   }
 
   /** When a write was last answered, in terms of {@link QueueHost.waitedMs}. */
@@ -167,6 +169,7 @@ export class WriteSession {
     const frame = this.#frames.find((one) => one.id === id);
     if (frame === undefined) return;
     this.#failures = 0;
+    this.#stall.answered();
     this.#answeredAtMs = this.#host.waitedMs();
     const outcomes = splitParts(joined);
     const answers: WriteAnswer[] = [];
