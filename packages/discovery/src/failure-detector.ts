@@ -30,6 +30,8 @@ export interface FailureDetectorInit {
    * suspicion.
    */
   readonly reach: (peer: PeerId, suspected: EntryVersion | undefined) => Promise<boolean>;
+  /** True if a bulk transfer with the peer has advanced since a monotonic time, so that an answer may wait behind it. */
+  readonly hasTransferred?: (peer: PeerId, sinceMs: number) => boolean;
   /** A peer answered. */
   readonly reached: (peer: PeerId) => void;
   /** A peer does not answer. */
@@ -97,6 +99,7 @@ export class FailureDetector {
     const cause = this.#checks.get(peer) ?? "suspected";
     const version = this.#init.versionOf(peer);
     if (version === undefined) return;
+    const beganAtMs = this.#init.clock.monotonic();
     for (const [attempt, pauseMs] of failureDetectorLimits.pausesMs.entries()) {
       // The unanswered pings on the connection count as one attempt.
       if (attempt > 0 && this.#checks.get(peer) === "unresponsive") break;
@@ -109,6 +112,8 @@ export class FailureDetector {
       }
     }
     if (this.#closed) return;
+    // A full link is not a dead peer. If the peer falls silent after all, its connection starts another check.
+    if (this.#init.hasTransferred?.(peer, beganAtMs)) return this.#init.reached(peer);
     // The last announcement of a peer may arrive after the loss of the connection.
     const latest = this.#init.versionOf(peer) ?? version;
     if ((cause === "lost" || cause === "unresponsive") && compareVersions(latest, version) > 0)

@@ -200,6 +200,10 @@ export class Replication {
       random: this.#context.random,
       versionOf: (peer) => this.#store.versionOf(peer),
       reach: (peer, suspected) => this.#sync.reach(peer, suspected),
+      hasTransferred: (peer, sinceMs) => {
+        const connection = this.#context.connections.value.get(peer);
+        return connection?.isResponsive === true && (connection.transferredAt ?? 0) > sinceMs;
+      },
       reached: (peer) => this.#store.revive(peer),
       failed: (peer, version, cause) => this.#unreachable(peer, version, cause),
     });

@@ -206,10 +206,16 @@ export interface ConnectionInfo {
   readonly isResponsive: boolean;
   /** Milliseconds since the peer last sent or answered a ping. At most about 2,000, unless a machine is busy. */
   readonly silentMs: number;
+  /**
+   * When a bulk transfer in either direction last advanced, in milliseconds of the monotonic clock. Unlike pings and
+   * heartbeats, a transfer soon stops if one end cannot hear the other.
+   * @internal
+   */
+  readonly transferredAt?: number;
   /** The smoothed round-trip time (RFC 6298), in milliseconds. The end that dialled measures it for both. */
   readonly rttMs: number;
   /**
-   * How far the peer's wall clock is ahead of this node's clock, in milliseconds, accurate to half
+   * How far the peer's wall clock is ahead of this node's clock, in milliseconds, accurate to
    * a round trip. It is negative if the peer is behind, and `undefined` until the first ping has
    * been answered. It stays `undefined` for a peer that only dials, whose clock does not count.
    */

@@ -92,6 +92,7 @@ export class ManagedConnection implements LinkOwner {
   #liveness: Liveness | undefined;
   #isResponsive = true;
   #heardAt = 0;
+  #transferredAt = Number.NEGATIVE_INFINITY;
   #congestedAt = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #lingering: Timer | undefined;
@@ -120,7 +121,7 @@ export class ManagedConnection implements LinkOwner {
     this.#peerClock = new PeerClock(clock);
     this.#scheduler = new SendScheduler(clock, {
       mark: () => this.#signal("mark"),
-      received: () => this.#receivedBytes(),
+      received: (bytes) => this.#receivedBytes(bytes),
     });
     this.#handshake = new Handshake({
       role: connection.direction === "outbound" ? "dialler" : "acceptor",
@@ -176,6 +177,7 @@ export class ManagedConnection implements LinkOwner {
     const roundTrip = this.#roundTrip;
     const peerClock = this.#peerDialsOnly ? undefined : this.#peerClock;
     const silentMs = (): number => this.#environment.clock.monotonic() - this.#heardAt;
+    const transferredAt = (): number => this.#transferredAt;
     return {
       peer,
       direction,
@@ -185,6 +187,9 @@ export class ManagedConnection implements LinkOwner {
       isResponsive: this.#isResponsive,
       get silentMs() {
         return silentMs();
+      },
+      get transferredAt() {
+        return transferredAt();
       },
       get rttMs() {
         return roundTrip.ms;
@@ -391,10 +396,12 @@ export class ManagedConnection implements LinkOwner {
     } else if (message.kind === "ping") this.#pinged(message, now);
     else if (message.kind === "pong") this.#ponged(message, now);
     else if (message.kind === "mark") this.#marked(now);
-    else if (message.kind === "receipt") this.#scheduler.confirmed();
-    else if (message.kind === "alive") {
+    else if (message.kind === "receipt") {
+      this.#transferred(now);
+      this.#scheduler.confirmed();
+    } else if (message.kind === "alive") {
+      this.#transferred(now);
       this.#congestedAt = now;
-      this.#setResponsive(true);
     } else if (message.kind === "tickets") {
       if (!this.#ticketChanges.take(now))
         return this.#end("overloaded", "too many changes of tickets");
@@ -419,16 +426,23 @@ export class ManagedConnection implements LinkOwner {
   }
 
   /** Handles bytes of any other link, which may be only a part of a message. */
-  #receivedBytes(): void {
+  #receivedBytes(bytes: number): void {
     this.#heardAt = this.#environment.clock.monotonic();
+    if (bytes >= congestionLimits.turnBytesMin) this.#transferred(this.#heardAt);
     if (!this.#liveness?.received(this.#heardAt)) return;
     this.#congestedAt = this.#heardAt;
     this.#signal("alive");
   }
 
+  #transferred(now: number): void {
+    this.#transferredAt = now;
+    this.#setResponsive(true);
+  }
+
   #marked(now: number): void {
     const unreadBytes = this.#control?.traffic.backlogBytes ?? 0;
     if (unreadBytes > congestionLimits.unreadBytesMax) return this.#end("overloaded");
+    this.#transferred(now);
     this.#scheduler.window.peerMarked(now);
     this.#signal("receipt");
   }

@@ -9,7 +9,7 @@ export interface SendSchedulerOwner {
   /** Sends a mark at once, and not at the end of the turn. */
   mark(): void;
   /** Bytes have arrived on one of the channels. */
-  received(): void;
+  received(bytes: number): void;
 }
 
 /**
@@ -187,7 +187,7 @@ class ScheduledChannel implements Channel {
     this.#listener = listener;
     this.#channel.listen({
       received: (bytes) => {
-        this.#scheduler.owner.received();
+        this.#scheduler.owner.received(bytes.byteLength);
         return listener.received(bytes);
       },
       drained: () => this.notifyIfDrained(),
