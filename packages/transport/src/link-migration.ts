@@ -181,7 +181,7 @@ export interface LinkOwner {
   readonly rttMs: number;
   /**
    * Until when bytes that were sent at `sentAt` count as moving: while they lack their receipt and the peer is heard, or
-   * while the peer's answer may wait behind its own backlog. Times are on the monotonic clock, in milliseconds.
+   * while pings wait behind a backlog in either direction. Times are on the monotonic clock, in milliseconds.
    */
   deliveringUntil(sentAt: number): number;
   /** Returns a channel whose writes to a channel of this connection take turns with its other channels. */

@@ -94,15 +94,11 @@ export class FramedLink<Value, Reasons extends ReasonTable>
   }
 
   get progressAt(): number {
-    const { sentAt = Number.NEGATIVE_INFINITY } = this.#writer.channel;
-    return Math.max(
-      sentAt,
-      Math.min(
-        this.#init.clock.monotonic(),
-        this.#home.deliveringUntil(sentAt),
-        sentAt + congestedMsMax,
-      ),
-    );
+    const { sentAt = Number.NEGATIVE_INFINITY, isWaiting } = this.#writer.channel;
+    const now = this.#init.clock.monotonic();
+    // Bytes that wait for their turn get nearer to it with everything that the connection delivers.
+    const deliveringUntil = this.#home.deliveringUntil(isWaiting ? now : sentAt);
+    return Math.max(sentAt, Math.min(now, deliveringUntil, sentAt + congestedMsMax));
   }
 
   /** Bytes sent and received, and bytes that wait. */

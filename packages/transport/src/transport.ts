@@ -238,6 +238,8 @@ export interface Channel {
   readonly full: boolean;
   /** @internal When bytes last left a channel that takes turns with others, in milliseconds of the monotonic clock. */
   readonly sentAt?: number;
+  /** @internal True while such a channel has bytes that wait for their turn. */
+  readonly isWaiting?: boolean;
   /**
    * Writes bytes. After the channel has ended, it does nothing.
    *

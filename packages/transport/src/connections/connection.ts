@@ -399,8 +399,10 @@ export class ManagedConnection implements LinkOwner {
     else if (message.kind === "receipt") {
       this.#transferred(now);
       this.#scheduler.confirmed();
-    } else if (message.kind === "alive") this.#transferred(now);
-    else if (message.kind === "tickets") {
+    } else if (message.kind === "alive") {
+      this.#transferred(now);
+      this.#congestedAt = now;
+    } else if (message.kind === "tickets") {
       if (!this.#ticketChanges.take(now))
         return this.#end("overloaded", "too many changes of tickets");
       this.#environment.gate.show(this.connection.peer, message.tickets);

@@ -138,6 +138,10 @@ class ScheduledChannel implements Channel {
     this.#scheduler = scheduler;
   }
 
+  get isWaiting(): boolean {
+    return this.#writes.length > 0;
+  }
+
   get full(): boolean {
     const isFull = this.#waitingBytes >= congestionLimits.channelBytesMax || this.#channel.full;
     this.#wasFull ||= isFull;
