@@ -110,7 +110,7 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["All queues of a node", size(streams.queuedBytesMaxDefault), "tuning.streams.queuedBytesMax"],
     ["Pending calls of `send`, before `OVERLOADED`", count(streams.pendingSendsMax)],
     [
-      "Wait of a closing producer for its consumers",
+      "Wait of a closing producer for consumers that make no progress",
       time(streams.closeDeadlineMsDefault),
       "tuning.streams.closeDeadlineMs",
     ],
