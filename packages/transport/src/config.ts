@@ -105,8 +105,16 @@ export const joinedFramesBytesMax = 8 * 1024;
 
 /** The limits of the bytes that a connection has in flight. `CongestionWindow` explains the terms. */
 export const congestionLimits = {
-  /** The first and smallest window, which is a quarter of a second at 1 Mbit/s. */
-  windowBytesMin: 32 * 1024,
+  windowBytes: {
+    /** The window of a new connection, which is about as large as TCP's. */
+    first: 16 * 1024,
+    /** The window while there is little to send, which is a quarter of a second at 1 Mbit/s. */
+    idle: 32 * 1024,
+    /** The window on the slowest links, which is a second at 64 kbit/s. */
+    min: 8 * 1024,
+  },
+  /** How much longer than two horizons a round trip may take, for the peer's own queue or its busy event loop. */
+  extraDelayMsMax: 250,
   /** With larger segments, it would take long to notice that a fast link has become slow. */
   segmentBytesMax: 1024 * 1024,
   /** A message on a full link waits about twice this long. With less, a hiccup of the peer would empty the link. */

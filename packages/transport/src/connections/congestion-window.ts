@@ -1,5 +1,7 @@
 import { congestionLimits } from "../config.ts";
 
+const { windowBytes } = congestionLimits;
+
 /** A mark that the peer has not answered yet. */
 interface PendingMark {
   /** The bytes that were sent between the previous mark and this mark. */
@@ -7,7 +9,6 @@ interface PendingMark {
   readonly sentAt: number;
   /** The bytes in flight when it was sent, all of which arrive within its round trip. */
   readonly inFlightBytes: number;
-  readonly spacedPeerMarks: number;
   /** True if it was sent into an empty link, so that its round trip replaces the shortest. */
   readonly isProbe: boolean;
 }
@@ -28,7 +29,7 @@ interface PendingMark {
  */
 export class CongestionWindow {
   readonly #marks: PendingMark[] = [];
-  #bytes: number = congestionLimits.windowBytesMin;
+  #bytes: number = windowBytes.first;
   #inFlightBytes = 0;
   #unmarkedBytes = 0;
   /** The bytes that have arrived, each weighted down exponentially with its age. */
@@ -37,17 +38,14 @@ export class CongestionWindow {
   #roundTripMsMin = Number.POSITIVE_INFINITY;
   /** True if the last round trip took clearly longer than the two horizons that a full window explains. */
   #isDelayUnexplained = false;
-  /** Counts the peer's marks that arrived one by one, as on a full link. Those of a busy process arrive together. */
-  #spacedPeerMarks = 0;
-  #peerMarkedAt = Number.NEGATIVE_INFINITY;
   /** When the last mark that has been answered was sent. */
   #confirmedUntil = Number.NEGATIVE_INFINITY;
   #ticksUntilProbe: number = congestionLimits.probeTicks;
 
   /** The most bytes to send at once, and the distance between marks. */
   get segmentBytes(): number {
-    const windowBytes = this.#needsProbe ? congestionLimits.windowBytesMin : this.#bytes;
-    return Math.min(Math.floor(windowBytes / 4), congestionLimits.segmentBytesMax);
+    const bytes = this.#needsProbe ? windowBytes.min : this.#bytes;
+    return Math.min(Math.floor(bytes / 4), congestionLimits.segmentBytesMax);
   }
 
   /** True if another segment may be sent. */
@@ -64,7 +62,7 @@ export class CongestionWindow {
 
   /** True if so many bytes follow the last mark that they would take long on a slow link. */
   get hasLongTail(): boolean {
-    return this.#unmarkedBytes >= congestionLimits.windowBytesMin;
+    return this.#unmarkedBytes >= windowBytes.idle;
   }
 
   /** True if bytes that were sent at this time are still waiting for their receipt. */
@@ -93,7 +91,6 @@ export class CongestionWindow {
       bytes: this.#unmarkedBytes,
       sentAt: now,
       inFlightBytes: this.#inFlightBytes,
-      spacedPeerMarks: this.#spacedPeerMarks,
       isProbe,
     });
     this.#unmarkedBytes = 0;
@@ -110,28 +107,25 @@ export class CongestionWindow {
     this.#receiptAt = now;
     if (mark.isProbe || roundTripMs < this.#roundTripMsMin) this.#roundTripMsMin = roundTripMs;
     const horizonMs = this.#roundTripMsMin + congestionLimits.horizonMarginMs;
-    this.#isDelayUnexplained = roundTripMs > 2.5 * horizonMs;
+    // A probe that has begun to empty the link goes through, or the link would be emptied again and again.
+    if (!this.#needsProbe) this.#isDelayUnexplained = roundTripMs > 2.5 * horizonMs;
 
     // If the bytes took longer than the horizon to arrive, only a part of them is recent.
     const recentShare = horizonMs / Math.max(horizonMs, Math.min(roundTripMs, sinceReceiptMs));
     this.#recentBytes *= Math.exp(-sinceReceiptMs / horizonMs);
     this.#recentBytes += mark.bytes * recentShare;
-    // Receipts that have waited behind the peer's own window arrive together, and make the link look fast. The round
-    // trip must then stay within four horizons, two for each direction.
-    if (this.#spacedPeerMarks - mark.spacedPeerMarks >= 3)
-      this.#recentBytes = Math.min(
-        this.#recentBytes,
-        (2 * horizonMs * mark.inFlightBytes) / roundTripMs,
-      );
+    // Receipts that arrive together make the link look fast. That happens behind the peer's own bytes, and if
+    // several marks share a WebSocket message. So the round trip limits the window too.
+    const roundTripMsMax = 2 * horizonMs + congestionLimits.extraDelayMsMax;
+    const ceiling = (mark.inFlightBytes * roundTripMsMax) / roundTripMs;
     // Few bytes are no sign of a slow link unless they are late: there may have been little to send.
-    const floor = roundTripMs > horizonMs ? congestionLimits.windowBytesMin : this.#bytes;
-    this.#bytes = Math.max(floor, 2 * this.#recentBytes);
+    const floor = roundTripMs > horizonMs ? windowBytes.min : this.#bytes;
+    const wanted = Math.max(windowBytes.idle, 2 * this.#recentBytes);
+    this.#bytes = Math.max(floor, Math.min(ceiling, wanted));
   }
 
   /** Handles a mark of the peer. */
-  peerMarked(now: number): void {
-    if (now - this.#peerMarkedAt >= congestionLimits.horizonMarginMs / 5) this.#spacedPeerMarks++;
-    this.#peerMarkedAt = now;
+  peerMarked(): void {
     // A probe would take the peer's queue for distance, and the two windows would drive each other up.
     this.#ticksUntilProbe = Math.max(this.#ticksUntilProbe, 2);
   }
@@ -139,6 +133,6 @@ export class CongestionWindow {
   /** Halves the window, because the link may have become slower (RFC 2861). The next receipt restores what is in use. */
   age(): void {
     this.#ticksUntilProbe--;
-    this.#bytes = Math.max(congestionLimits.windowBytesMin, this.#bytes / 2);
+    if (this.#bytes > windowBytes.idle) this.#bytes = Math.max(windowBytes.idle, this.#bytes / 2);
   }
 }

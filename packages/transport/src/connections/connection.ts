@@ -443,7 +443,7 @@ export class ManagedConnection implements LinkOwner {
     const unreadBytes = this.#control?.traffic.backlogBytes ?? 0;
     if (unreadBytes > congestionLimits.unreadBytesMax) return this.#end("overloaded");
     this.#transferred(now);
-    this.#scheduler.window.peerMarked(now);
+    this.#scheduler.window.peerMarked();
     this.#signal("receipt");
   }
 

@@ -24,7 +24,7 @@ const nextTurn = () => new Promise(setImmediate);
 test("a write is not reported as sent while any of its pieces is still being read", async () => {
   const { channel, pieces } = create();
   const sent = vi.fn();
-  channel.write(new Uint8Array(20_000), sent);
+  channel.write(new Uint8Array(10_000), sent);
   await nextTurn();
   expect(pieces).toHaveLength(3);
   for (const piece of pieces.toReversed()) {
@@ -39,7 +39,7 @@ test("a channel that ends keeps to the window until its connection ends, and the
   channel.write(new Uint8Array(100_000));
   channel.end();
   await nextTurn();
-  expect(written()).toBe(32 * 1024);
+  expect(written()).toBe(16 * 1024);
   expect(end).not.toHaveBeenCalled();
   scheduler.release();
   expect(written()).toBe(100_000);
