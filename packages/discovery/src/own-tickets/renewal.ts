@@ -1,6 +1,7 @@
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { sameTexts } from "../catalog/entry.ts";
 import { TicketsUnreadable } from "../problems.ts";
+import { parseJwtPart } from "./jwt.ts";
 import { isWholeJwt } from "./ticket-file.ts";
 
 type Tickets = readonly string[];
@@ -62,6 +63,12 @@ export class TicketRenewal {
           "the new list of tickets has no complete JWT, so it cannot replace a JWT",
         );
       }
+      const isForAnother = (ticket: string): boolean => {
+        const holder = parseJwtPart(ticket.split(".")[1])?.["sub"];
+        return holder !== undefined && holder !== this.#context.peer;
+      };
+      if (tickets.every(isForAnother) && !this.#shown.every(isForAnother))
+        throw new RangeError("the new tickets were issued to another node");
       this.#replace(this.#shown, tickets);
       this.#shown = tickets;
       this.#context.log.info("this node shows new tickets", { count: tickets.length });

@@ -72,11 +72,18 @@ test("a full list is replaced at once, keeps added tickets, and ignores a passin
   await cluster.close();
 });
 
-test("neither an error message nor a part of a JWT replaces a JWT", async () => {
+test("no error message, part of a JWT or other node's ticket replaces a JWT", async () => {
   const { cluster, world, issue, file, problems, shown } = await setUp(4);
   const before = shown();
   const cutInSignature = `${btoa('{"alg":"EdDSA"}')}.${issue(200).split(".")[1]}.abc`;
-  for (const garbage of ["Unauthorized", "a.b.c", issue(200).slice(0, 30), cutInSignature]) {
+  const foreign = issue(200, { sub: "another node" });
+  for (const garbage of [
+    "Unauthorized",
+    "a.b.c",
+    issue(200).slice(0, 30),
+    cutInSignature,
+    foreign,
+  ]) {
     file.content = [garbage];
     await world.run(4_000);
     expect([shown(), problems()]).toEqual([before, ["ticket.unreadable"]]);
