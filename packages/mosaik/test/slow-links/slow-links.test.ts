@@ -75,3 +75,26 @@ test("a closing node delivers its large results", async () => {
   const [results] = await Promise.all([Promise.all(calls), pair.server.close()]);
   expect(results.map(({ length }) => length)).toEqual([300_000, 300_000, 300_000]);
 });
+
+test("a consumer gets a gap if the closing producer's count of the rest cannot reach it", async () => {
+  await using pair = await slowPair();
+  const deliveries = collect(pair.client.streams.consume(Rows).deliveries());
+  const producer = pair.server.streams.produce(Rows);
+  for (let at = 0; at < 3; at++) await producer.send(row.repeat(200));
+  await pair.server.close({ timeoutMs: 5_000 });
+  await pair.cluster.advance(10_000);
+  expect(deliveries).toMatchObject([{ kind: "gap", count: undefined }]);
+});
+
+test("a loop that awaits each publish loses nothing while a distant connection warms up", {
+  tags: "slow",
+}, async () => {
+  await using cluster = await createTestCluster({ dataNodes: 1, latencyMs: [100, 100] });
+  const [server, client] = [await cluster.addNode(), await cluster.addNode()];
+  let received = 0;
+  await client.topics.subscribe(News, "today", { onMessage: () => void received++ });
+  // That is more than the queue for a slow node holds.
+  for (let at = 0; at < 4_000; at++) await server.topics.publish(News, "today", row);
+  await cluster.advance(30_000);
+  expect(received).toBe(4_000);
+});

@@ -51,7 +51,7 @@ export type Delivery<Item> =
       readonly kind: "gap";
       /**
        * The exact number of missed items, or `undefined` if it is unknown because the producer
-       * restarted, or took the place of another of the `best` producers.
+       * restarted, was cut off while it closed, or took the place of another of the `best` producers.
        */
       readonly count: number | undefined;
       /** The node that sent the missed items. After a switch of producers, it is the new producer. */

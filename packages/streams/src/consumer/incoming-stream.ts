@@ -198,6 +198,8 @@ export interface IncomingStreamEvents {
   readonly waitingSinceMs: number;
   /** True if the consumer has preferred other producers since its last subscription to this one. */
   readonly wasPassedOver: boolean;
+  /** True if the producer has withdrawn its offer, so that no later subscription can tell what was missed. */
+  readonly isProducerClosing: boolean;
   /**
    * Called with whether the producer is online, if the consumer has asked. Returns true if the
    * producer thereby takes the place of another.
@@ -544,6 +546,9 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   }
 
   closed(reason: CloseReason): void {
+    // A closing producer counts what it leaves out, but on a slow link its process may end before that count arrives.
+    const isCutOff = reason.by === "transport" && this.#events.isProducerClosing;
+    if (isCutOff && this.subscribed && this.#assignments === undefined) this.#reportGap(undefined);
     this.close(reasonOfClose(reason));
   }
 

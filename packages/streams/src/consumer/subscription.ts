@@ -50,6 +50,7 @@ export interface SubscribingConsumer extends ConsumerContext {
 /** A consumer's subscription to one producer, including the attempts to establish it again. */
 export class Subscription implements IncomingStreamEvents {
   wasPassedOver = false;
+  isProducerClosing = false;
   /**
    * True from when the producer fails or says that it is offline, until it is subscribed and online.
    * Only a consumer with `best` keeps track of this.
@@ -130,6 +131,7 @@ export class Subscription implements IncomingStreamEvents {
     const wasWanted = this.#isWanted;
     this.#entry = entry;
     this.#isOffered = true;
+    this.isProducerClosing = false;
     const { info } = this;
     const { matchesPeers } = this.#consumer;
     if (this.#stream?.rttMs !== undefined) {
@@ -153,6 +155,9 @@ export class Subscription implements IncomingStreamEvents {
    * that items in flight arrive.
    */
   withdraw(): void {
+    // A node that is merely unreachable leaves the catalog as a whole.
+    const { peers } = this.#consumer.environment.discovery.catalog.value;
+    this.isProducerClosing ||= peers.has(this.#entry.peer);
     this.#isOffered = false;
     this.#waitAgain();
     this.#retry.withdraw();

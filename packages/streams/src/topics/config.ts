@@ -74,6 +74,9 @@ export const backlogBytes: number = 1 * mib;
 /** See {@link backlogBytes}. In milliseconds. */
 export const slowMs = 1_000;
 
+/** A burst first gets this many round trips more, up to another `slowMs`, in which the congestion window grows. */
+export const slowStartRoundTrips = 5;
+
 /** The steps in which `slowMs` is counted, in milliseconds. However long this process is blocked, that counts as one step. */
 export const slowStepMs = 100;
 
