@@ -5,6 +5,7 @@ import { pathOf } from "@mosaik/transport/internal";
 import { clockChecks } from "./config.ts";
 import { discoveryMetrics } from "./diagnostics.ts";
 import type { ClockStatus } from "./discovery.ts";
+import { medianOf } from "./median.ts";
 import { ClockDiffers } from "./problems.ts";
 
 /**
@@ -141,14 +142,6 @@ export class ClockWatch {
       this.#context.diagnostics.emit("clock.differs", { peer, aheadMs: Math.round(ms) });
     }
   }
-}
-
-/** Returns the median. Of two middle values, it returns the value that is closer to 0. */
-export function medianOf(numbers: readonly number[]): number | undefined {
-  const sorted = [...numbers].sort((left, right) => left - right);
-  const [low = 0, high = 0] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];
-  if (sorted.length === 0) return undefined;
-  return Math.abs(low) < Math.abs(high) ? low : high;
 }
 
 function differenceOf(aheadMs: number): string {

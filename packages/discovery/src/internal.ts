@@ -5,7 +5,6 @@
  * @module
  */
 
-export { medianOf } from "./clock-watch.ts";
 export {
   type CatalogEntry,
   CatalogEntrySection,
@@ -16,6 +15,7 @@ export {
 } from "./diagnostics.ts";
 export type { EntryVersion, MoreOffers } from "./discovery.ts";
 export { LinkSupervisor, type LinkSupervisorInit } from "./link-supervisor.ts";
+export { medianOf } from "./median.ts";
 export { parseTicketFile } from "./own-tickets/ticket-file.ts";
 export { allRules, checkPolicy, checkRule, safePredicate } from "./peer-decisions.ts";
 export { PreferredPeers } from "./preferred-peers.ts";
