@@ -33,34 +33,44 @@ async function setUpFlow() {
   const addBuilder = async (region: string) => {
     const { node, zone } = await addMember("builder", `region=${region}`);
     const accounts: string[] = [];
-    zone.serve(Submit, ({ account }) => void accounts.push(account));
+    zone.serve(Submit, ({ account }) => {
+      if (account !== "probe") accounts.push(account);
+    });
     return { node, accounts };
   };
   const [east, west] = [await addBuilder("east"), await addBuilder("west")];
   const simulator = await addMember("simulator", "region=east");
   await runSimulator(simulator.node, simulator.zone);
   const source = (await addMember("source")).zone.produce(Orders);
+  /** A call does not wait for the link to a preferred builder if another link is open, so this opens both. */
+  const openLinks = async () => {
+    await cluster.advance(2_000);
+    const probe = { ...order("probe"), fee: 1 };
+    const results = await simulator.node.functions.callAll(simulator.zone.function(Submit), probe);
+    expect(results).toMatchObject([{ ok: true }, { ok: true }]);
+  };
+  await openLinks();
   /** Lets the nodes learn of each other, and then passes orders through the pipeline. */
   const send = async (...accounts: string[]) => {
     await cluster.advance(2_000);
     for (const account of accounts) await source.send(order(account));
     await cluster.advanceUntil(source.flush(), { withinMs: 30_000 });
   };
-  return { cluster, addNode, addMember, east, west, send };
+  return { cluster, addNode, addMember, east, west, send, openLinks };
 }
 
 test("a simulator submits to the builder in its region, and to another only while that is down", async () => {
-  const { cluster, east, west, send } = await setUpFlow();
+  const { cluster, east, west, send, openLinks } = await setUpFlow();
   await send("a", "b", "c", "d");
   cluster.partition([east.node]);
   await cluster.advance(15_000);
   await send("e", "f");
   cluster.heal();
   await cluster.advance(15_000);
-  await send("g"); // this call opens the link to the east again, and does not wait for it
+  await openLinks();
   await send("h", "i", "j");
   expect(east.accounts.toSorted()).toEqual(["a", "b", "c", "d", "h", "i", "j"]);
-  expect(west.accounts.toSorted()).toEqual(["e", "f", "g"]);
+  expect(west.accounts.toSorted()).toEqual(["e", "f"]);
 });
 
 test("a simulator ignores a source for as long as it has the tag `staging`", async () => {
