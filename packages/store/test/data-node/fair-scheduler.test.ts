@@ -71,6 +71,7 @@ test(
           readEveryMs === undefined ? undefined : await keepReading(cluster, polite, readEveryMs);
         // The import begins between two reads of the rare reader.
         await cluster.sleep(2_200);
+        await load(importer, 500); // the congestion windows grow, which is not the time to measure
         const startMs = cluster.world.elapsedMs;
         await load(importer, 500);
         return cluster.world.elapsedMs - startMs;
