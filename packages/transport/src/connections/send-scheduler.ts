@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import { microtasks, OncePerTurn } from "@mosaik/primitives/internal";
-import { coalesceBytesMax, congestionLimits } from "../config.ts";
+import { coalesceBytesMax, congestionLimits, linkBacklogBytesMax } from "../config.ts";
 import type { Channel, ChannelListener } from "../transport.ts";
 import { CongestionWindow } from "./congestion-window.ts";
 
@@ -143,7 +143,9 @@ class ScheduledChannel implements Channel {
   }
 
   get full(): boolean {
-    const isFull = this.#waitingBytes >= congestionLimits.channelBytesMax || this.#channel.full;
+    // A writer that does not listen would never hear that there is room again.
+    const bytesMax = this.#listener ? congestionLimits.channelBytesMax : linkBacklogBytesMax;
+    const isFull = this.#waitingBytes >= bytesMax || this.#channel.full;
     this.#wasFull ||= isFull;
     return isFull;
   }
