@@ -98,3 +98,21 @@ test("a loop that awaits each publish loses nothing while a distant connection w
   await cluster.advance(30_000);
   expect(received).toBe(4_000);
 });
+
+test("a peer stays in the catalog while its announcements wait for a minute behind a window from faster times", async () => {
+  await using pair = await slowPair();
+  const { cluster, server, client } = pair;
+  const rows = collect(client.streams.consume(Rows));
+  const producer = server.streams.produce(Rows);
+  cluster.throttle({ bytesPerSecond: 1e9 });
+  for (let at = 0; at < 8; at++) await producer.send(row.repeat(100));
+  await producer.flush();
+  cluster.throttle({ bytesPerSecond: 50_000 });
+  const sizes = new Set<number>();
+  for (const { discovery } of [server, client])
+    discovery.catalog.subscribe(({ peers }) => sizes.add(peers.size));
+  await producer.send(row.repeat(300));
+  await cluster.advance(70_000);
+  expect(rows).toHaveLength(9);
+  expect(sizes).not.toContain(1);
+});
