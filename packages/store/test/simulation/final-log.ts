@@ -34,8 +34,11 @@ KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entr
   const { version, epoch } = this.head;
   // The changes to a copy that is arriving in a space, or that is left there, are not the application's.
   const isCopy = this.moves.isHidden(Book.name);
+  const frozenKeys = this.moves.phaseOf(Cache.name) === "frozen" ? cachedKeys(this) : [];
   const result = apply.call(this, command, entry);
   if (isCopy) return result;
+  if (frozenKeys.length > 0 && !this.moves.isHidden(Cache.name))
+    recording?.addFrozenExpiries(this, version, frozenKeys);
   // Every space begins empty, with an epoch of its own.
   recording?.add(this, version, epoch !== 0 && epoch !== this.head.epoch);
   if ("wallMs" in command) recording?.addScheduledJobs(this, version, command.wallMs);
@@ -87,6 +90,8 @@ export class FinalLog implements Disposable {
   syncedAt = 0;
   readonly #now: () => number;
   readonly #mapSteps = new Map<number, Recorded>();
+  /** By version and committed time, because these steps have no version of their own. */
+  readonly #frozenExpiries = new Map<string, Recorded>();
   readonly #structureSteps = new Map<number, Recorded>();
   readonly #scheduledJobs = new Map<number, ScheduledJob>();
 
@@ -97,12 +102,12 @@ export class FinalLog implements Disposable {
 
   /** All steps of the maps in order, beginning with an empty state. */
   steps(): Step[] {
-    return withStates(this.#mapSteps);
+    return withStates([...this.#mapSteps.values(), ...this.#frozenExpiries.values()]);
   }
 
   /** All steps of the list, the set and the priority queue in order, beginning with an empty state. */
   structureSteps(): Step[] {
-    return withStates(this.#structureSteps);
+    return withStates([...this.#structureSteps.values()]);
   }
 
   /** The jobs that `queue.schedule` has added, in order. */
@@ -124,6 +129,21 @@ export class FinalLog implements Disposable {
       const found = isNewEpoch ? [epochOf(machine, formats)] : writesOf(machine, after, formats);
       for (const step of found) this.#note(steps, { ...step, at });
     }
+  }
+
+  /**
+   * Notes which keys of the frozen cache have expired during a command. Readers stop seeing them as soon as the time is
+   * committed, but their removal is logged only after the move.
+   */
+  addFrozenExpiries(machine: KeyspaceMachine, version: number, before: readonly Key[]): void {
+    const left = cachedKeys(machine);
+    const expired = before.filter((key) => !left.includes(key));
+    const id = `${version} ${machine.head.now}`;
+    if (expired.length === 0 || this.#frozenExpiries.has(id)) return;
+    const changes = Object.fromEntries(
+      expired.map((key) => [`${Cache.name}/${decodeKey(key)}`, null]),
+    );
+    this.#frozenExpiries.set(id, { version, at: this.#now(), cause: "expiry", changes });
   }
 
   /** Notes the jobs that a command has added to the scheduled queue. */
@@ -162,6 +182,10 @@ export class FinalLog implements Disposable {
   }
 }
 
+function cachedKeys(machine: KeyspaceMachine): Key[] {
+  return [...machine.view(Cache).scan({})].map(([key]) => key);
+}
+
 function epochOf(machine: KeyspaceMachine, formats: readonly Format[]): Omit<Recorded, "at"> {
   const content = formats.flatMap((format) =>
     [...machine.view(format.collection).scan({})].flatMap(([key, entry]) =>
@@ -198,9 +222,10 @@ function show(format: Format, key: Key, entry: Entry | undefined): unknown[][] {
   return [[`${format.collection.name}/${name}`, entry ? format.shownValue(entry, key) : null]];
 }
 
-function withStates(recorded: ReadonlyMap<number, Recorded>): Step[] {
+/** Steps with the same version keep their order. */
+function withStates(recorded: readonly Recorded[]): Step[] {
   const steps: Step[] = [{ version: 0, at: 0, cause: "epoch", changes: {}, state: {} }];
-  for (const step of [...recorded.values()].sort((a, b) => a.version - b.version)) {
+  for (const step of recorded.toSorted((a, b) => a.version - b.version)) {
     const merged = { ...(step.cause === "epoch" ? {} : steps.at(-1)?.state), ...step.changes };
     const state = Object.fromEntries(Object.entries(merged).filter(([, value]) => value !== null));
     steps.push({ ...step, state });
