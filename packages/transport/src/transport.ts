@@ -236,7 +236,7 @@ export interface Channel {
   readonly protocol: string;
   /** True while the buffers are full: wait for `drained` before writing more. */
   readonly full: boolean;
-  /** @internal When bytes last left a channel that takes turns with others, in milliseconds of the monotonic clock. */
+  /** @internal When bytes last left a channel that takes turns with others, or began to wait there, in milliseconds of the monotonic clock. */
   readonly sentAt?: number;
   /** @internal True while such a channel has bytes that wait for their turn. */
   readonly isWaiting?: boolean;

@@ -20,6 +20,7 @@ interface PendingMark {
  * quarter of its window, and the peer answers it with a *receipt*, which shows that the bytes before it have arrived.
  * The window is twice what has arrived within the last *horizon*, which is the shortest round trip plus 100 ms. It
  * therefore at least doubles with each round trip until the link is full, and then holds two horizons' worth of bytes.
+ * It stays at 32 KiB or more, unless round trips then take much longer than that.
  *
  * BBR (Cardwell and others, 2016) also derives its window from the delivery rate. We count bytes instead of
  * extrapolating a rate, because a traffic shaper lets the first few through at full speed.

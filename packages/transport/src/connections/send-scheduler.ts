@@ -158,6 +158,7 @@ class ScheduledChannel implements Channel {
       this.sentAt = this.#scheduler.now;
       this.#scheduler.sent(byteLength);
     } else {
+      if (!this.isWaiting) this.sentAt = this.#scheduler.now; // the wait begins now, not at the last write
       this.#writes.push({ rest: bytes, heldBytes: byteLength, sent });
       this.#waitingBytes += byteLength;
       this.#scheduler.enlist(this);
