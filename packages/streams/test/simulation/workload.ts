@@ -108,6 +108,8 @@ class Story implements WorkloadRun {
         const peers: string[] = consumer?.producers.map(({ peer }) => peer) ?? [];
         return !consumer?.when.caughtUp().met || open().some(({ peer }) => !peers.includes(peer));
       });
+    // A process whose pause has just ended still counts the subscriptions that its producers have given up.
+    await sim.sleep(1_000);
     await sim.until(() => absent().length === 0, settleMs);
     for (const { name } of absent()) sim.violation(`${name} has not caught up`);
 
