@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineFunction, defineStream, defineTopic } from "../../src/index.ts";
+import { defineFunction, defineStream, defineTopic, silentLogger } from "../../src/index.ts";
 import { createTestCluster } from "../../src/testing.ts";
 
 const Rows = defineStream("rows", { schema: z.string() });
@@ -115,4 +115,21 @@ test("a peer stays in the catalog while its announcements wait for a minute behi
   await cluster.advance(70_000);
   expect(rows).toHaveLength(9);
   expect(sizes).not.toContain(1);
+});
+
+test("an item that fails at one member after the other is no progress for a closing producer", async () => {
+  await using cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
+  const [server, client] = [await cluster.addNode(), await cluster.addNode()];
+  const producer = server.streams.produce(Rows);
+  const fail = () => Promise.reject(new Error("failed"));
+  const first = client.streams.work(Rows, fail, { group: "readers" });
+  await producer.send(row);
+  client.streams.work(Rows, fail, { group: "readers" });
+  await cluster.advance(100);
+  const startedAt = cluster.now();
+  const closing = producer.close();
+  await cluster.advance(1_500);
+  await first.close();
+  await closing;
+  expect(Math.round((cluster.now() - startedAt) / 1_000)).toBe(2);
 });

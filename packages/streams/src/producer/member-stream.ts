@@ -207,7 +207,9 @@ export class MemberStream implements LinkListener<StreamMessage> {
     this.#pace.onSent(this.#sent, this.#clock.monotonic());
     this.#egress?.spend(batch.bytes);
     const highest = Math.max(this.#highestTried, ...sequences);
-    this.#repeatsSince = highest > this.#highestTried ? undefined : this.progressAt;
+    // An item that has failed at another member is a repetition too.
+    const isNew = highest > this.#highestTried && failures.includes(0);
+    this.#repeatsSince = isNew ? undefined : this.progressAt;
     this.#highestTried = highest;
     link.send({
       kind: "assign",
