@@ -415,7 +415,7 @@ export class Host {
 
 /** One end of a link: messages arrive as they are, and only their size is counted. */
 class SimulatedLink implements Link<unknown> {
-  readonly progressAt = Number.NEGATIVE_INFINITY;
+  readonly stalledMs = Number.POSITIVE_INFINITY;
   readonly peer: PeerId;
   readonly version = Number.POSITIVE_INFINITY; // of the same release
   readonly rttMs = 50;

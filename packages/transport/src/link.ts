@@ -93,12 +93,12 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     return this.#writer.full;
   }
 
-  get progressAt(): number {
+  get stalledMs(): number {
     const { sentAt = Number.NEGATIVE_INFINITY, isWaiting } = this.#writer.channel;
     const now = this.#init.clock.monotonic();
     // Bytes that wait for their turn get nearer to it with everything that the connection delivers.
     const deliveringUntil = this.#home.deliveringUntil(isWaiting ? now : sentAt);
-    return Math.max(sentAt, Math.min(now, deliveringUntil, sentAt + congestedMsMax));
+    return now - Math.max(sentAt, Math.min(now, deliveringUntil, sentAt + congestedMsMax));
   }
 
   /** Bytes sent and received, and bytes that wait. */

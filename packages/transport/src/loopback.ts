@@ -68,7 +68,7 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
    * they send.
    */
   readonly full = false;
-  progressAt = Number.NEGATIVE_INFINITY;
+  #sentAt = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
   other: LoopbackEnd<Value, Reasons> | undefined;
   readonly #protocol: Protocol<Value, Reasons>;
@@ -100,14 +100,18 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
     const { message } = this.#protocol;
     const bytes = message.encode(value); // both ends have values of their own
     const { other } = this;
-    this.progressAt = this.#clock.monotonic();
+    this.#sentAt = this.#clock.monotonic();
     if (!this.closed) other?.deliver((listener) => other.#message(bytes, listener));
     return true;
   }
 
+  get stalledMs(): number {
+    return this.#clock.monotonic() - this.#sentAt;
+  }
+
   sendData(frames: Uint8Array): boolean {
     const { other } = this;
-    this.progressAt = this.#clock.monotonic();
+    this.#sentAt = this.#clock.monotonic();
     if (!this.closed) other?.deliver((listener) => other.#data(frames, listener));
     return true;
   }

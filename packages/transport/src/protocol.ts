@@ -170,11 +170,11 @@ export interface Link<Value, Reasons extends ReasonTable = ReasonTable> {
    */
   readonly full: boolean;
   /**
-   * When this end's bytes last made progress, in milliseconds of the monotonic clock: some of them left, or the
-   * connection was delivering a backlog in which they may wait. Count a timeout from here, so that a slow link is not
-   * taken for a stuck peer. It is `-Infinity` until something has been sent.
+   * How long ago this end's bytes last made progress, in milliseconds: some of them left, or the
+   * connection was delivering a backlog in which they may wait. Count a timeout from then, so that a slow link is not
+   * taken for a stuck peer. It is `Infinity` until something has been sent.
    */
-  readonly progressAt: number;
+  readonly stalledMs: number;
   /** True once the link has ended. */
   readonly closed: boolean;
   /**

@@ -62,7 +62,7 @@ export class CatalogSync {
   readonly #store: ReplicatedCatalog;
   readonly #listener: CatalogSyncListener;
   /** When each session last received a message. */
-  readonly #received = new WeakMap<SyncLink, { readonly progressAt: number }>();
+  readonly #received = new WeakMap<SyncLink, number>();
   readonly #idsMax: number;
   readonly #exchanges = new Map<PeerId, SyncExchange>();
   readonly #inbound = new Set<SyncLink>();
@@ -200,7 +200,11 @@ export class CatalogSync {
     const limit = {
       limitMs: (ms: number) => Math.max(0, Math.min(ms, endsAt - clock.monotonic())),
     };
-    const watched = () => links.flatMap((link) => [link, this.#received.get(link) ?? link]);
+    const watched = () =>
+      links.flatMap((link) => [
+        link,
+        { stalledMs: clock.monotonic() - (this.#received.get(link) ?? Number.NEGATIVE_INFINITY) },
+      ]);
     return afterIdle(clock, { idleMs: syncLimits.deadlineMs, watched, limit }, expire);
   }
 
@@ -303,7 +307,7 @@ export class CatalogSync {
     };
     link.listen({
       message: (message) => {
-        this.#received.set(link, { progressAt: this.#context.clock.monotonic() });
+        this.#received.set(link, this.#context.clock.monotonic());
         const { entries, refuse, suspected } = session.receive(message);
         if (refuse !== undefined) return link.close("protocol-violation", refuse);
         if (suspected !== undefined) this.#store.refute(suspected);

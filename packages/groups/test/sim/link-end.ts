@@ -27,7 +27,7 @@ export class LinkEnd implements Link<unknown> {
   readonly direction: "inbound" | "outbound";
   readonly version: number;
   readonly rttMs = 1;
-  readonly progressAt = Number.NEGATIVE_INFINITY;
+  readonly stalledMs = Number.POSITIVE_INFINITY;
   /** Packets in flight, oldest first. */
   readonly packets: Packet[] = [];
   /** Time at which the last packet arrived. */

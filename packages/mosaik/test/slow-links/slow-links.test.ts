@@ -10,7 +10,9 @@ const row = "x".repeat(10_000);
 
 /** Two nodes with 1 Mbit/s between them. */
 async function slowPair() {
-  const cluster = await createTestCluster({ dataNodes: 1, bytesPerSecond: 125_000 });
+  const cluster = await createTestCluster({ dataNodes: 1 });
+  await cluster.advance(3_600_000); // skipped time sets the clocks of services apart from those of connections
+  cluster.throttle({ bytesPerSecond: 125_000 });
   const [server, client] = [await cluster.addNode(), await cluster.addNode()];
   server.functions.serve(Download, (bytes) => "x".repeat(bytes));
   await client.functions.call(Download, 0);
@@ -124,12 +126,13 @@ test("an item that fails at one member after the other is no progress for a clos
   const fail = () => Promise.reject(new Error("failed"));
   const first = client.streams.work(Rows, fail, { group: "readers" });
   await producer.send(row);
+  await cluster.advance(1_100);
   client.streams.work(Rows, fail, { group: "readers" });
   await cluster.advance(100);
   const startedAt = cluster.now();
   const closing = producer.close();
-  await cluster.advance(1_500);
+  await cluster.advance(700);
   await first.close();
   await closing;
-  expect(Math.round((cluster.now() - startedAt) / 1_000)).toBe(2);
+  expect(cluster.now() - startedAt).toBe(2_000);
 });

@@ -179,7 +179,8 @@ export class PresenceReplica implements SubscriberListener {
       owner.answers++;
       owner.refusing.clear();
       owner.expiry?.cancel();
-      const timeout = { idleMs: tuning.peerWaitMs, watched: () => [owner] };
+      const watched = () => [{ stalledMs: context.clock.monotonic() - owner.progressAt }];
+      const timeout = { idleMs: tuning.peerWaitMs, watched };
       owner.expiry = afterIdle(context.clock, timeout, () => {
         this.#drop(owner, ">", ({ link }) => link < owner.links);
         const { entries, refusing, refused } = owner;

@@ -114,9 +114,10 @@ export class MemberStream implements LinkListener<StreamMessage> {
     return this.#member.link.rttMs;
   }
 
-  /** The progress of its link. Repetitions do not count, or an item that always fails would keep the producer open. */
-  get progressAt(): number {
-    return this.#repeatsSince ?? this.#member.link.progressAt;
+  /** The time since its link made progress. Repetitions do not count, or an item that always fails would keep the producer open. */
+  get stalledMs(): number {
+    if (this.#repeatsSince === undefined) return this.#member.link.stalledMs;
+    return this.#clock.monotonic() - this.#repeatsSince;
   }
 
   get uptimeMs(): number {
@@ -209,7 +210,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const highest = Math.max(this.#highestTried, ...sequences);
     // An item that has failed at another member is a repetition too.
     const isNew = highest > this.#highestTried && failures.includes(0);
-    this.#repeatsSince = isNew ? undefined : this.progressAt;
+    this.#repeatsSince = isNew ? undefined : this.#clock.monotonic() - this.stalledMs;
     this.#highestTried = highest;
     link.send({
       kind: "assign",

@@ -104,8 +104,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     return this.#link.rttMs;
   }
 
-  get progressAt(): number {
-    return this.#link.progressAt;
+  get stalledMs(): number {
+    return this.#link.stalledMs;
   }
 
   get isLinkFull(): boolean {
@@ -129,7 +129,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   /** True if it has returned no credit since its queue began to fill, and nothing has moved for {@link stallMs}. */
   get isStuck(): boolean {
     if (this.#stuckAtMs === undefined) return false;
-    return this.#clock.monotonic() >= Math.max(this.#stuckAtMs, this.progressAt + stallMs);
+    return this.#clock.monotonic() >= this.#stuckAtMs && this.stalledMs >= stallMs;
   }
 
   /** Sends queued items while there is credit and the link has room. */

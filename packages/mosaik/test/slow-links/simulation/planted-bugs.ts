@@ -6,7 +6,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "progress-ignored",
     bug: "a timeout expires although its link is making progress",
-    patches: [{ from: "progressAt = Math.max(progressAt, one.progressAt);", to: ";" }],
+    patches: [{ from: "stalledMs = Math.min(stalledMs, one.stalledMs);", to: ";" }],
     violation: /the producer closed|hardly reads|data loss|too slow/,
     seed: 1,
   },

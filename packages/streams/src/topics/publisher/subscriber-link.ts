@@ -91,8 +91,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     return this.#link.peer;
   }
 
-  get progressAt(): number {
-    return this.#link.progressAt;
+  get stalledMs(): number {
+    return this.#link.stalledMs;
   }
 
   /** The state of the link, for diagnostics. */
