@@ -1,3 +1,4 @@
+import { execFileSync, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -123,4 +124,12 @@ test("the ticket file is followed through a swap of symbolic links, a rename and
   expect(await tickets()).toEqual(["third", "fourth"]);
   writeFileSync(path, "eyJhbGci");
   await expect(tickets()).rejects.toThrow("ends in the middle of a ticket");
+});
+
+test.runIf(process.platform !== "win32")("tickets from a pipe are read once", () => {
+  const path = join(folder, "pipe");
+  execFileSync("mkfifo", [path]);
+  spawn("sh", ["-c", 'echo piped > "$0"', path]);
+  const { tickets } = optionsFromEnv({ network: "shop" }, { MOSAIK_TICKET_FILE: path });
+  expect(tickets).toEqual(["piped"]);
 });

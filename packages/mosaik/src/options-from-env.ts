@@ -256,9 +256,12 @@ function secretKeyOf(read: EnvReader): Uint8Array | undefined {
 function ticketsOf(read: EnvReader): NodeOptions["tickets"] {
   const given = read.text("TICKET_FILE");
   if (given === undefined) return undefined;
-  read.file("TICKET_FILE"); // a wrong path fails here, with the name of its variable
+  const text = read.file("TICKET_FILE") ?? ""; // a wrong path fails here, with the name of its variable
   const { process } = globalThis;
   const path = process.getBuiltinModule("node:path").resolve(given);
+  // A pipe can be read only once.
+  if (!process.getBuiltinModule("node:fs").statSync(path).isFile())
+    return parseTicketFile(text, given);
   const { readFile } = process.getBuiltinModule("node:fs/promises");
   return async () => parseTicketFile(await readFile(path, "utf8"), given);
 }

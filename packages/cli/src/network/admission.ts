@@ -1,4 +1,4 @@
-import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { parseTicketFile } from "@mosaik/discovery/internal";
@@ -108,13 +108,16 @@ async function credentialsOf(
 }
 
 /**
- * Returns the function by which a node follows its ticket file.
+ * Returns the function by which a node follows its ticket file. A pipe can be read only once, so it yields a list.
  *
  * @param issued - the tickets that the command has issued to itself.
  * @throws `FILE_ERROR` or `USAGE` if the file cannot be read now.
  */
 function ticketReader(environment: Environment, file: string, issued: readonly string[]) {
-  let hadTickets = readText(environment, file).trim() !== "";
+  const text = readText(environment, file);
+  if (!statSync(resolve(environment.cwd, file)).isFile())
+    return [...parseTicketFile(text, file), ...issued];
+  let hadTickets = text.trim() !== "";
   return async (): Promise<readonly string[]> => {
     const tickets = parseTicketFile(await readFile(resolve(environment.cwd, file), "utf8"), file);
     hadTickets ||= tickets.length > 0;
