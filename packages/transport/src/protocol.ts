@@ -170,7 +170,7 @@ export interface Link<Value, Reasons extends ReasonTable = ReasonTable> {
    */
   readonly full: boolean;
   /**
-   * How long ago this end's bytes last made progress, in milliseconds: some of them left, or the
+   * How long ago this end's bytes last made progress, in milliseconds: some of them left or began to wait, or the
    * connection was delivering a backlog in which they may wait. Count a timeout from then, so that a slow link is not
    * taken for a stuck peer. It is `Infinity` until something has been sent.
    */
