@@ -92,6 +92,7 @@ test("a node with a folder is a data node, which has the data after a restart", 
 test.each([
   ["--data disk", "--data disk needs a folder"],
   ["--data memory --replicas 3", "--replicas has no effect in memory"],
+  ["--data memory --leave-on-close", "--leave-on-close needs a data node on disk"],
   ["--dir unused --replicas 8", "replicas must be"],
   ["--founders 3", "--founders has no effect on a node that keeps no shared data"],
   ["--space events", "--space has no effect on a node that keeps no shared data"],

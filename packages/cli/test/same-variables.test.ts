@@ -17,6 +17,7 @@ const options = createCommands(environmentWith({}))
 
 /** These configure the command itself, and not its node. */
 const ofTheCommand = [
+  "CLOSE_TIMEOUT",
   "COLOR",
   "CONTEXT",
   "HEALTH",

@@ -88,6 +88,15 @@ export interface DataOptions {
    * quarter of the heap limit.
    */
   readonly quotaBytes?: number | undefined;
+  /**
+   * Drains this data node whenever it closes, for a disk that dies with its machine. With
+   * `closeOnSignals`, that happens at SIGTERM. It needs `dir`.
+   *
+   * The drain may take until 80% of the shutdown's `timeoutMs`, so allow for copying the data. If it
+   * is refused or overdue, the node logs why and closes. Unlike the drain of `dataNode.leave()`, it
+   * ends with a restart. Default: false, so a restart moves no data.
+   */
+  readonly leaveOnClose?: boolean | undefined;
 }
 
 /** `tuning.data` of `createNode`: the timings of a new key space, and the limits of its group. */
@@ -169,6 +178,8 @@ export function checkDataOptions(options: HostOptions): void {
           : 'dir or data: "memory"'),
     );
   }
+  if (options.leaveOnClose && (data !== undefined || options.dir === undefined))
+    throw new TypeError("`leaveOnClose` needs a data node on disk");
   checkServedSpaces({ ...options, replaceAfterMs: tuning?.data?.replaceAfterMs });
   if (founders === undefined) return;
   if (typeof founders === "number") return checkInteger("founders", founders, 1);
@@ -214,6 +225,7 @@ export function dataNodeOf(
       ...start,
       space,
       replicas: options.replicas,
+      leaveOnClose: options.leaveOnClose,
       replaceAfterMs: tuning?.data?.replaceAfterMs,
       servesEverySpace: isOnLaptop && space === undefined,
       mayBeSeed: [options.listen ?? []].flat().some(hasFixedPort),

@@ -206,6 +206,7 @@ export async function startNode(
     replicas: _replicas,
     founders: _founders,
     quotaBytes: _quotaBytes,
+    leaveOnClose: _leaveOnClose,
     ...rest
   } = options;
   const { listen, announce, origins, mdns, relay, viaRelays, webrtc, ...common } = rest;
@@ -291,6 +292,7 @@ const optionNames: OptionNames<AllOptions> = {
   replicas: true,
   founders: true,
   quotaBytes: true,
+  leaveOnClose: "boolean",
   tags: true,
   ...libp2pNames,
   admit: true,

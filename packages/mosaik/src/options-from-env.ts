@@ -20,6 +20,7 @@ const variableNames = [
   "DIR",
   "FOUNDERS",
   "KEY_FILE",
+  "LEAVE_ON_CLOSE",
   "LISTEN",
   "MDNS",
   "NETWORK",
@@ -52,6 +53,7 @@ const variableNames = [
  * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_SPACE`, `MOSAIK_REPLICAS`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `space`, `replicas`, `founders`, `quotaBytes` (such as `20G`) |
  * | `MOSAIK_KEY_FILE`, `MOSAIK_TICKET_FILE`, `MOSAIK_ADMIT`, `MOSAIK_AUTHORITY` | `secretKey`, `tickets`, `admit` (the issuer of tickets for joining), `authorities` |
  * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
+ * | `MOSAIK_LEAVE_ON_CLOSE` | `leaveOnClose` |
  * | `MOSAIK_MDNS`, `MOSAIK_RELAY` | `mdns`, `relay` |
  *
  * The node reads the ticket file again every second, so a renewed ticket needs no restart.
@@ -104,6 +106,7 @@ export function optionsFromEnv(
         parseFounders,
       ),
       quotaBytes: read.parsed("QUOTA", "a size such as 500M or 20G", parseSize),
+      leaveOnClose: read.boolean("LEAVE_ON_CLOSE"),
       secretKey: secretKeyOf(read),
       tickets: ticketsOf(read),
       admit: read.parsed("ADMIT", "the peer id of an issuer", joinRuleOf),

@@ -28,6 +28,8 @@ export interface Lifecycle {
    * replace or reuse the first instead of failing.
    */
   readonly hasHotReloads: boolean;
+  /** True from the first step of the shutdown on, while the services still work as usual. */
+  readonly isClosing: boolean;
   /**
    * Registers something that runs the application's code, such as a worker. Dispose of the result when it has ended.
    *
@@ -104,6 +106,10 @@ export class NodeLifecycle implements Lifecycle {
     const hook = { run, name };
     this.#hooks.add(hook);
     return { [Symbol.dispose]: () => void this.#hooks.delete(hook) };
+  }
+
+  get isClosing(): boolean {
+    return this.#deadline !== undefined;
   }
 
   /** Whether the running code is a part of some work that a closing node waits for. */

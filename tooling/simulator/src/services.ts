@@ -44,6 +44,7 @@ export function simulatedServices(machine: Machine, sim: Simulation): ServiceFac
       engine: modelEngine,
       replaceAfterMs: conditions.replaceAfterMs,
       quotaBytes: machine.quotaBytes,
+      leaveOnClose: machine.leaveOnClose,
       tuning: snapshotEntries === undefined ? {} : { snapshotEntries, snapshotTrailing: 10 },
       timings: { bootstrapDelayMs: 500 },
     }),

@@ -13,6 +13,7 @@ test.each([
   { scenario: "move-races", variant: "every race", seed: 1 },
   { scenario: "rollout", variant: "a hung disk", seed: 4 },
   { scenario: "rollout", variant: "a starved data node", seed: 2 },
+  { scenario: "rollout", variant: "machines that are replaced and drain themselves", seed: 9 },
   { scenario: "verdict", variant: "work that stops", seed: 1 },
 ])("$scenario passes with $variant", async ({ scenario, seed }) => {
   const workloads = scenarios.get(scenario) ?? expect.unreachable("the scenario exists");

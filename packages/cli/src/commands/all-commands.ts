@@ -79,6 +79,15 @@ export function createCommands(environment: Environment): AnyCommand[] {
         ).choices(["disk", "memory", "none"] as const),
       )
       .option(
+        "--leave-on-close",
+        "drain this data node at SIGTERM, for a disk that dies with its machine; a restart ends that drain",
+      )
+      .option(
+        "--close-timeout <duration>",
+        "how long the shutdown may take; the drain of --leave-on-close gets 80% of it (default: 25s)",
+        parseDuration,
+      )
+      .option(
         "--space <names>",
         "the key spaces that this data node may hold, with commas between them; give all machines the same list (default: default)",
         parseSpaces,

@@ -20,6 +20,8 @@ type RelaySetting = NonNullable<Libp2pTransportOptions["relay"]>;
 /** Options of `node`. */
 type RunFlags = NodeFlags & {
   readonly relay?: RelaySetting | undefined;
+  readonly leaveOnClose?: boolean | undefined;
+  readonly closeTimeout?: number | undefined;
   readonly data?: "disk" | "memory" | "none" | undefined;
   readonly space?: readonly string[] | undefined;
   readonly replicas?: number | undefined;
@@ -72,9 +74,12 @@ export async function runNode(
       data: data === "none" ? undefined : data,
       spaces: options.space,
     });
-    await whenTerminated(environment.signal);
+    // The probes and metrics are served until the node has closed, because a drain can take minutes.
+    await whenTerminated(environment.signal).finally(() => {
+      notice(environment, options, "leaving the network");
+      return node.close({ timeoutMs: options.closeTimeout });
+    });
   } finally {
-    notice(environment, options, "leaving the network");
     await node.close();
   }
 }
@@ -99,6 +104,11 @@ function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
       "--replicas has no effect in memory, where every data node holds all its spaces";
     throw new CliError("USAGE", message, {
       hint: "keep the data on disk, or leave --replicas out",
+    });
+  }
+  if (place !== "disk" && flags.leaveOnClose) {
+    throw new CliError("USAGE", "--leave-on-close needs a data node on disk", {
+      hint: "keep the data on disk with --dir FOLDER, or leave --leave-on-close out",
     });
   }
   if (quota !== undefined && quota < quotaBytesMin) {
@@ -136,6 +146,7 @@ async function startNode(
     ...(dir !== undefined && { dir: resolve(environment.cwd, dir) }),
     ...(data !== "disk" && { data: data === "memory" ? data : false }),
     ...(founders !== undefined && { founders }),
+    leaveOnClose: options.leaveOnClose,
     space: options.space,
     replicas: options.replicas,
     quotaBytes: options.quota,

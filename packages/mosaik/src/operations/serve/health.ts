@@ -37,7 +37,8 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
  * - `GET /readyz` answers 200 if the node has joined its network, is not closing, and all its
  *   groups are ready. A group is ready if this node has caught up, knows a leader, and has no disk
  *   that hangs. A data node must also be ready in the spaces that it holds, have reached the others
- *   that it lists, and still have its folder. The answer is about this node alone, so a rolling
+ *   that it lists, and still have its folder. Until it has first been ready, it also waits for all
+ *   holders of those spaces. From then on the answer is about this node alone, so a rolling
  *   restart also runs `mosaik data can-stop` before each stop.
  *
  * There is no authentication, and requests from web pages are refused. Closing the node does not

@@ -35,6 +35,11 @@ export interface DataNodeOptions extends Pick<Founding, "founders"> {
   readonly replicas?: number | undefined;
   /** How long a data node may be away before its spaces are copied to others, in milliseconds. Default: two minutes. */
   readonly replaceAfterMs?: number | undefined;
+  /**
+   * Drains this data node on disk when its node closes, within 80% of the shutdown's `timeoutMs`. If the drain is refused
+   * or overdue, the node logs why and closes. A restart ends the drain. Default: false.
+   */
+  readonly leaveOnClose?: boolean | undefined;
   /** Where this data node keeps its log. Default: the storage of the node's groups. */
   readonly storage?: LogStorage | undefined;
   /**
@@ -78,7 +83,8 @@ export interface DataNode extends Service {
   readonly settled: boolean;
   /**
    * A space that keeps this data node from being ready, or `undefined` if it is ready. A space that it holds must have
-   * caught up here, and any other that it may hold must have answered once. `/readyz` reports this.
+   * caught up here, and any other that it may hold must have answered once. A data node on disk that has never been
+   * ready also waits until all holders of those spaces are present and have caught up. `/readyz` reports this.
    */
   readonly unreadySpace: string | undefined;
   /** The spaces that it holds at the moment, by name and in the order of the option `space`. */

@@ -20,6 +20,7 @@ const optionNames: OptionNames<DataNodeOptions> = {
   space: true,
   replicas: true,
   replaceAfterMs: true,
+  leaveOnClose: "boolean",
   storage: true,
   quotaBytes: true,
   engine: true,
@@ -76,6 +77,8 @@ export function wiredDataNode(
       const { startDataNode } = await context.clock.load(import("./start.ts"));
       const storage = options.storage ?? groups.storage;
       if (options.replicas !== undefined && !storage.durable) throw replicasInMemory();
+      if (options.leaveOnClose && !storage.durable)
+        throw new TypeError("`leaveOnClose` needs a data node on disk");
       const key = keyspaceGroupKey(context.network, storage.durable);
       const readers = new Map();
       localReaders.set(discovery, readers);

@@ -1,6 +1,13 @@
 import { failureDomainOf } from "@mosaik/groups/internal";
 import { type Condition, condition, MosaikError, WatchSource } from "@mosaik/primitives";
-import { abortable, checkOptions, Deadline, every, waitOptions } from "@mosaik/primitives/internal";
+import {
+  abortable,
+  checkOptions,
+  Deadline,
+  every,
+  waitAtMost,
+  waitOptions,
+} from "@mosaik/primitives/internal";
 import type { ProblemReporter } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placement, requestTimeoutMs } from "../../config.ts";
@@ -72,6 +79,8 @@ export class RunningDataNode implements DataNode {
   readonly #asked = new Set<string>();
   #founded: Disposable | undefined;
   #leaving: PromiseWithResolvers<void> | undefined;
+  /** True if `leaveOnClose` has asked for the drain, and not `leave()`. */
+  #isDrainTemporary = false;
   /** When the planner was last heard, on the monotonic clock. */
   #polledAtMs: number;
   readonly #problems: ProblemReporter;
@@ -86,9 +95,7 @@ export class RunningDataNode implements DataNode {
     const changed = (): void => this.#review();
     const replicas = new LocalReplicas(init, spaces, file, changed);
     this.#replicas = replicas;
-    const mayBeNeeded = (space: string): boolean =>
-      file.records.length === 0 && !this.#settled.includes(space);
-    this.#readiness = new Readiness({ context, discovery, spaces, replicas, mayBeNeeded, changed });
+    this.#readiness = new Readiness({ context, discovery, spaces, replicas, changed });
     this.when = {
       ready: (wait): Condition => condition(this.#isReady, (isReady) => isReady, wait),
     };
@@ -129,6 +136,8 @@ export class RunningDataNode implements DataNode {
       this.#resources.push({
         [Symbol.dispose]: every(context.clock, placement.idleRoundMs, () => this.#checkPolls()),
       });
+    if (this.#init.options.leaveOnClose)
+      this.#resources.push(context.lifecycle.addWork((withinMs) => this.#leaveOnClose(withinMs)));
     this.#state = "open";
     void this.#lookForDefaultSpace();
     this.#review();
@@ -198,7 +207,9 @@ export class RunningDataNode implements DataNode {
     if (this.#state === "closed") return;
     this.#replicas.review();
     this.#readiness.review();
-    this.#isReady.set(this.#readiness.unready === undefined);
+    const isReady = this.#readiness.unready === undefined;
+    if (isReady) this.#replicas.becameReady();
+    this.#isReady.set(isReady);
     if (this.#replicas.stateOf(defaultSpace) === "founded") {
       this.#founded ??= this.#init.discovery.offer(foundedOffer.kind, foundedOffer.id);
     } else {
@@ -294,7 +305,13 @@ export class RunningDataNode implements DataNode {
     if (this.#state === "closed") link.close();
   }
 
-  async #answer({ records, orders, settled, drain }: Poll): Promise<PlacementNodeReport> {
+  async #answer({
+    records,
+    orders,
+    settled,
+    intact = [],
+    drain,
+  }: Poll): Promise<PlacementNodeReport> {
     this.#settled = settled;
     this.#polledAtMs = this.#init.context.clock.monotonic();
     this.#problems.clear(PlacementBlocked);
@@ -302,6 +319,8 @@ export class RunningDataNode implements DataNode {
     else if (drain !== undefined)
       this.#endLeaving(new MosaikError("REJECTED", `this data node cannot leave: ${drain.reason}`));
     this.#replicas.learn(records);
+    // The records come first, because a space that this data node has not heard of would count as unfounded.
+    this.#readiness.noteIntact(intact);
     for (const [space, { running }] of this.#replicas.held)
       this.#lead(
         running,
@@ -364,6 +383,8 @@ export class RunningDataNode implements DataNode {
       ...(failureDomain !== undefined && { failureDomain }),
       health: isSick ? "sick" : isStrained ? "strained" : "ok",
       wantsToLeave: this.#leaving !== undefined,
+      ...(this.#isDrainTemporary && { isDrainTemporary: true }),
+      ...(context.lifecycle.isClosing && { isClosing: true }),
       records: this.#replicas.records,
       holds,
     };
@@ -387,6 +408,23 @@ export class RunningDataNode implements DataNode {
     if (space === undefined) return;
     const message = `the space "${space}" has not started here, because ${silence}, and its founders are recorded there: start the data nodes of the default space, or add "default" to \`space\``;
     this.#problems.set(PlacementBlocked, { space }, message);
+  }
+
+  /** Drains this data node while its node closes. The shutdown goes on whatever the outcome is. */
+  async #leaveOnClose(withinMs: number): Promise<void> {
+    const { clock, log } = this.#init.context;
+    if (this.#replicas.held.size === 0) return;
+    this.#isDrainTemporary = this.#leaving === undefined;
+    const failure = "this data node closes although its replicas have not all moved to others";
+    try {
+      if (await waitAtMost(clock, withinMs, this.#askToLeave())) return;
+      log.warn(
+        `${failure}: the drain has not finished within ${withinMs} ms. See \`mosaik data status\`, and give the shutdown a longer timeoutMs (--close-timeout)`,
+        { spaces: [...this.spaces.keys()] },
+      );
+    } catch (error) {
+      log.warn(`${failure}: the drain has failed`, { spaces: [...this.spaces.keys()], error });
+    }
   }
 
   #askToLeave(): Promise<void> {

@@ -28,6 +28,8 @@ export interface CoordinatorInit {
 /** A link to a data node, which has one poll under way at a time. */
 interface PollChannel {
   readonly link: PlacementLink;
+  /** When it was opened, on the monotonic clock. The process at its other end had started by then. */
+  readonly openedAtMs: number;
   answered: (report: PlacementNodeReport | undefined) => void;
 }
 
@@ -44,7 +46,11 @@ export class Coordinator implements Disposable {
   /** Since when each space has had an obstacle. It becomes a problem of this node once it has lasted. */
   #obstacleSinceMs = new Map<string, number>();
   readonly #problems: ProblemReporter;
-  #last: { readonly round: PollRound; readonly plan: PlacementPlan } | undefined;
+  #last:
+    | { readonly round: PollRound; readonly plan: PlacementPlan; readonly askedAtMs: number }
+    | undefined;
+  /** The closing data nodes that are being drained. This is never committed, so a restart ends such a drain. */
+  readonly #temporaryDrains = new Set<string>();
   /** Why the data nodes that want to leave cannot. */
   readonly #refusals = new Map<string, Drain>();
   /** Since when each data node that wants to leave has been unable to. */
@@ -216,15 +222,17 @@ export class Coordinator implements Disposable {
     if (before?.plan.orders.size) await member.group.readBarrier();
     const peers = this.#dataNodes();
     for (const [peer, { link }] of this.#channels) if (!peers.includes(peer)) link.close();
+    const askedAtMs = context.clock.monotonic();
     const answers = await Promise.all(peers.map((peer) => this.#ask(peer, this.#pollFor(peer))));
     this.#closing.signal.throwIfAborted();
     const reports = new Map<string, PlacementNodeReport>();
     for (const [at, peer] of peers.entries()) if (answers[at]) reports.set(peer, answers[at]);
     const silent = peers.filter((peer) => !reports.has(peer));
     const { records } = member.machine.head;
-    const round = { reports, silent, records, nowMs: context.clock.monotonic() };
+    const nowMs = context.clock.monotonic();
+    const round = this.#withTemporaryDrains({ reports, silent, records, nowMs });
     const plan = this.#planner.plan(round);
-    this.#last = { round, plan };
+    this.#last = { round, plan, askedAtMs };
     this.#showObstacles(plan, round.nowMs);
     const drain = this.#nextToDrain(round);
     if (plan.spaces !== records.spaces || drain.length > 0)
@@ -239,6 +247,22 @@ export class Coordinator implements Disposable {
       !isSameValue(summaryOf(before.round, before.plan), summaryOf(round, plan));
   }
 
+  /** Accepts the drains of closing data nodes that the others can do without, and adds them to a round. */
+  #withTemporaryDrains(round: PollRound): PollRound {
+    const { reports, records } = round;
+    const accepted = this.#temporaryDrains;
+    const extended = (): PollRound => ({
+      ...round,
+      records: { ...records, drained: [...records.drained, ...accepted] },
+    });
+    for (const peer of accepted) if (!reports.get(peer)?.isDrainTemporary) accepted.delete(peer);
+    for (const [peer, { wantsToLeave, isDrainTemporary }] of reports) {
+      if (!wantsToLeave || !isDrainTemporary) continue;
+      if (this.#planner.whyNotDrain(peer, extended()) === undefined) accepted.add(peer);
+    }
+    return extended();
+  }
+
   /**
    * Returns at most one data node that has called `leave()` and can be drained. The others wait for a later round,
    * because two data nodes might each be able to leave only if the other one stays.
@@ -247,10 +271,10 @@ export class Coordinator implements Disposable {
     const before = this.#blockedSinceMs;
     this.#blockedSinceMs = new Map();
     this.#refusals.clear();
-    for (const [peer, { wantsToLeave }] of round.reports) {
+    for (const [peer, { wantsToLeave, isDrainTemporary }] of round.reports) {
       if (!wantsToLeave || round.records.drained.includes(peer)) continue;
       const reason = this.#planner.whyNotDrain(peer, round);
-      if (reason === undefined) return [peer];
+      if (reason === undefined) return isDrainTemporary ? [] : [peer];
       // The refusal is delayed, because a space may be electing a leader, or a replacement may have only just started.
       const sinceMs = before.get(peer) ?? round.nowMs;
       this.#blockedSinceMs.set(peer, sinceMs);
@@ -263,13 +287,22 @@ export class Coordinator implements Disposable {
   #pollFor(peer: PeerId): Poll {
     const records = this.#init.member.machine.head.records.spaces;
     if (!this.#last?.round.reports.has(peer)) return { records, orders: [], settled: [] };
-    const { orders, settled, drains } = this.#last.plan;
+    const { orders, settled, intact, drains } = this.#last.plan;
+    // An older report may come from the very machine that this data node replaces.
+    const openedAtMs = this.#channels.get(peer)?.openedAtMs ?? Infinity;
+    const isFresh = peer === this.#init.context.peer || this.#last.askedAtMs > openedAtMs;
     // A drain that has begun goes on once its obstacle has gone, so only a refusal ends the wait of `leave()`.
     const drain = this.#refusals.get(peer) ?? drains.get(peer);
     const isRefused = this.#refusals.has(peer);
     const outcome = drain &&
       (isRefused || drain.state === "done") && { drain: this.#drainWithNames(drain) };
-    return { records, orders: orders.get(peer) ?? [], settled, ...outcome };
+    return {
+      records,
+      orders: orders.get(peer) ?? [],
+      settled,
+      ...(isFresh && { intact }),
+      ...outcome,
+    };
   }
 
   async #ask(peer: PeerId, poll: Poll): Promise<PlacementNodeReport | undefined> {
@@ -299,7 +332,8 @@ export class Coordinator implements Disposable {
 
   async #open(peer: PeerId, signal: AbortSignal): Promise<PollChannel> {
     const link = await this.#init.context.open(placementProtocol, peer, { signal });
-    const channel: PollChannel = { link, answered: () => {} };
+    const openedAtMs = this.#init.context.clock.monotonic();
+    const channel: PollChannel = { link, openedAtMs, answered: () => {} };
     this.#channels.set(peer, channel);
     link.listen({
       message: (message) =>
@@ -358,9 +392,9 @@ function replicasIn(reports: PollRound["reports"], space: string) {
 }
 
 /** What counts as a change between two rounds. It omits the sizes and positions in orders, which every write changes. */
-function summaryOf({ reports }: PollRound, { orders, settled, drains }: PlacementPlan) {
+function summaryOf({ reports }: PollRound, { orders, settled, intact, drains }: PlacementPlan) {
   const steps = [...orders].flatMap(([peer, list]) =>
     list.map(({ kind, space }) => ({ peer, kind, space })),
   );
-  return { answered: [...reports.keys()], steps, settled, drains };
+  return { answered: [...reports.keys()], steps, settled, intact, drains };
 }

@@ -15,13 +15,20 @@ const schema = v.object({
   records: recordsSchema,
   /** True if it has stood in for every space, and has seen a data node of another space since. */
   hasMetOtherSpace: v.boolean(),
+  /** True once it has been ready. Until then, it waits for all holders of its spaces. */
+  hasBeenReady: v.boolean(),
 });
 
 /** What a data node on disk remembers across restarts, beside the logs of its spaces. */
 export type DataNodeFile = v.InferOutput<typeof schema>;
 
 /** The file of a new data node. */
-export const blankFile: DataNodeFile = { held: [], records: [], hasMetOtherSpace: false };
+export const blankFile: DataNodeFile = {
+  held: [],
+  records: [],
+  hasMetOtherSpace: false,
+  hasBeenReady: false,
+};
 
 /** Reads the file of a data node. @throws `STORAGE_FAILED` if it cannot be read or is damaged. */
 export async function readNodeFile(storage: LogStorage): Promise<DataNodeFile> {

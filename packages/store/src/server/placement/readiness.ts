@@ -12,9 +12,7 @@ export interface ReadinessInit {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
   readonly spaces: readonly string[];
-  readonly replicas: Pick<LocalReplicas, "held" | "stateOf">;
-  /** True while the data node is new, and the space may be waiting for it to take the place of a lost one. */
-  readonly mayBeNeeded: (space: string) => boolean;
+  readonly replicas: Pick<LocalReplicas, "held" | "stateOf" | "isNew">;
   /** Called when a space has been reached. */
   readonly changed: () => void;
 }
@@ -24,13 +22,16 @@ export interface ReadinessInit {
  * it is a client, and only has to have reached that space. A replica that is being copied to or removed from this data
  * node counts as not held, so moving replicas never fails a probe.
  *
- * A new data node also waits until the space has all its holders. It may be replacing a data node that lost its disk,
- * and an orchestrator that saw it ready would stop the next data node too early.
+ * A data node that has never been ready also waits until each space is intact, whether it holds that space or not. It
+ * may be replacing a data node that lost its disk, and an orchestrator that saw it ready would stop the next data node
+ * too early. No data node waits for the readiness of another, so new data nodes cannot block each other.
  */
 export class Readiness implements Disposable {
   readonly #init: ReadinessInit;
   /** The spaces that have been ready here, or have answered from elsewhere. */
   readonly #reached = new Set<string>();
+  /** The spaces that have been intact at some time since this data node started. */
+  readonly #intact = new Set<string>();
   readonly #asking = new Set<string>();
   readonly #closing = new AbortController();
   readonly #stopAsking: () => void;
@@ -49,13 +50,18 @@ export class Readiness implements Disposable {
     return (started.length > 0 ? started : listed).find((space) => !this.#isReady(space));
   }
 
+  /** Notes the spaces that the planner has found intact, in reports that are newer than this data node's start. */
+  noteIntact(spaces: readonly string[]): void {
+    for (const space of this.#init.spaces) if (spaces.includes(space)) this.#intact.add(space);
+  }
+
   /** Call it whenever a replica has changed. */
   review(): void {
-    const { spaces, replicas, mayBeNeeded } = this.#init;
+    const { spaces, replicas } = this.#init;
     for (const space of spaces) {
       if (this.#reached.has(space)) continue;
       if (replicas.held.get(space)?.running.ready) this.#reached.add(space);
-      else if (this.#isClient(space) && !mayBeNeeded(space) && !this.#asking.has(space))
+      else if (this.#isClient(space) && !this.#awaitsHolders(space) && !this.#asking.has(space))
         void this.#ask(space);
     }
   }
@@ -65,7 +71,12 @@ export class Readiness implements Disposable {
     this.#closing.abort();
   }
 
+  #awaitsHolders(space: string): boolean {
+    return this.#init.replicas.isNew && !this.#intact.has(space);
+  }
+
   #isReady(space: string): boolean {
+    if (this.#awaitsHolders(space)) return false;
     if (this.#init.replicas.held.get(space)?.running.ready) return true;
     return this.#reached.has(space) && this.#isClient(space);
   }

@@ -47,6 +47,7 @@ export class LocalReplicas {
   readonly #held = new Map<string, LocalReplica>();
   #records: readonly SpaceRecord[];
   #hasMetOtherSpace: boolean;
+  #hasBeenReady: boolean;
   /** The content of the file on disk. */
   #saved: DataNodeFile;
   #change: Promise<void> | undefined;
@@ -69,6 +70,7 @@ export class LocalReplicas {
     this.#changed = changed;
     this.#records = file.records;
     this.#hasMetOtherSpace = file.hasMetOtherSpace;
+    this.#hasBeenReady = file.hasBeenReady;
     this.#saved = file;
     const place = storage.durable && options.engine ? "disk" : "memory";
     this.quotaBytes = options.quotaBytes ?? quotaBytesDefault[place];
@@ -80,6 +82,11 @@ export class LocalReplicas {
 
   get records(): readonly SpaceRecord[] {
     return this.#records;
+  }
+
+  /** True for a data node on disk that has never been ready, in this run or an earlier run. */
+  get isNew(): boolean {
+    return this.#init.storage.durable && !this.#hasBeenReady;
   }
 
   /** True if a change has failed lately, as on a full disk. */
@@ -111,6 +118,13 @@ export class LocalReplicas {
   /** Notes that this data node no longer stands in for every space. */
   metOtherSpace(): void {
     this.#hasMetOtherSpace = true;
+    void this.change([]);
+  }
+
+  /** Notes that this data node is ready. If it crashes before that is saved, it merely waits once more. */
+  becameReady(): void {
+    if (!this.isNew) return;
+    this.#hasBeenReady = true;
     void this.change([]);
   }
 
@@ -356,7 +370,12 @@ export class LocalReplicas {
         isBlank: isBlank(running),
       }))
       .sort((a, b) => (a.space < b.space ? -1 : 1));
-    const file = { held, records: this.#records, hasMetOtherSpace: this.#hasMetOtherSpace };
+    const file = {
+      held,
+      records: this.#records,
+      hasMetOtherSpace: this.#hasMetOtherSpace,
+      hasBeenReady: this.#hasBeenReady,
+    };
     if (isSameValue(file, this.#saved)) return;
     await writeNodeFile(this.#init.storage, file);
     this.#saved = file;

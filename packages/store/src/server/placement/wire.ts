@@ -22,6 +22,8 @@ const poll = v.object({
   orders: v.array(orderSchema),
   /** The spaces that have a leader and all their holders, and stay where they are. It is empty until the planner has had this data node's report. */
   settled: v.array(spaceSchema),
+  /** The spaces whose holders are all present and have caught up. Absent until the planner has reports that are newer than this data node's start. */
+  intact: v.optional(v.array(spaceSchema)),
   /** Present if this data node is drained, or wants to leave. */
   drain: v.optional(drainSchema),
 });

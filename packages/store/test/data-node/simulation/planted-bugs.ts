@@ -50,4 +50,11 @@ export const rolloutBugs: readonly PlantedBug[] = [
     violation: /is still ready/,
     seed: 4,
   },
+  {
+    name: "closing-holder-counts-as-present",
+    bug: "A new machine is ready while the machine that it replaces is still closing.",
+    patches: [{ from: "!cluster.nodes.get(peer)?.isClosing", to: "true" }],
+    violation: /is ready before/,
+    seed: 10,
+  },
 ];

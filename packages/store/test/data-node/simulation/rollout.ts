@@ -13,6 +13,7 @@ const titles = {
   frozen: /disappeared$|does not answer$|is missing from/,
 };
 const harms = ["hung-disk", "slow-disk", "starved", "frozen"] as const;
+const replacements = ["drain", "close", "crash"] as const;
 /** The time in which readiness and the verdict must show the harm, in milliseconds. */
 const noticeMs = 20_000;
 /** For how long in all an election may keep a healthy data node from being ready, in milliseconds. */
@@ -23,22 +24,28 @@ interface Plan {
   readonly harm: (typeof harms)[number];
   readonly isIdle: boolean;
   readonly hitsLeader: boolean;
+  /** How the old machines go if the rollout ends by replacing them, together with their disks. */
+  readonly replacement: (typeof replacements)[number] | undefined;
 }
 
 const Counts = defineMap("rollout-counts", { schema: z.number() });
+const Orders = defineMap("rollout-orders", { schema: z.number(), space: "orders" });
 
 /**
  * One of three data nodes falls sick. The probes and the verdict must tell the truth about each of them, and a rollout
  * that asks before each stop must replace the sick node and restart the others without stopping writes.
+ *
+ * In half of the seeds, a second rollout then replaces every machine. It knows only readiness, and must lose no space.
  */
 export const rollout: Workload<Plan> = {
   name: "rollout",
   plan: (dice, seed) => {
     const harm = harms[seed % harms.length] ?? "hung-disk";
     const isIdle = Math.floor(seed / harms.length) % 2 === 1;
-    return { harm, isIdle, hitsLeader: dice.chance(0.3) };
+    const replacement = seed % 16 < 8 ? undefined : replacements[seed % replacements.length];
+    return { harm, isIdle, hitsLeader: dice.chance(0.3), replacement };
   },
-  conditions: () => ({ stormMs: 0 }),
+  conditions: ({ replacement }) => ({ stormMs: 0, ...(replacement && { replaceAfterMs: 15_000 }) }),
   plantedBugs: rolloutBugs,
   create: (sim, plan, dice) => new RolloutRun(sim, plan, dice),
 };
@@ -62,7 +69,7 @@ class RolloutRun implements WorkloadRun {
 
   async settle(): Promise<void> {
     const sim = this.#sim;
-    const { harm, isIdle, hitsLeader } = this.#plan;
+    const { harm, isIdle, hitsLeader, replacement } = this.#plan;
     invariant(this.#operator.process !== undefined, "the operator runs");
     const { node } = this.#operator.process;
     using watch = watchNetwork(node);
@@ -89,12 +96,72 @@ class RolloutRun implements WorkloadRun {
       else await machine.stop();
       await counts.set("n", 1).catch((error) => sim.violation(`without ${machine.name}: ${error}`));
       machine.diskSlowness = 1;
+      if (replacement !== undefined) this.#equip(machine);
       await machine.start();
+    }
+    if (replacement === undefined) return;
+    await sim.expect("the new space has started", () => sim.leaderOf("orders") !== undefined);
+    const orders = await node.open(Orders);
+    await orders.set("n", 1);
+    await this.#replaceAll();
+    for (const map of [counts, orders]) {
+      const value = await map.get("n").catch(String);
+      if (value !== 1) sim.violation(`after the replacement, a read gives ${value}`);
     }
   }
 
   check(): string[] {
     return [];
+  }
+
+  #equip(machine: Machine): Machine {
+    machine.spaces = ["default", "orders"];
+    machine.leaveOnClose = this.#plan.replacement === "drain";
+    return machine;
+  }
+
+  /** Starts one machine ahead. Whenever the newest machine is ready, it stops an old machine and starts the next. */
+  async #replaceAll(): Promise<void> {
+    const sim = this.#sim;
+    const old = sim.dataNodes;
+    await this.#addReadyMachine();
+    for (const machine of old) {
+      const { peer, name } = machine;
+      const isMember = (): boolean =>
+        machine.spaces.some((space) =>
+          sim
+            .leaderOf(space)
+            ?.groupOf(space)
+            ?.status.value.members.some((one) => one.peer === peer),
+        );
+      const stopping = this.#stopForGood(machine).then(() => {
+        if (machine.leaveOnClose && isMember()) sim.violation(`${name} has closed undrained`);
+      });
+      await this.#addReadyMachine();
+      if (isMember()) sim.violation(`a new machine is ready before ${name} was replaced`);
+      await stopping;
+    }
+  }
+
+  async #stopForGood(machine: Machine): Promise<void> {
+    // A closing machine goes on answering for as long as its application takes.
+    const busyMs = this.#dice.pick([0, 6_000]);
+    machine.process?.node.beforeClose(() => this.#sim.sleep(busyMs));
+    if (this.#plan.replacement === "crash") machine.crash("dropped");
+    else await machine.stop();
+    machine.remove();
+  }
+
+  async #addReadyMachine(): Promise<void> {
+    const sim = this.#sim;
+    const machine = this.#equip(sim.addDataNode("default"));
+    await machine.start();
+    if (this.#dice.chance(0.5)) {
+      await sim.sleep(this.#dice.between(0, 2_000));
+      await machine.restart("killed", 100);
+    }
+    const hasPassed = (): boolean => machine.dataNode?.when.ready().met === true;
+    await sim.expect(`${machine.name} is ready`, hasPassed, 90_000);
   }
 
   #harm(sick: Machine): void {

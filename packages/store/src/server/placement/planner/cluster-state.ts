@@ -65,7 +65,7 @@ export class ClusterState {
   eligible(space: string): string[] {
     return [...this.nodes]
       .filter(([, { spaces, health }]) => spaces.includes(space) && health !== "sick")
-      .filter(([peer]) => !this.isDrained(peer))
+      .filter(([peer, { isClosing }]) => !isClosing && !this.isDrained(peer))
       .map(([peer]) => peer);
   }
 
@@ -158,6 +158,18 @@ export function isPresent(
 ): boolean {
   const isBonded = members.some((member) => member.peer === peer && member.bonded);
   return isBonded && cluster.replicaOf(peer, name)?.isSick !== true;
+}
+
+/**
+ * True if every holder of a space has itself reported that it has caught up and is not closing. The leader's view is not
+ * enough here, because the leader notices a dead holder only after a while.
+ */
+export function isIntact(space: ActiveSpace, cluster: ClusterState): boolean {
+  const { name, holders, replicas, isComplete } = space;
+  const isSound = (peer: string): boolean =>
+    cluster.replicaOf(peer, name)?.isOnline === true && !cluster.nodes.get(peer)?.isClosing;
+  // A network with fewer machines than `replicas` is never complete.
+  return holders.every(isSound) && (isComplete || holders.length < replicas);
 }
 
 /** True if a data node is a learner that is still receiving its copy of a space. */

@@ -12,6 +12,7 @@ import {
   type ActiveSpace,
   ClusterState,
   isCatchingUp,
+  isIntact,
   isPresent,
   lowest,
   votes,
@@ -26,7 +27,7 @@ export interface PollRound {
   readonly reports: ReadonlyMap<string, PlacementNodeReport>;
   /** The data nodes in the catalog that have not answered. */
   readonly silent: readonly string[];
-  /** What the default space has committed. */
+  /** What the default space has committed, and the temporary drains of closing data nodes. */
   readonly records: NetworkRecords;
   /** The monotonic time, in milliseconds. */
   readonly nowMs: number;
@@ -42,6 +43,8 @@ export interface PlacementPlan {
   readonly busy: Set<string>;
   /** The spaces that have a leader and all their holders, and are not busy. */
   readonly settled: string[];
+  /** The settled spaces whose holders have all answered, have caught up, and are not closing. */
+  readonly intact: string[];
   /** True if the planner will give further orders once a timer has run out, even if nothing else changes. */
   isWaiting: boolean;
   readonly obstacles: Obstacle[];
@@ -106,6 +109,7 @@ export class Planner {
       orders: new Map(),
       busy,
       settled: [],
+      intact: [],
       isWaiting: false,
       obstacles,
       drains: new Map(),
@@ -124,7 +128,9 @@ export class Planner {
     for (const space of active) this.#release(space, cluster, plan);
     for (const space of active) {
       const hasAllHolders = space.holders.every((peer) => isPresent(peer, space, cluster));
-      if (hasAllHolders && !busy.has(space.name)) plan.settled.push(space.name);
+      if (!hasAllHolders || busy.has(space.name)) continue;
+      plan.settled.push(space.name);
+      if (isIntact(space, cluster)) plan.intact.push(space.name);
     }
     for (const peer of records.drained) plan.drains.set(peer, drainOf(peer, round, cluster, plan));
     for (const [peer, orders] of plan.orders)

@@ -92,8 +92,12 @@ export const nodeReportSchema = v.object({
    * `sick` data node has a sick replica or has failed to change its replicas, and is given no copy.
    */
   health: v.picklist(["ok", "strained", "sick"]),
-  /** True while a call of `leave()` waits. */
+  /** True while it waits to be drained, because of `leave()` or `leaveOnClose`. */
   wantsToLeave: v.boolean(),
+  /** True if that drain is to end with its process, so that it is never committed. */
+  isDrainTemporary: v.optional(v.boolean()),
+  /** True once its shutdown has begun. It still answers, but its disk may be about to go. */
+  isClosing: v.optional(v.boolean()),
   /** The spaces that it remembers. */
   records: recordsSchema,
   holds: list(replica),
