@@ -156,3 +156,14 @@ test("a founder does not hear that it was chosen before that is committed", () =
     group.propose = propose;
     await cluster.until(() => polls.at(-1)?.records[0]?.state === "founding");
   }));
+
+test("a data node hears which spaces are intact only from a round that began after it was reached", () =>
+  inCluster(async (cluster) => {
+    using running = await start(cluster, [node([])]);
+    await cluster.until(() => running.polls.length >= 3);
+    expect(running.polls.slice(0, 3).map(({ intact }) => intact)).toEqual([
+      undefined,
+      undefined,
+      [],
+    ]);
+  }));
