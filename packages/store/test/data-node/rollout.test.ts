@@ -1,6 +1,11 @@
+import { discovery } from "@mosaik/discovery";
+import { groups } from "@mosaik/groups";
+import { RecoverAction } from "@mosaik/groups/internal";
 import { createLogger } from "@mosaik/primitives";
+import { diagnostics } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
-import type { DataNodeWiring } from "../../src/internal.ts";
+import { modelEngine } from "../../src/engine/disk/memory/index.ts";
+import { type DataNodeWiring, wiredDataNode } from "../../src/internal.ts";
 import { type Cluster, inCluster, type Server } from "../cluster.ts";
 
 const space = ["default", "events"];
@@ -60,6 +65,31 @@ describe("a data node that has never been ready", () => {
       const nodes: Server[] = [];
       for (const node of before) nodes.push(await cluster.restart(node));
       await cluster.until(() => nodes.every(isReady), 30_000);
+    }));
+
+  test("becomes ready once a lost majority has been recovered", () =>
+    inCluster(async (cluster) => {
+      const survivor = await cluster.start({
+        discovery: discovery(),
+        diagnostics: diagnostics(),
+        groups: groups(),
+        dataNode: wiredDataNode({
+          founders: 3,
+          engine: modelEngine,
+          storage: cluster.newStorage(),
+        }),
+      });
+      const lost = [await cluster.dataNode(), await cluster.dataNode()];
+      await survivor.dataNode.when.ready();
+      for (const node of lost) cluster.kill(node);
+      const early = await cluster.dataNode();
+      await cluster.sleep(10_000);
+      expect(isReady(early)).toBe(false);
+      await using inspection = await survivor.diagnostics.inspect(survivor.peer);
+      await inspection.act(RecoverAction, { group: survivor.dataNode.group.id });
+      await cluster.until(() => isReady(early), 30_000);
+      const late = await cluster.dataNode();
+      await cluster.until(() => isReady(late), 30_000);
     }));
 
   test.each([2, 4])(

@@ -121,11 +121,9 @@ export class LocalReplicas {
     void this.change([]);
   }
 
-  /** Notes that this data node is ready. If it crashes before that is saved, it merely waits once more. */
+  /** Notes that this data node is ready. The next poll saves that. If it stops before then, it merely waits once more. */
   becameReady(): void {
-    if (!this.isNew) return;
     this.#hasBeenReady = true;
-    void this.change([]);
   }
 
   /** Merges records into this data node's own. The next change acts on them, and saves them. */
