@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { createNode } from "mosaik";
 import { expect, test } from "vitest";
-import { emptyFolder } from "./invoke.ts";
+import { emptyFolder, invoke } from "./invoke.ts";
 
 const program = fileURLToPath(new URL("../src/bin.ts", import.meta.url));
 const secret = "5be1c7d04a9f3e6682d7b1409cfa35e8";
@@ -69,12 +69,18 @@ test.each(["relay", "streams pub notes"])(
   },
 );
 
-test.each(["node", "peers watch"])(
-  "`%s` warns if --listen opens it to other machines without a secret",
+test.each(["node", "relay", "peers watch"])(
+  "`%s` refuses a --listen that opens it to other machines without a secret",
   async (command) => {
-    const { stderr } = await joined(`${command} --listen 0.0.0.0:0`);
-    expect(stderr).toContain(
-      "the network has no secret, so anyone who can reach this node can join",
+    const { exitCode, err } = await invoke(
+      `${command} -n listening -s 127.0.0.1:1 --listen 0.0.0.0:0`.split(" "),
     );
+    expect(exitCode).toBe(2);
+    expect(err).toMatch(/would listen on 0\.0\.0\.0:0 .*--open-network/s);
   },
 );
+
+test("with --open-network, a relay listens on all interfaces", async () => {
+  const { addresses } = await joined("relay --open-network");
+  expect(addresses.every(isLoopback)).toBe(false);
+});

@@ -41,6 +41,8 @@ test.each([
   ["MOSAIK_FOUNDERS", "founders", ["3", "a,b", "a, b", "a", "0", "1.5", "a,,b"]],
   ["MOSAIK_REPLICAS", "replicas", ["3", "5", "0", "1.5", "three"]],
   ["MOSAIK_MDNS", "mdns", ["true", "1", "false", "0", "off", "5354", "yes"]],
+  ["MOSAIK_OPEN_NETWORK", "openNetwork", ["true", "1", "false", "0", "yes"]],
+  ["MOSAIK_ADMIT", "admit", [",", " "]],
   ["MOSAIK_SEED", "seeds", ["a:1", "a:1,b:2", "a:1, b:2,", ",", ""]],
 ] as const)("both read the same values from %s", (variable, name, texts) => {
   const option = options.find((each) => variableOf(each) === variable);

@@ -129,6 +129,8 @@ export interface Node extends NodeHandle, StandardServices {}
  *
  * @throws `TypeError` or `RangeError` if an option is unknown or invalid, or if a name in
  * `services` is taken.
+ * @throws `INVALID_CONFIG` if other machines could reach a node that has no `secret`, no `admit`
+ * rule and no `openNetwork`.
  * @throws An error that gives the reason if the node cannot listen, or if `dir` cannot hold data,
  * is in use by a running node, or belongs to another `secretKey`.
  * @throws `INCOMPATIBLE` if the node would join a data node on this machine, but only one of the
@@ -212,9 +214,9 @@ export async function startNode(
   const transport = transportOf(options);
   const log = options.log === undefined ? libp2pLog() : adaptLogger(options.log);
   const onSignal = readSignalOptions(closeOnSignals);
-  const dhtSecret = seeds === "dht" ? secretForDht(options) : undefined;
+  const dhtSecrets = seeds === "dht" ? secretsForDht(options) : [];
   const data = dir === undefined ? undefined : await openFolder(dir, options);
-  let rendezvous: { close(): Promise<void> } | undefined;
+  const rendezvous: { close(): Promise<void> }[] = [];
   let signals: Disposable | undefined;
   let exitWarning: Disposable | undefined;
   let hasFailedHook = false;
@@ -233,21 +235,21 @@ export async function startNode(
     };
     node = await composeWiredNode(composed, {
       hasHotReloads,
-      onClosed: (outcome) => {
+      onClosed: async (outcome) => {
         hasFailedHook = outcome.hasFailedHook;
         signals?.[Symbol.dispose]();
         exitWarning?.[Symbol.dispose]();
-        return rendezvous?.close();
+        for (const each of rendezvous) await each.close();
       },
     });
     // A test node that has crashed never closes, so the warning would keep its whole cluster in memory.
     if (simulate === undefined) {
       exitWarning = warnOfUnsentAtExit((node as Node).topics); // every node has the standard services
     }
-    if (dhtSecret !== undefined) {
+    for (const secret of dhtSecrets) {
       const { Rendezvous } = await import("#platform");
-      const init = { node, secret: dhtSecret, log: log.child("dht") };
-      rendezvous = await detached(() => Rendezvous.open(init));
+      const init = { node, secret, log: log.child("dht") };
+      rendezvous.push(await detached(() => Rendezvous.open(init)));
     }
     if (onSignal !== undefined) {
       const platform = await import("#platform");
@@ -284,6 +286,7 @@ const libp2pNames: OptionNames<Omit<Libp2pTransportOptions, "tuning">> = {
 const optionNames: OptionNames<AllOptions> = {
   network: true,
   secret: true,
+  openNetwork: "boolean",
   seeds: true,
   dir: true,
   data: true,
@@ -384,10 +387,10 @@ function addServices(standard: ServiceFactories, added: ServiceFactories = {}): 
   return { ...standard, ...added };
 }
 
-/** The secret for records in the DHT. */
-function secretForDht({ secret }: NodeOptions): string {
-  const [first] = checkSecrets(secret);
-  if (first !== undefined) return first;
+/** The secrets for records in the DHT. During a rotation, nodes differ in which secret comes first, so all are used. */
+function secretsForDht({ secret }: NodeOptions): readonly string[] {
+  const secrets = checkSecrets(secret);
+  if (secrets.length > 0) return secrets;
   throw new RangeError('seeds: "dht" needs a secret: run `mosaik keygen --network-secret`');
 }
 

@@ -23,6 +23,7 @@ const variableNames = [
   "LISTEN",
   "MDNS",
   "NETWORK",
+  "OPEN_NETWORK",
   "ORIGIN",
   "QUOTA",
   "READ_KEY",
@@ -50,11 +51,12 @@ const variableNames = [
  * | `MOSAIK_SEED`, `MOSAIK_LISTEN`, `MOSAIK_ANNOUNCE`, `MOSAIK_TAG`, `MOSAIK_ORIGIN` | `seeds`, `listen`, `announce`, `tags`, `origins` |
  * | `MOSAIK_SECRET`, `MOSAIK_SECRET_FILE`, `MOSAIK_SECRET_ENV` | `secret`, given directly, as a file, or as the name of another variable |
  * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_SPACE`, `MOSAIK_REPLICAS`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `space`, `replicas`, `founders`, `quotaBytes` (such as `20G`) |
- * | `MOSAIK_KEY_FILE`, `MOSAIK_TICKET_FILE`, `MOSAIK_ADMIT`, `MOSAIK_AUTHORITY` | `secretKey`, `tickets`, `admit` (the issuer of tickets for joining), `authorities` |
+ * | `MOSAIK_KEY_FILE`, `MOSAIK_TICKET_FILE`, `MOSAIK_ADMIT`, `MOSAIK_AUTHORITY` | `secretKey`, `tickets`, `admit` (the issuers of tickets for joining), `authorities` |
  * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
- * | `MOSAIK_MDNS`, `MOSAIK_RELAY` | `mdns`, `relay` |
+ * | `MOSAIK_MDNS`, `MOSAIK_RELAY`, `MOSAIK_OPEN_NETWORK` | `mdns`, `relay`, `openNetwork` |
  *
  * The node reads the ticket file again every second, so a renewed ticket needs no restart.
+ * During a rotation, `MOSAIK_SECRET` lists several secrets, and `MOSAIK_ADMIT` several issuers.
  *
  * @param defaults - the options that apply if their variables are not set. `MOSAIK_DIR` also
  * overrides a default for `data`.
@@ -90,6 +92,7 @@ export function optionsFromEnv(
     ...networkOf(read, defaults),
     ...withoutUndefined({
       secret: read.secret("SECRET"),
+      openNetwork: read.boolean("OPEN_NETWORK"),
       listen: read.list("LISTEN", (address) => libp2pTransport({ listen: [address] })),
       announce: read.list("ANNOUNCE", (address) => libp2pTransport({ announce: [address] })),
       tags: read.list("TAG", expecting("a tag of at most 128 bytes of printable text", isLabel)),
@@ -106,7 +109,11 @@ export function optionsFromEnv(
       quotaBytes: read.parsed("QUOTA", "a size such as 500M or 20G", parseSize),
       secretKey: secretKeyOf(read),
       tickets: ticketsOf(read),
-      admit: read.parsed("ADMIT", "the peer id of an issuer", joinRuleOf),
+      admit: read.parsed(
+        "ADMIT",
+        "the peer id of an issuer, or several with commas between them",
+        joinRuleOf,
+      ),
       authorities: read.list("AUTHORITY", expecting("a peer id", isId)),
       // The transport itself reads "off", and the number of a port.
       mdns: /^(off|\d{2,})$/.test(read.text("MDNS") ?? "") ? undefined : read.boolean("MDNS"),
@@ -266,11 +273,12 @@ function ticketsOf(read: EnvReader): NodeOptions["tickets"] {
   return async () => parseTicketFile(await readFile(path, "utf8"), given);
 }
 
-function joinRuleOf(issuer: string): TicketRule | undefined {
-  if (!isId(issuer)) return undefined;
+function joinRuleOf(text: string): TicketRule | undefined {
+  const issuers = splitList(text);
+  if (issuers.length === 0 || !issuers.every(isId)) return undefined;
   let loading: Promise<TicketRule> | undefined;
   return async (holder, now) => {
-    loading ??= import("#platform").then(({ joinRule }) => joinRule(issuer));
+    loading ??= import("#platform").then(({ joinRule }) => joinRule(issuers));
     return (await loading)(holder, now);
   };
 }

@@ -38,6 +38,13 @@ test("nodes with nothing but the network's name and secret find each other, and 
   expect(stranger.connections.value.size).toBe(0);
 });
 
+test("nodes find each other in the middle of a rotation of the secret", async () => {
+  const [old, next] = [encodeHex(systemRandom.bytes(32)), encodeHex(systemRandom.bytes(32))];
+  const [a, b] = [await start(`${old},${next}`), await start(`${next},${old}`)];
+  await b.discovery.when.discovered();
+  expect([...b.discovery.catalog.value.peers.keys()]).toEqual([a.peer]);
+});
+
 test("a network without a secret is refused, as the place of its records comes from it", async () => {
   await expect(createNode({ network: "dht", seeds: "dht" })).rejects.toThrow(/keygen/);
 });

@@ -79,11 +79,20 @@ export interface ComposeNodeOptions<M = object> {
    * The secret also lets its holders inspect and operate this node, unless the node has
    * `authorities`, `admit`, `grants`, `tickets` or a `diagnostics.readKey`.
    *
-   * To rotate the secret without downtime, pass a list of up to 4 secrets, or a string with one
-   * secret per line. The node presents the first secret and accepts all of them. Restart all nodes
+   * To rotate the secret without downtime, pass up to 4 secrets, as a list or separated by commas or
+   * line breaks. The node presents the first secret and accepts all of them. Restart all nodes
    * with `[current, next]`, then with `[next, current]`, and finally with `next`.
    */
   readonly secret?: string | readonly string[];
+  /**
+   * Lets other machines reach a node that has neither a `secret` nor an `admit` rule, and cannot be
+   * combined with them. **Anyone who reaches the node can then join, and read and change all data.**
+   *
+   * Default: false, so such a node fails to start with `INVALID_CONFIG` if `listen` or `announce`
+   * has an address beyond loopback, if `viaRelays` is true, or if `origins` has `*`. A browser does
+   * not need this option.
+   */
+  readonly openNetwork?: boolean;
   /**
    * The addresses of running nodes to connect to first: `host:port`, `ws://` URLs, multiaddrs, SRV
    * names such as `_mosaik._tcp.seeds.example`, or invites. A DNS name may resolve to several
@@ -204,6 +213,7 @@ interface SystemPorts {
 const optionNames: OptionNames<ComposeNodeOptions> = {
   network: true,
   secret: true,
+  openNetwork: "boolean",
   seeds: true,
   tags: true,
   transport: true,
@@ -534,6 +544,7 @@ async function startNode<const M extends ServiceFactories>(
   const transport = await init.transport({
     ...context,
     isProtected: secrets.length > 0 || init.admit !== undefined,
+    isOpen: init.openNetwork === true,
     hasSeeds: seeds.length > 0,
     diagnostics: diagnostics.scope(own),
     meter,

@@ -285,6 +285,8 @@ export interface TransportContext {
   readonly log: Logger;
   /** False if the network has no secret, so that anyone who reaches the node can join. Default: true. */
   readonly isProtected?: boolean;
+  /** True if other machines may reach the node although it is not protected. Default: false. */
+  readonly isOpen?: boolean;
   /**
    * False if the node has no seeds. A transport that can search for other nodes should then do so.
    * Default: true.

@@ -51,8 +51,10 @@ export function joining(command: Command) {
     .option("--key-file <path>", "this node's key file, created by keygen (default: a new key)")
     .option(
       "--admit <issuer>",
-      'admit only peers that have a "join" ticket from the issuer with this peer id',
+      'admit only peers that have a "join" ticket from the issuer with this peer id; repeatable',
+      collect,
     )
+    .option("--open-network", "let other machines join without a secret or ticket")
     .option(
       "--authority <id>",
       "peer id of a key that may ban peers, revoke tickets and operate nodes; repeatable",

@@ -115,6 +115,9 @@ function parsed(option: Option, raw: unknown, source: string): unknown {
           .split(",")
           .map((item) => item.trim())
           .filter((item) => item !== "");
+    // "$OLD,$NEW" with neither variable set must not turn the check of tickets off.
+    if (all.length === 0 && option.long === "--admit")
+      throw new InvalidArgumentError("expected the peer id of an issuer.");
     return all.reduce((before, each) => parsedOne(option, each, before), undefined);
   } catch (error) {
     if (!(error instanceof InvalidArgumentError)) throw error;

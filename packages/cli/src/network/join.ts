@@ -30,7 +30,7 @@ export type BaseInit = Omit<ComposeNodeOptions<object>, "services"> & {
 
 /**
  * Commands name a purpose instead of addresses. The transport would treat addresses as the user's
- * explicit choice, and would expose a node without a secret to other machines.
+ * explicit choice, and would refuse to start a node without a secret.
  */
 type Listening = "nowhere" | "for-peers" | "for-peers-and-pages";
 
@@ -39,7 +39,7 @@ export interface NodeDefaults {
   /**
    * Where the node listens without `--listen`. Default: `"nowhere"`, the node only dials.
    *
-   * - `"for-peers"`: on all interfaces if the network has a secret or asks for tickets, otherwise on this machine only.
+   * - `"for-peers"`: on all interfaces if the network has a secret, asks for tickets or is open, otherwise on this machine only.
    * - `"for-peers-and-pages"`: the same, and for the WebSockets of browsers too.
    */
   readonly listen?: Listening;
@@ -90,6 +90,7 @@ export async function baseInit(
     // A command that only visits stays a tool, even in a pod whose MOSAIK_TAG describes its application.
     tags: isListening && tag !== undefined ? tag : [...new Set([...(tag ?? ["cli"]), toolTag])],
     ...(secret === undefined ? {} : { secret }),
+    ...(options.openNetwork && { openNetwork: true }),
     log: logs === "json" ? jsonLog(levelOf(verbose)) : namedLog(shownWarnings, verbose),
     transport:
       options.listen === undefined
@@ -114,7 +115,7 @@ function transportFor(listening: Listening, options: Libp2pTransportOptions): Tr
       const open = on(...everywhere, ...everywhere.map((address) => `${address}/ws`));
       const local = on(localTcp, localWebSockets);
       return (context) => {
-        if (context.isProtected === true) return open(context);
+        if (context.isProtected || context.isOpen) return open(context);
         context.log.warn(
           "no secret is set, so only programs on this machine can connect: for other machines, pass the same --secret-file to all nodes",
         );

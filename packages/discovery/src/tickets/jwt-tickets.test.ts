@@ -56,6 +56,16 @@ describe("a rule for tickets", () => {
     expect(await rule(holder(...(tickets ? [tickets] : [])), now)).toBe(false);
   });
 
+  it("allows the tickets of each listed issuer, and of no other", async () => {
+    const either = jwtTickets({ issuer: [issuer.peer, identity(3).peer], class: "orders" });
+    const isAllowed = async (seed: number) => {
+      const { ticket } = await issueTicket({ ...content, secretKey: identity(seed).secretKey });
+      return (await either(holder(ticket), now)) !== false;
+    };
+    expect(await Promise.all([1, 3, 4].map(isAllowed))).toEqual([true, true, false]);
+    expect(() => jwtTickets({ issuer: [] })).toThrow(TypeError);
+  });
+
   it("reports the grants of each valid ticket, with the expiry of that ticket", async () => {
     const grants = ["add:queue:emails"] as const;
     const short = await issueTicket({ ...content, grants, lifetimeMs: 3_000 });

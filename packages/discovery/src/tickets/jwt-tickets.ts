@@ -15,9 +15,10 @@ import { issuerKeySet } from "./issue-ticket.ts";
 export interface JwtTicketsOptions {
   /**
    * The issuer that a ticket must name in its `iss` claim. For tickets from `issueTicket()`, it is
-   * the peer id of the signing key.
+   * the peer id of the signing key. To replace an issuer without downtime, pass a list: a ticket
+   * from any of them is valid.
    */
-  readonly issuer: string;
+  readonly issuer: string | readonly string[];
   /**
    * The issuer's public keys: a JWK set, or a function that finds the key for a ticket, such as
    * `createRemoteJWKSet(url)` from `jose`. Default: the public key that the peer id in `issuer`
@@ -85,11 +86,11 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
   checkOptions("jwtTickets()", options, optionNames);
   const { issuer, audience, anyPeer = false } = options;
   // Without an issuer, jose would accept the tickets of every issuer that shares the keys.
-  checkType("issuer", "a string", issuer, typeof issuer === "string");
-  const { key, algorithms } = keysOf(options);
+  const names = [issuer].flat();
+  const isNamed = names.length > 0 && names.every((name) => typeof name === "string");
+  checkType("issuer", "a string or a list of at least one string", issuer, isNamed);
+  const issuers = [...new Set(names)].map((name) => trustedIssuer(name, options.keys));
   const rules = {
-    issuer,
-    algorithms,
     requiredClaims: ["exp", ...(anyPeer ? [] : ["sub"])],
     ...(audience !== undefined && { audience }),
   };
@@ -97,12 +98,15 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
   /** Returns what a ticket grants its holder, or `undefined` if the ticket is not valid. */
   const read = async (
     ticket: string,
+    { name, key, algorithms }: TrustedIssuer,
     holder: TicketHolder,
     now: number,
   ): Promise<TicketGrants | undefined> => {
     try {
       const { payload } = await jwtVerify<Claims>(ticket, key, {
         ...rules,
+        issuer: name,
+        algorithms,
         currentDate: new Date(now),
       });
       if (!isFor(payload, holder, options)) return undefined;
@@ -117,7 +121,9 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
     }
   };
   const rule: TicketRule = async (holder, now) => {
-    const results = await Promise.all(holder.tickets.map((ticket) => read(ticket, holder, now)));
+    const results = await Promise.all(
+      holder.tickets.flatMap((ticket) => issuers.map((each) => read(ticket, each, holder, now))),
+    );
     const valid = results.filter((result) => result !== undefined);
     if (valid.length === 0) return false;
     const until = Math.max(...valid.map((each) => each.until));
@@ -130,24 +136,28 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
   return Object.assign(rule, { warning });
 }
 
-function keysOf({ issuer, keys }: JwtTicketsOptions): {
+/** An issuer, with the keys that may sign in its name. */
+interface TrustedIssuer {
+  readonly name: string;
   readonly key: JWTVerifyGetKey;
   readonly algorithms: string[];
-} {
+}
+
+function trustedIssuer(name: string, keys: JwtTicketsOptions["keys"]): TrustedIssuer {
   if (keys instanceof Uint8Array) {
     if (keys.byteLength < 32) {
       throw new RangeError(`a shared secret must have at least 32 bytes, got ${keys.byteLength}`);
     }
-    return { key: async () => keys, algorithms: ["HS256"] };
+    return { name, key: async () => keys, algorithms: ["HS256"] };
   }
   const algorithms = ["EdDSA", "Ed25519", "ES256", "RS256"];
-  if (typeof keys === "function") return { key: keys, algorithms };
-  if (keys !== undefined) return { key: createLocalJWKSet(keys), algorithms };
-  if (!isId(issuer)) {
-    const message = `the issuer "${issuer}" is not a peer id: pass its public keys as \`keys\``;
+  if (typeof keys === "function") return { name, key: keys, algorithms };
+  if (keys !== undefined) return { name, key: createLocalJWKSet(keys), algorithms };
+  if (!isId(name)) {
+    const message = `the issuer "${name}" is not a peer id: pass its public keys as \`keys\``;
     throw new TypeError(message);
   }
-  return { key: createLocalJWKSet(issuerKeySet(issuer as PeerId)), algorithms }; // checked
+  return { name, key: createLocalJWKSet(issuerKeySet(name as PeerId)), algorithms }; // checked
 }
 
 /** The claims of a ticket that are not part of the JWT standard. */

@@ -42,7 +42,11 @@ const mistakes: readonly (readonly [
     jwtTickets,
     { issuer: peer, clas: "admin" },
   ],
-  ["issuer must be a string, got undefined", jwtTickets, { keys: secretKey }],
+  [
+    "issuer must be a string or a list of at least one string, got undefined",
+    jwtTickets,
+    { keys: secretKey },
+  ],
   [
     'the option "anyPeer" of jwtTickets() must be true or false, got a string',
     jwtTickets,

@@ -3,7 +3,7 @@ import { createNode, defineStream, type NodeOptions, silentLogger } from "../../
 import { defineZone, zones } from "../../src/zones/index.ts";
 
 async function start(options: Pick<NodeOptions, "listen" | "relay" | "seeds" | "viaRelays">) {
-  const common = { network: "relayed-zone", mdns: false, log: silentLogger };
+  const common = { network: "relayed-zone", openNetwork: true, mdns: false, log: silentLogger };
   const node = await createNode({ ...common, ...options, services: { zones: zones() } });
   onTestFinished(() => node.close());
   return node;

@@ -5,11 +5,10 @@
  * @module
  */
 
-import type { Logger } from "@mosaik/primitives";
 import type { TransportFactory } from "../transport.ts";
-import { isLocalAddress } from "./addresses.ts";
+import { settingsFor } from "./exposure.ts";
 import { usesMdns } from "./internal.ts";
-import { type Libp2pSettings, type Libp2pTransportOptions, readOptions } from "./options.ts";
+import { type Libp2pTransportOptions, readOptions } from "./options.ts";
 
 export { libp2pLog } from "./log.ts";
 export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
@@ -35,40 +34,14 @@ export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
  * ```
  */
 export function libp2pTransport(options: Libp2pTransportOptions = {}): TransportFactory {
-  const checked = readOptions(options);
+  readOptions(options); // a wrong option fails here, and not when the node starts
   return async (context) => {
-    const { isProtected = true, hasSeeds = true, log } = context;
-    const mdns = usesMdns(options, hasSeeds);
-    const settings = { ...(isProtected ? checked : forUnprotected(options, checked, log)), mdns };
-    const { listen } = settings;
-    const isThisMachineOnly =
-      listen.length > 0 ? listen.every(isLocalAddress) : !isProtected && options.mdns === undefined;
+    const settings = settingsFor(options, context);
+    const mdns = usesMdns(options, context.hasSeeds ?? true);
     // Import these in sequence, because Deno fails to load a Node.js module that two concurrent
     // imports need.
     const { createLibp2pTransport } = await import("./transport.ts");
     const { nodePlatform } = await import("./node-platform.ts");
-    return createLibp2pTransport({ ...settings, isThisMachineOnly }, context, nodePlatform);
+    return createLibp2pTransport({ ...settings, mdns }, context, nodePlatform);
   };
-}
-
-/**
- * Adjusts the settings for a network without a secret, which anyone who reaches a node can join.
- */
-function forUnprotected(
-  options: Libp2pTransportOptions,
-  settings: Libp2pSettings,
-  log: Logger,
-): Libp2pSettings {
-  if (options.listen === undefined) {
-    const message =
-      "no `secret` is set, so only programs on this machine can connect: for other machines, pass the same `secret` to all nodes";
-    log.warn(message);
-    return readOptions(options, ["/ip4/127.0.0.1/tcp/0"]);
-  }
-  if (!settings.listen.every(isLocalAddress)) {
-    const message =
-      "the network has no secret, so anyone who can reach this node can join: pass `secret` to all nodes";
-    log.warn(message);
-  }
-  return settings;
 }

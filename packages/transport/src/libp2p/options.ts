@@ -14,9 +14,9 @@ export interface Libp2pTransportOptions {
    * address or `localhost`, and port 0 picks a free port. `/ip4/…/udp/…/webrtc-direct` also needs
    * the `webrtc` option. With an empty list, the node only dials, and takes the time from its seeds.
    *
-   * Default: a free TCP port. **If the network has a `secret` or an `admit` rule, the node listens
-   * on all IPv4 and IPv6 interfaces.** Otherwise it listens on this machine only, because anyone
-   * who reaches it could join.
+   * Default: a free TCP port. **With a `secret`, an `admit` rule or `openNetwork`, the node listens
+   * on all IPv4 and IPv6 interfaces.** Otherwise it listens on this machine only, and refuses other
+   * addresses, because anyone who reaches it could join.
    */
   readonly listen?: readonly string[];
   /**
@@ -43,7 +43,8 @@ export interface Libp2pTransportOptions {
   readonly relay?: boolean | CircuitRelayOptions;
   /**
    * Makes this node reachable through the first two relays that it connects to. Default: `true` in
-   * a browser. Elsewhere, relays are used once a peer has found that it cannot dial this node.
+   * a browser. Elsewhere, relays are used once a peer has found that it cannot dial this node, and
+   * only by a node with a `secret`, an `admit` rule or `openNetwork`.
    */
   readonly viaRelays?: boolean;
   /**

@@ -30,6 +30,7 @@ async function start(
 ): Promise<RelayNode> {
   const node = await composeNode({
     network: "relayed",
+    openNetwork: more.secret === undefined,
     ...more,
     transport: libp2pTransport(options),
     services: { echo: echo(), diagnostics: diagnostics() },

@@ -119,7 +119,7 @@ async function secretsOf(environment: Environment, options: BundleOptions): Prom
     file === "-" ? undefined : await readSecret(environment, { text, file, env }),
     await readKeyOf(environment, options),
   ];
-  return found.flatMap((secret) => secret?.split(/\r?\n/) ?? []); // several, while one is changed
+  return found.flatMap((secret) => secret?.split(/[\s,]+/).filter(Boolean) ?? []); // several, while one is changed
 }
 
 function write(file: string, content: Uint8Array): void {
