@@ -96,6 +96,8 @@ test.each([
   ["--founders 3", "--founders has no effect on a node that keeps no shared data"],
   ["--space events", "--space has no effect on a node that keeps no shared data"],
   ["--data memory --space a --space b,a", "space must list 1 to 16 different names"],
+  ["--data memory --replace-after 5m", "--replace-after has no effect"],
+  ["--dir unused --replace-after 5ms", "replaceAfterMs must be"],
   ["--quota 1G", "--quota has no effect on a node that keeps no shared data"],
   ["--data memory --quota 500", "--quota must be at least 64k"],
   ["--data memory --founders 0", "expected an integer of at least 1"],

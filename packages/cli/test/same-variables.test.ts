@@ -61,6 +61,19 @@ test.each([
   }
 });
 
+test.each([
+  ["90", 90_000],
+  ["1500ms", 1_500],
+  ["1.5m", 90_000],
+  ["1h", 3_600_000],
+])("both read MOSAIK_REPLACE_AFTER=%s, and other tuning is kept", (text, replaceAfterMs) => {
+  const env = { MOSAIK_REPLACE_AFTER: text };
+  const option = options.find(({ long }) => long === "--replace-after") ?? expect.unreachable();
+  expect(openSources(environmentWith(env), undefined).find(option)?.value).toBe(replaceAfterMs);
+  const { tuning } = optionsFromEnv({ network: "shop", tuning: { data: { group: {} } } }, env);
+  expect(tuning).toEqual({ data: { group: {}, replaceAfterMs } });
+});
+
 test("optionsFromEnv() refuses the plural of each of its variables, and no variable of any command", {
   tags: "slow",
 }, () => {

@@ -29,6 +29,7 @@ const variableNames = [
   "READ_KEY_ENV",
   "READ_KEY_FILE",
   "RELAY",
+  "REPLACE_AFTER",
   "REPLICAS",
   "SECRET",
   "SECRET_ENV",
@@ -52,6 +53,7 @@ const variableNames = [
  * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_SPACE`, `MOSAIK_REPLICAS`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `space`, `replicas`, `founders`, `quotaBytes` (such as `20G`) |
  * | `MOSAIK_KEY_FILE`, `MOSAIK_TICKET_FILE`, `MOSAIK_ADMIT`, `MOSAIK_AUTHORITY` | `secretKey`, `tickets`, `admit` (the issuer of tickets for joining), `authorities` |
  * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
+ * | `MOSAIK_REPLACE_AFTER` | `tuning.data.replaceAfterMs` (such as `90s` or `5m`) |
  * | `MOSAIK_MDNS`, `MOSAIK_RELAY` | `mdns`, `relay` |
  *
  * The node reads the ticket file again every second, so a renewed ticket needs no restart.
@@ -85,6 +87,12 @@ export function optionsFromEnv(
   const { data: defaultData, ...otherDefaults } = defaults;
   const dir = read.text("DIR");
   const data = dataOf(read, dir ?? defaults.dir, dir === undefined ? defaultData : undefined);
+  const replaceAfterMs = read.parsed(
+    "REPLACE_AFTER",
+    "a duration such as 90s or 5m",
+    parseDuration,
+  );
+  checkVariable("REPLACE_AFTER", () => checkServedSpaces({ replaceAfterMs }));
   return {
     ...otherDefaults,
     ...networkOf(read, defaults),
@@ -111,6 +119,9 @@ export function optionsFromEnv(
       // The transport itself reads "off", and the number of a port.
       mdns: /^(off|\d{2,})$/.test(read.text("MDNS") ?? "") ? undefined : read.boolean("MDNS"),
       relay: read.boolean("RELAY"),
+    }),
+    ...(replaceAfterMs !== undefined && {
+      tuning: { ...defaults.tuning, data: { ...defaults.tuning?.data, replaceAfterMs } },
     }),
     ...(Object.keys(diagnostics).length > 0 && {
       diagnostics: { ...defaults.diagnostics, ...diagnostics },
@@ -288,6 +299,12 @@ function parseFounders(text: string): number | string[] | undefined {
 function parseSize(text: string): number | undefined {
   const [, number, unit = " "] = /^(\d+)(?:([kMG])i?)?$/.exec(text.replace("Ki", "k")) ?? [];
   return number === undefined ? undefined : Number(number) * 1_024 ** " kMG".indexOf(unit);
+}
+
+function parseDuration(text: string): number | undefined {
+  const unitsMs: Record<string, number> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+  const [, number, unit = "s"] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(text) ?? [];
+  return number === undefined ? undefined : Math.round(Number(number) * (unitsMs[unit] ?? 1));
 }
 
 type Defined<Fields> = { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };

@@ -85,8 +85,13 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
       .option(
         "--replicas <number>",
-        "how many data nodes hold each of those spaces, from 1 to 7 (default: 3, and 5 for the default space once there are five data nodes)",
+        "how many data nodes hold each of those spaces, from 1 to 7 (default: 3)",
         parseCount,
+      )
+      .option(
+        "--replace-after <duration>",
+        "how long a data node may be away before its spaces are copied to others; give all machines the same value (default: 2m)",
+        parseDuration,
       )
       .option(
         "--founders <number or tags>",

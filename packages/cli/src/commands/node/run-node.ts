@@ -23,6 +23,7 @@ type RunFlags = NodeFlags & {
   readonly data?: "disk" | "memory" | "none" | undefined;
   readonly space?: readonly string[] | undefined;
   readonly replicas?: number | undefined;
+  readonly replaceAfter?: number | undefined;
   readonly founders?: number | readonly string[] | undefined;
   readonly quota?: number | undefined;
 };
@@ -81,7 +82,7 @@ export async function runNode(
 
 /** Where the node keeps the shared data. @throws `USAGE` if the options contradict each other. */
 function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
-  const { dir, data, space, replicas, quota } = flags;
+  const { dir, data, space, replicas, replaceAfter, quota } = flags;
   const place = data ?? (dir === undefined ? "none" : "disk");
   if (place === "disk" && dir === undefined)
     throw new CliError("USAGE", "--data disk needs a folder", { hint: "add --dir FOLDER" });
@@ -101,6 +102,15 @@ function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
       hint: "keep the data on disk, or leave --replicas out",
     });
   }
+  if (place !== "disk" && replaceAfter !== undefined) {
+    throw new CliError(
+      "USAGE",
+      "--replace-after has no effect on a node that keeps no data on disk",
+      {
+        hint: "keep the data on disk, or leave --replace-after out",
+      },
+    );
+  }
   if (quota !== undefined && quota < quotaBytesMin) {
     throw new CliError(
       "USAGE",
@@ -111,7 +121,7 @@ function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
     );
   }
   try {
-    checkServedSpaces({ space, replicas, quotaBytes: quota });
+    checkServedSpaces({ space, replicas, quotaBytes: quota, replaceAfterMs: replaceAfter });
   } catch (error) {
     throw new CliError("USAGE", (error as RangeError).message); // the options have the right types
   }
@@ -139,6 +149,7 @@ async function startNode(
     space: options.space,
     replicas: options.replicas,
     quotaBytes: options.quota,
+    tuning: { data: { replaceAfterMs: options.replaceAfter } },
     diagnostics: {
       loopback: options.behindProxy === undefined,
       ...(readKey !== undefined && { readKey }),
