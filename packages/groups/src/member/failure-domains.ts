@@ -35,8 +35,8 @@ export class FailureDomains {
   }
 }
 
-/** The failure domain that tags name: the first of several. */
+/** The failure domain that tags name: the first of several. An empty value, as from an unset variable, names none. */
 export function failureDomainOf(tags: ReadonlySet<string>): string | undefined {
-  const [first] = [...tags].filter((tag) => tag.startsWith(domainTag)).sort();
+  const [first] = [...tags].filter((tag) => tag.startsWith(domainTag) && tag !== domainTag).sort();
   return first?.slice(domainTag.length);
 }

@@ -19,7 +19,7 @@ import { type FoundProblem, found, symptom } from "../problem.ts";
 const startMs = 5_000;
 
 /** How long the reports of two data nodes may disagree, in milliseconds. `mosaik status` waits longer than that. */
-const disagreeMs = 1_000;
+export const disagreeMs = 1_000;
 
 /**
  * Finds problems with the shared data, in each space by itself. A lost quorum and a split brain are

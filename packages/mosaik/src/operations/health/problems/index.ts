@@ -6,6 +6,7 @@ import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { FoundProblem } from "../problem.ts";
 import { dataProblems } from "./data.ts";
 import { diskProblems } from "./disks.ts";
+import { failureDomainProblems } from "./failure-domains.ts";
 import { groupProblems } from "./groups.ts";
 import { moveProblems } from "./moves.ts";
 import { lostReader, nodeFaults, nodesAway } from "./nodes.ts";
@@ -20,6 +21,7 @@ const checks: readonly Check[] = [
   nodeFaults,
   groupProblems,
   dataProblems,
+  failureDomainProblems,
   moveProblems,
   diskProblems,
   streamProblems,
