@@ -55,7 +55,7 @@ export interface DataOptions {
    * How many data nodes hold each of the spaces that this node lists, from 1 to 7. If the data nodes
    * of a space disagree, the highest value counts. It needs `dir`.
    *
-   * Default: 3, and 5 for the default space once there are five data nodes.
+   * Default: 3, however many data nodes or founders there are.
    */
   readonly replicas?: number | undefined;
   /**
@@ -99,7 +99,8 @@ export interface DataTuning {
   readonly timings?: Partial<GroupTimings> | undefined;
   /**
    * How long a data node may be away before its spaces are copied to others, in milliseconds. Make it
-   * longer than a reboot. Default: 120,000.
+   * longer than a reboot, and give all data nodes the same value. Absences add up until the data node has
+   * been present for this long without a break. Default: 120,000.
    */
   readonly replaceAfterMs?: number | undefined;
   /** Limits for experts, such as how often snapshots are taken. */

@@ -456,10 +456,12 @@ export const nameSweepMs: number = 2.5 * namePermitMs;
 export const placement = {
   /** The voters of a space, unless `replicas` says otherwise. */
   replicas: 3,
-  /** The voters of the default space once there are as many data nodes. Everything else is created through it. */
-  defaultSpaceReplicas: 5,
   /** How long a holder may be away before its spaces are copied elsewhere. It must outlast the reboot of a machine. */
   replaceAfterMs: 120_000,
+  /** How long balancing hands no leadership to a data node that was absent or sick. Such faults tend to recur. */
+  probationMs: 600_000,
+  /** A data node that has not run for this long was frozen. It is the default time after which a leader is replaced. */
+  freezeMs: 1_000,
   /** How long no data node must have come or gone before the load is spread, so that new machines count together. */
   stableMs: 10_000,
   /** The room that a space needs, as a multiple of its data. With less, a move would raise the warning about the quota. */

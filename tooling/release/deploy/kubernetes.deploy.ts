@@ -162,7 +162,7 @@ test("no request fails while `kubectl scale` grows the data nodes to six", async
   await underLoad(context, apis, async () => {
     await shell("kubectl scale statefulset/data --replicas 6");
     await untilReady(6);
-    await untilPlaced([...Array(5).fill("ready"), "holds nothing"]);
+    await untilPlaced([...Array(3).fill("ready"), ...Array(3).fill("holds nothing")]);
   });
   expect(await shell("kubectl exec data-5 -- printenv ZONE")).toMatch(/^zone-\d$/);
   await expectNoAlert();

@@ -12,6 +12,8 @@ export interface Conditions {
   readonly dataNodes: number;
   /** How long a data node may be away before its spaces are copied to others, in milliseconds. Default: as in production. */
   readonly replaceAfterMs?: number | undefined;
+  /** How long balancing hands no leadership to a data node that was away, in milliseconds. Default: as in production. */
+  readonly probationMs?: number | undefined;
   /** Whether the data nodes keep their data on disk rather than in memory. */
   readonly isDurable: boolean;
   /** Whether the first data node has no seeds and starts the key space alone, while all others have it as their only seed. */
@@ -62,6 +64,7 @@ export function combineConditions(
     spaces: [...new Set(all.flatMap((one) => one.spaces))],
     sharesDataNodes: all.some((one) => one.sharesDataNodes),
     replaceAfterMs: all.find((one) => one.replaceAfterMs)?.replaceAfterMs,
+    probationMs: all.find((one) => one.probationMs)?.probationMs,
     dataNodes: Math.max(...all.map((one) => one.dataNodes)),
     isDurable: all.some((one) => one.isDurable),
     seedsPointOneWay: all.some((one) => one.seedsPointOneWay),

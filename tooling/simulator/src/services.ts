@@ -43,6 +43,7 @@ export function simulatedServices(machine: Machine, sim: Simulation): ServiceFac
       storage: isDurable ? onDisk : memoryStorage(),
       engine: modelEngine,
       replaceAfterMs: conditions.replaceAfterMs,
+      probationMs: conditions.probationMs,
       quotaBytes: machine.quotaBytes,
       tuning: snapshotEntries === undefined ? {} : { snapshotEntries, snapshotTrailing: 10 },
       timings: { bootstrapDelayMs: 500 },

@@ -46,7 +46,7 @@ export interface TestClusterOptions extends SimulationOptions, Pick<NodeOptions,
    * until `addNode({ space })` adds a data node of another space than the default.
    */
   readonly space?: NodeOptions["space"];
-  /** How many data nodes the cluster begins with. Default: 3. */
+  /** How many data nodes the cluster begins with. Each space ends up on at most three of them. Default: 3. */
   readonly dataNodes?: number | undefined;
   /**
    * The range of the network's latency, in virtual milliseconds. With a latency, the seed also decides the order in

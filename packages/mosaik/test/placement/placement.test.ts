@@ -40,23 +40,22 @@ test("six data nodes hold more than three", { tags: "slow" }, async () => {
   expect(await fill()).toBe(48);
   await addNodes(cluster, 3, spaces);
   await cluster.advance(3_600_000);
-  expect(cluster.dataNodes.map((node) => heldBy(node).length).sort()).toEqual([2, 2, 2, 2, 3, 3]);
+  expect(cluster.dataNodes.map((node) => heldBy(node).length).sort()).toEqual([2, 2, 2, 2, 2, 2]);
   expect(await fill()).toBeGreaterThanOrEqual(64);
 });
 
-test("the default space has five voters among seven data nodes, and survives the loss of two", async () => {
-  await using cluster = await createTestCluster();
-  await addNodes(cluster, 4, "default");
+test("the default space has three voters among seven data nodes, even if five have founded it", async () => {
+  await using cluster = await createTestCluster({ dataNodes: 5 });
+  await addNodes(cluster, 2, "default");
   const orders = await (await cluster.addNode()).open(mapIn("default"));
   await cluster.advance(10_000);
   const members = await membersOf(cluster, "default");
-  expect(members.map(({ voting }) => voting)).toEqual([true, true, true, true, true]);
-  expect(cluster.dataNodes.filter((node) => heldBy(node).length > 0)).toHaveLength(5);
+  expect(members.map(({ voting }) => voting)).toEqual([true, true, true]);
+  expect(cluster.dataNodes.filter((node) => heldBy(node).length > 0)).toHaveLength(3);
   expect(cluster.dataNodes.map(({ dataNode }) => dataNode?.unreadySpace)).toEqual(
     Array(7).fill(undefined),
   );
-  const holders = cluster.dataNodes.filter((node) => heldBy(node).length > 0);
-  for (const node of holders.slice(0, 2)) cluster.crash(node);
+  cluster.crash(await cluster.leader());
   await orders.set("a", "paid");
 });
 

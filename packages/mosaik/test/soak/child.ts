@@ -72,6 +72,7 @@ async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Runn
     listen,
     dir,
     founders,
+    replicas: founders,
     space: spaces,
     tuning: { data: { replaceAfterMs } },
   });

@@ -87,7 +87,7 @@ const lanes: readonly Lane[] = [
 /** `pnpm soak all`: five data nodes with two spaces, and ten clients with all workloads, under all faults at once. */
 export const storm: SoakStory = {
   dataNodes: 5,
-  // Three founders make the default space grow to five voters.
+  // The data nodes ask for as many replicas as there are founders.
   founders: (seed) => (seed % 3 === 2 ? 3 : 5),
   spaces: ["default", "second"],
   canLosePower: true,
@@ -310,10 +310,14 @@ class Storm {
     const added = await cluster.addDataNode(3);
     await added.start();
     await cluster.expect(`${added.name} has joined`, () => added.status?.settled === true);
-    await cluster.expect(`a copy to ${added.name} begins`, () => {
+    const holders = cluster.holdersOf(space);
+    await cluster.expect(`a copy of ${space} begins`, () => {
       old.tell({ kind: "leave" });
-      // All five hold the default space, so the new data node gets at least that.
-      return Object.keys(added.status?.holds ?? {}).length > 0;
+      // Any data node may be the target, and balancing may have moved the replica already.
+      return (
+        old.status?.hasLeft === true ||
+        cluster.holdersOf(space).some((host) => !holders.includes(host))
+      );
     });
     if (!old.status?.hasLeft) cluster.count("faults during a drain");
     const involved = new Set([added, old, cluster.leaderOf(space), cluster.leaderOf("default")]);

@@ -52,9 +52,9 @@ describe("`replicas`", () => {
       expect(space.map((name) => holdersOf(nodes, name).length)).toEqual([3, 3]);
     }));
 
-  test("keeps the default space from growing, and is raised by one restart", () =>
+  test("is three by default, and is raised by one restart", () =>
     inCluster(async (cluster) => {
-      const nodes = await start(cluster, 5, { replicas: 3 });
+      const nodes = await start(cluster, 5);
       await cluster.sleep(30_000);
       expect(space.map((name) => holdersOf(nodes, name).length)).toEqual([3, 3]);
       await nodes[0]?.close();

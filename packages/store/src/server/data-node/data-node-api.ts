@@ -29,8 +29,7 @@ export interface DataNodeOptions extends Pick<Founding, "founders"> {
    */
   readonly space?: string | readonly string[] | undefined;
   /**
-   * How many data nodes on disk hold each of those spaces, from 1 to 7. The highest value among them counts. Default:
-   * 3, and 5 for the default space once there are five data nodes.
+   * How many data nodes on disk hold each of those spaces, from 1 to 7. The highest value among them counts. Default: 3.
    */
   readonly replicas?: number | undefined;
   /** How long a data node may be away before its spaces are copied to others, in milliseconds. Default: two minutes. */
@@ -55,6 +54,8 @@ export interface DataNodeOptions extends Pick<Founding, "founders"> {
 
 /** The options of a data node, with what `createNode` derives from its other options and from the machine. */
 export interface DataNodeWiring extends DataNodeOptions, Founding {
+  /** Shortens `placement.probationMs`, so that a simulation can afford to wait for its end. */
+  readonly probationMs?: number | undefined;
   /** Replaces `founders` and `remedy` for some of the spaces that it founds by itself. Default: all spaces are started alike. */
   readonly foundingBySpace?: ReadonlyMap<string, Founding> | undefined;
   /**

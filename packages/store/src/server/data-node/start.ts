@@ -7,6 +7,7 @@ import { placement, requestTimeoutMs } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
+import { AttendanceKeeper } from "../placement/attendance-keeper.ts";
 import { Coordinator, notThePlanner, stillHasData } from "../placement/coordinator.ts";
 import {
   blankFile,
@@ -63,6 +64,8 @@ export class RunningDataNode implements DataNode {
   readonly #replicas: LocalReplicas;
   readonly #readiness: Readiness;
   readonly #isReady = new WatchSource(false);
+  /** Only data nodes on disk are placed, so only they have it. */
+  readonly #attendance: AttendanceKeeper | undefined;
   readonly #links = new Set<PlacementLink>();
   readonly #resources: Disposable[];
   #coordinator: { readonly running: Coordinator; readonly term: number } | undefined;
@@ -99,6 +102,11 @@ export class RunningDataNode implements DataNode {
       ),
       discovery.catalog.subscribe(() => void this.#lookForDefaultSpace()),
     ];
+    if (init.storage.durable) {
+      const hasRestarted = file.records.length > 0;
+      this.#attendance = new AttendanceKeeper(context.clock, { hasRestarted });
+      this.#resources.push(this.#attendance);
+    }
     // A client that sees the default space must also see that it stands in, so this offer comes first.
     if (options.servesEverySpace && !file.hasMetOtherSpace)
       this.#resources.push(new FallbackOffer(context, discovery, () => replicas.metOtherSpace()));
@@ -217,9 +225,16 @@ export class RunningDataNode implements DataNode {
     this.#coordinator?.running[Symbol.dispose]();
     this.#coordinator = undefined;
     if (term === undefined || member === undefined) return;
-    const { replaceAfterMs = placement.replaceAfterMs } = options;
+    const { replaceAfterMs = placement.replaceAfterMs, probationMs } = options;
     const answer = (poll: Poll): Promise<PlacementNodeReport> => this.#answer(poll);
-    const running = new Coordinator({ context, discovery, member, replaceAfterMs, answer });
+    const running = new Coordinator({
+      context,
+      discovery,
+      member,
+      replaceAfterMs,
+      probationMs,
+      answer,
+    });
     this.#coordinator = { running, term };
   }
 
@@ -294,7 +309,13 @@ export class RunningDataNode implements DataNode {
     if (this.#state === "closed") link.close();
   }
 
-  async #answer({ records, orders, settled, drain }: Poll): Promise<PlacementNodeReport> {
+  async #answer({
+    records,
+    orders,
+    settled,
+    drain,
+    attendance,
+  }: Poll): Promise<PlacementNodeReport> {
     this.#settled = settled;
     this.#polledAtMs = this.#init.context.clock.monotonic();
     this.#problems.clear(PlacementBlocked);
@@ -307,8 +328,9 @@ export class RunningDataNode implements DataNode {
         running,
         orders.filter((order) => order.space === space),
       );
+    const remembered = this.#attendance?.exchange(attendance);
     await this.#replicas.change(orders);
-    return this.#report();
+    return { ...this.#report(), ...remembered };
   }
 
   /** Passes orders to the group of a space, if this data node leads it. */

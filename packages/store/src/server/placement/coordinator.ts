@@ -21,6 +21,7 @@ export interface CoordinatorInit {
   /** This data node's replica of the default space, which must be the leader. */
   readonly member: Pick<KeyspaceMember, "group" | "machine">;
   readonly replaceAfterMs: number;
+  readonly probationMs?: number | undefined;
   /** Answers a poll on this data node. */
   readonly answer: (poll: Poll) => Promise<PlacementNodeReport>;
 }
@@ -60,7 +61,7 @@ export class Coordinator implements Disposable {
   constructor(init: CoordinatorInit) {
     this.#init = init;
     this.#problems = init.context.diagnostics.problems();
-    this.#planner = new Planner(init.replaceAfterMs);
+    this.#planner = new Planner(init.replaceAfterMs, init.probationMs);
     let before: readonly PeerId[] = [];
     this.#catalog = init.discovery.catalog.subscribe(() => {
       const peers = this.#dataNodes();
@@ -216,7 +217,10 @@ export class Coordinator implements Disposable {
     if (before?.plan.orders.size) await member.group.readBarrier();
     const peers = this.#dataNodes();
     for (const [peer, { link }] of this.#channels) if (!peers.includes(peer)) link.close();
-    const answers = await Promise.all(peers.map((peer) => this.#ask(peer, this.#pollFor(peer))));
+    const memory = before && { attendance: before.plan.attendance };
+    const answers = await Promise.all(
+      peers.map((peer) => this.#ask(peer, { ...this.#pollFor(peer), ...memory })),
+    );
     this.#closing.signal.throwIfAborted();
     const reports = new Map<string, PlacementNodeReport>();
     for (const [at, peer] of peers.entries()) if (answers[at]) reports.set(peer, answers[at]);

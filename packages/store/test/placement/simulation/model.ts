@@ -51,8 +51,6 @@ class Space {
  * operator tells it what was asked for.
  */
 export class PlacementModel {
-  /** The machines that somebody has asked to drain, even if the request has failed or was undone. */
-  readonly asked = new Set<Machine>();
   /** The machines that have been emptied, and must stay so. */
   readonly drained = new Set<Machine>();
   /** How often the default space was restored, which begins a new instance of it. */
@@ -116,8 +114,6 @@ export class PlacementModel {
   /** Describes what is wrong with a network that has come to rest. */
   *checkAtRest(hasDomains: boolean): Generator<string> {
     const { able } = this;
-    const domainsOf = (machines: readonly Machine[]) =>
-      new Set(machines.map(({ tags }) => String(tags))).size;
     const views = [...this.#spaces.values()].map(({ view }) => view);
     const leaderships = (machine: Machine) =>
       views.filter((view) => view?.leader === machine).length;
@@ -125,11 +121,8 @@ export class PlacementModel {
       if (view === undefined) return yield `${name} has never had a leader`;
       const { members, voters, leader } = view;
       const where = `${name} is on ${namesOf(members)}`;
-      // Whether a small machine is the fifth voter is left to the planner.
-      const mayHaveFive = this.#sim.dataNodes.length - this.drained.size >= 5;
-      const counts = name !== "default" || !mayHaveFive ? [3] : able.length >= 5 ? [5] : [3, 5];
-      if (!counts.includes(voters.length) || members.length > voters.length)
-        yield `${where}, of which ${voters.length} vote, but it should have ${counts.join(" or ")} replicas`;
+      if (voters.length !== 3 || members.length > voters.length)
+        yield `${where}, of which ${voters.length} vote, but it should have 3 replicas`;
       for (const machine of this.#sim.dataNodes) {
         const id = this.#sim.leaderOf(name)?.groupOf(name)?.id;
         const hasFiles = id !== undefined && machine.disk.files(id).length > 0;
@@ -250,13 +243,7 @@ export class PlacementModel {
       if (after.voters.length < after.target && !(mayBeAway && after.members.includes(voter)))
         sim.violation(`${voter.name} has lost its vote in ${space} before a successor had one`);
     }
-    if (after.target < before.target) {
-      const staying = after.members.filter((one) => !this.asked.has(one));
-      const isDraining = space === "default" && staying.length < after.members.length;
-      if (!isDraining || staying.length >= before.target || after.target < 3)
-        sim.violation(`the target of ${space} has fallen from ${before.target} to ${after.target}`);
-      sim.count("shrinks");
-    }
+    if (after.target !== 3) sim.violation(`${space} aims for ${after.target} replicas`);
     for (const target of added) {
       if (this.drained.has(target)) sim.violation(`the drained ${target.name} was given ${space}`);
       const other = this.#copies.find((copy) => copy.space === space || copy.target === target);
@@ -290,6 +277,11 @@ export class PlacementModel {
       this.#sim.violation(`${machine.name} deletes ${name} before that is complete without it`);
     statuses.delete(machine);
   }
+}
+
+/** In how many failure domains these machines are. */
+export function domainsOf(machines: readonly Machine[]): number {
+  return new Set(machines.map(({ tags }) => String(tags))).size;
 }
 
 function describe({ leader, voters, members, target }: View): string {

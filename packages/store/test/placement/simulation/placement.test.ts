@@ -8,9 +8,14 @@ import { placement } from "./workload.ts";
 const twelve = ["default", ..."abcdefghijk"];
 
 /** Plays some steps on equal spaces. Without faults, the model lets no call fail and no lock be lost. */
-function play(names: readonly string[], steps: readonly Step[], trial: Plan["trial"] = "nothing") {
+function play(
+  names: readonly string[],
+  steps: readonly Step[],
+  trial: Plan["trial"] = "nothing",
+  hasDomains = false,
+) {
   const spaces = Object.fromEntries(names.map((space) => [space, 20_480]));
-  const plan: Plan = { spaces, hasDomains: false, steps, faults: [], trial };
+  const plan: Plan = { spaces, hasDomains, steps, faults: [], trial };
   return simulate([{ ...placement, plan: () => plan }], 1);
 }
 
@@ -30,7 +35,26 @@ test("growing and draining fail no call, and a rolling restart moves no data", a
   expect(outcome).toMatchObject({ violations: [], errors: [], counts: { drains: 1 } });
 });
 
-// The test above is a smaller case, and "six data nodes hold more than three" in the package mosaik checks the spread.
+test("a planner that has frozen is given no space to lead until its probation ends", async () => {
+  expect(await play(["default", "a", "b"], [], "freeze")).toMatchObject({
+    violations: [],
+    errors: [],
+  });
+});
+
+test("a holder that is away again and again is replaced, although the planner moves", async () => {
+  expect(await play(["default"], [grow(1)], "flapping")).toMatchObject({
+    violations: [],
+    errors: [],
+  });
+});
+
+test("the verdict names the spaces that depend on one failure domain", async () => {
+  const outcome = await play(["default", "a"], [], "nothing", true);
+  expect(outcome).toMatchObject({ violations: [], errors: [], counts: { spacesInOneDomain: 2 } });
+});
+
+// "Growing and draining" is a smaller case, and "six data nodes hold more than three" in the package mosaik checks the spread.
 test("twelve spaces spread from three machines to six and drain back, and no call fails", {
   tags: "nightly",
 }, async () => {

@@ -14,6 +14,12 @@ export type Step =
 /** What happens to the network once it has come to rest. Each needs a moment that random faults would rarely find. */
 const trials = ["nothing", "rollout", "return", "outsiders", "lost-space", "restore"] as const;
 
+/** The trials that take every second turn of another trial. */
+const variants: Partial<Record<Plan["trial"], Plan["trial"]>> = {
+  nothing: "freeze",
+  return: "flapping",
+};
+
 export interface Plan {
   /** The data of each space, in bytes. The first is the default space. */
   readonly spaces: Readonly<Record<string, number>>;
@@ -21,7 +27,7 @@ export interface Plan {
   readonly steps: readonly Step[];
   /** They hit at random, and also just when a copy has begun. */
   readonly faults: readonly FaultName[];
-  readonly trial: (typeof trials)[number];
+  readonly trial: (typeof trials)[number] | "freeze" | "flapping";
 }
 
 /** The quotas of the machines, in bytes. That of a small machine is the least that five spaces allow. */
@@ -29,6 +35,9 @@ export const quotas = { large: 4_096 * KiB, small: 320 * KiB } as const;
 
 /** How long a machine may be away before it is replaced, in milliseconds. Most faults are shorter. */
 export const replaceAfterMs = 15_000;
+
+/** How long balancing hands no leadership to a machine that was away, in milliseconds. */
+export const probationMs = 20_000;
 
 const faults: readonly FaultName[] = [
   "kill-data-node",
@@ -67,6 +76,6 @@ export function drawPlan(dice: Dice, seed: number): Plan {
     hasDomains: dice.chance(0.4),
     steps,
     faults: isCalm ? [] : dice.sample(faults, dice.between(1, 4)),
-    trial,
+    trial: seed % 12 < 6 ? trial : (variants[trial] ?? trial),
   };
 }

@@ -2,11 +2,12 @@ import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
 import { isMosaikError } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
 import type { Dice, Machine, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import { watchNetwork } from "mosaik/operations";
 import { placement as limits } from "../../../src/config.ts";
 import { DrainAction } from "../../../src/internal.ts";
 import { Application } from "./application.ts";
-import { type Copy, PlacementModel } from "./model.ts";
-import { drawPlan, type Plan, quotas, replaceAfterMs, type Step } from "./plan.ts";
+import { type Copy, domainsOf, PlacementModel } from "./model.ts";
+import { drawPlan, type Plan, probationMs, quotas, replaceAfterMs, type Step } from "./plan.ts";
 import { placementBugs } from "./planted-bugs.ts";
 
 /** A network in which nothing has changed for this long is at rest, in milliseconds. */
@@ -27,6 +28,7 @@ export const placement: Workload<Plan> = {
     spaces: Object.keys(spaces),
     sharesDataNodes: true,
     replaceAfterMs,
+    probationMs,
     snapshotEntries: 40,
     faults,
     faultEveryMs: 5_000,
@@ -44,11 +46,13 @@ class PlacementRun implements WorkloadRun {
   readonly #client: Machine;
   readonly #applications = new Map<string, Application>();
   #aimedFaults = 0;
+  #mayBeOnProbation: boolean;
 
   constructor(sim: Simulation, plan: Plan, dice: Dice) {
     this.#sim = sim;
     this.#plan = plan;
     this.#dice = dice;
+    this.#mayBeOnProbation = plan.faults.length > 0;
     this.#model = new PlacementModel(sim);
     for (const machine of sim.dataNodes) this.#equip(machine, "large");
     this.#client = sim.addMachine({ name: "application", isSpared: true });
@@ -75,12 +79,14 @@ class PlacementRun implements WorkloadRun {
     model.onCopy = () => {};
     const { moves, changedAt } = model;
     sim.trace(`trial: ${trial}`);
+    this.#mayBeOnProbation = trial !== "nothing";
     await this.#try();
     await this.#rest();
     if (trial === "nothing" && model.changedAt > changedAt)
       sim.violation("a network at rest has changed by itself");
     if (trial === "rollout" && model.moves > moves)
       sim.violation("a rolling restart has moved data");
+    if (this.#plan.hasDomains) await this.#checkVerdict();
     await Promise.all([...this.#applications.values()].map((one) => one.verify()));
   }
 
@@ -149,7 +155,6 @@ class PlacementRun implements WorkloadRun {
       if (await this.#ask(machine, by)) sim.violation(`${machine.name} may go without a successor`);
       return sim.count("refusedDrains");
     }
-    model.asked.add(machine);
     await this.#insist(`drain ${machine.name}`, () => this.#ask(machine, by));
     const isEmpty = (): boolean => model.spacesOf(machine).length === 0;
     await sim.expect(`${machine.name} is empty`, isEmpty, by === "leave" ? 0 : patienceMs);
@@ -199,10 +204,31 @@ class PlacementRun implements WorkloadRun {
     let unsettledAt = sim.now;
     const isAtRest = (): boolean => {
       if (!sim.isSettled || sim.nemesis.ongoing.length > 0) unsettledAt = sim.now;
+      // Balancing may go on when the probation of a machine ends.
+      if (this.#mayBeOnProbation && sim.now - unsettledAt <= probationMs + 3_000) return false;
       return sim.now - Math.max(unsettledAt, model.changedAt) > restMs;
     };
     await sim.expect("the network is at rest", isAtRest, patienceMs);
     for (const violation of model.checkAtRest(this.#plan.hasDomains)) sim.violation(violation);
+  }
+
+  /** At rest, the verdict names exactly the spaces that the loss of one of several failure domains would stop. */
+  async #checkVerdict(): Promise<void> {
+    const [sim, model] = [this.#sim, this.#model];
+    const node = sim.leaderOf("default")?.process?.node;
+    invariant(node !== undefined, "a network at rest has a leader");
+    using watch = watchNetwork(node);
+    const { problems } = await watch.settle();
+    const named = domainsOf(sim.dataNodes.filter((machine) => !model.drained.has(machine)));
+    for (const space of sim.conditions.spaces) {
+      const isAtRisk = named > 1 && domainsOf(model.membersOf(space)) < 3;
+      const expected = isAtRisk ? (named > 2 ? "warning" : "notice") : "nothing";
+      const title = `The space ${space} depends on one failure domain`;
+      const actual = problems.find((problem) => problem.title === title)?.severity ?? "nothing";
+      if (actual !== expected)
+        sim.violation(`the domains of ${space} give ${actual} instead of ${expected}`);
+      if (isAtRisk) sim.count("spacesInOneDomain");
+    }
   }
 
   async #try(): Promise<void> {
@@ -213,6 +239,10 @@ class PlacementRun implements WorkloadRun {
         return this.#restartAll();
       case "return":
         return this.#loseHolder();
+      case "freeze":
+        return this.#freezePlanner();
+      case "flapping":
+        return this.#flap();
       case "outsiders":
         return this.#cutOffOutsiders();
       case "lost-space":
@@ -243,6 +273,44 @@ class PlacementRun implements WorkloadRun {
     await sim.sleep(2_000);
     const other = this.#dice.pick(model.membersOf("big"));
     await Promise.all([other.restart("killed", 10_000), sim.sleep(4_000).then(() => dead.start())]);
+  }
+
+  /** The planner's machine freezes for long enough to lose what it leads, and must then be given nothing to lead. */
+  async #freezePlanner(): Promise<void> {
+    const sim = this.#sim;
+    using _harm = this.#model.noteHarm();
+    const frozen = sim.leaderOf("default");
+    invariant(frozen !== undefined, "a network at rest has a leader");
+    const leads = (): boolean =>
+      sim.conditions.spaces.some((space) => sim.leaderOf(space) === frozen);
+    {
+      using _pause = frozen.pause();
+      await sim.sleep(3_000);
+      await sim.expect("others lead", () =>
+        sim.conditions.spaces.every((space) => (sim.leaderOf(space) ?? frozen) !== frozen),
+      );
+    }
+    if (await sim.until(leads, probationMs - 500))
+      sim.violation(`${frozen.name} leads again soon after its freeze`);
+  }
+
+  /** A holder is never away for long, but again and again. The planner moves between its absences. */
+  async #flap(): Promise<void> {
+    const [sim, model] = [this.#sim, this.#model];
+    using _harm = model.noteHarm();
+    const space = this.#dice.pick(sim.conditions.spaces);
+    const holder = this.#dice.pick(model.membersOf(space));
+    for (let absences = 0; model.membersOf(space).includes(holder); absences++) {
+      if (absences === 8)
+        return sim.violation(`${holder.name} keeps ${space} despite its absences`);
+      await holder.restart("close", replaceAfterMs * 0.6);
+      await sim.sleep(2_000);
+      const planner = sim.leaderOf("default");
+      const next = this.#dice.pick(model.membersOf("default").filter((one) => one !== planner));
+      const successor = next.groupOf("default")?.me;
+      if (successor !== undefined) planner?.groupOf("default")?.transferLeadership(successor);
+      await sim.sleep(2_000);
+    }
   }
 
   /** Machines without a copy of the default space lose their power, and then reach only each other and three new ones. */

@@ -25,6 +25,7 @@ export function bestCopy(
   cluster: ClusterState,
   spaces: readonly ActiveSpace[],
   mayCopy: (space: ActiveSpace, peer: string) => boolean,
+  mayLead: (peer: string) => boolean,
 ): { readonly space: ActiveSpace; readonly peer: string } | undefined {
   const copies = spaces.flatMap((space) =>
     cluster.candidates(space).flatMap((peer) => {
@@ -32,6 +33,9 @@ export function bestCopy(
       const holders = [...space.holders, peer];
       const source = leastSuited(cluster, { ...space, holders });
       if (source === undefined || source === peer) return [];
+      // A leader hands over before its replica moves. The target has no vote by then, so it succeeds only a lone voter.
+      const successors = space.holders.length > 1 ? successorsOf(cluster, space) : [peer];
+      if (source === space.leader && !successors.some(mayLead)) return [];
       const spread =
         cluster.holdersInDomain(source, holders) - cluster.holdersInDomain(peer, holders);
       const [from, to] = [cluster.loadWith(source, space), cluster.loadWith(peer, space)];
@@ -46,15 +50,18 @@ export function bestCopy(
 export function bestHandOver(
   cluster: ClusterState,
   spaces: readonly ActiveSpace[],
+  mayLead: (peer: string) => boolean,
 ): { readonly space: ActiveSpace; readonly peer: string } | undefined {
   const handOvers = spaces
-    // The leader of the default space runs the planner, which would lose its timers in a transfer.
+    // The leader of the default space runs the planner, which a transfer would interrupt.
     .filter(({ name }) => name !== defaultSpace)
     .flatMap((space) =>
-      successorsOf(cluster, space).map((peer) => {
-        const gain = cluster.leaderships(space.leader) - cluster.leaderships(peer);
-        return { space, peer, gain };
-      }),
+      successorsOf(cluster, space)
+        .filter(mayLead)
+        .map((peer) => {
+          const gain = cluster.leaderships(space.leader) - cluster.leaderships(peer);
+          return { space, peer, gain };
+        }),
     );
   return lowest(
     handOvers.filter(({ gain }) => gain >= 2),

@@ -1,12 +1,12 @@
 import { formatBytes, isSameValue } from "@mosaik/primitives/internal";
 import { placement } from "../../../config.ts";
-import { defaultSpace } from "../../../engine/spaces/names.ts";
 import {
   existingSpaces,
   mergeRecords,
   type NetworkRecords,
   type SpaceRecord,
 } from "../../../engine/spaces/records.ts";
+import { Attendance } from "./attendance.ts";
 import { bestCopy, bestHandOver, leastSuited, successorsOf } from "./balance.ts";
 import {
   type ActiveSpace,
@@ -17,7 +17,13 @@ import {
   votes,
 } from "./cluster-state.ts";
 import { planFounding } from "./founding.ts";
-import type { Drain, Obstacle, PlacementNodeReport, PlacementOrder } from "./reports.ts";
+import type {
+  AttendanceRecord,
+  Drain,
+  Obstacle,
+  PlacementNodeReport,
+  PlacementOrder,
+} from "./reports.ts";
 import { assertMayFound, assertOrderIsSafe } from "./rules.ts";
 
 /** The result of asking all data nodes once. */
@@ -42,10 +48,12 @@ export interface PlacementPlan {
   readonly busy: Set<string>;
   /** The spaces that have a leader and all their holders, and are not busy. */
   readonly settled: string[];
-  /** True if the planner will give further orders once a timer has run out, even if nothing else changes. */
+  /** True if the planner waits for a timer whose end changes its orders. */
   isWaiting: boolean;
   readonly obstacles: Obstacle[];
   readonly drains: Map<string, Drain>;
+  /** What the data nodes keep for the next planner. */
+  readonly attendance: AttendanceRecord;
 }
 
 /** The target of a copy, and the progress that it has reported. */
@@ -59,11 +67,12 @@ interface CopyProgress {
  * Decides where the replicas of the spaces on disk go.
  *
  * 1. It starts from the Raft configurations in each round. It remembers only timers and the copies that it has just
- *    ordered, so another planner can take over at any step.
+ *    ordered, so another planner can take over at any step. Only the {@link Attendance} is passed on.
  * 2. A replica moves by adding a holder, and dismissing one when all have caught up.
  * 3. Each space has one copy under way at a time, and so has each target.
- * 4. A holder that does not answer keeps its place for `replaceAfterMs`.
+ * 4. A holder that does not answer keeps its place until its absences add up to `replaceAfterMs`.
  * 5. It spreads the load one step at a time, and only while no space needs anything and no data node comes or goes.
+ *    That gives no leadership to a data node on probation, which was absent or sick within `probationMs`.
  * 6. It orders a replica deleted only when its space is complete without it.
  * 7. It chooses founders for a space only if every data node has answered, and none has or remembers that space.
  *
@@ -71,8 +80,7 @@ interface CopyProgress {
  */
 export class Planner {
   readonly #replaceAfterMs: number;
-  /** Since when each holder has been unreachable or sick, by space and then by peer id. */
-  readonly #absentSinceMs = new Map<string, ReadonlyMap<string, number>>();
+  readonly #attendance: Attendance;
   /** Since when each space that has replicas has had no leader. */
   #leaderlessSinceMs = new Map<string, number>();
   /** The copies that were ordered and have not begun, by space. */
@@ -84,7 +92,8 @@ export class Planner {
   /** The health of each data node, and since when no data node has come, gone or changed its health. */
   #stable = { health: new Map<string, PlacementNodeReport["health"]>(), sinceMs: 0 };
 
-  constructor(replaceAfterMs: number) {
+  constructor(replaceAfterMs: number, probationMs: number = placement.probationMs) {
+    this.#attendance = new Attendance({ replaceAfterMs, probationMs });
     this.#replaceAfterMs = replaceAfterMs;
   }
 
@@ -101,6 +110,7 @@ export class Planner {
       ({ name, state }) => state === "founding" && !obstacles.some(({ space }) => space === name),
     );
     const busy = new Set(starting.map(({ name }) => name));
+    this.#attendance.observe(cluster, silent, nowMs);
     const plan: PlacementPlan = {
       spaces,
       orders: new Map(),
@@ -109,6 +119,7 @@ export class Planner {
       isWaiting: false,
       obstacles,
       drains: new Map(),
+      attendance: this.#attendance.toRecord(),
     };
     const retired = spaces.filter(({ state }) => state === "retired").map(({ name }) => name);
     const active = [...cluster.spaces.values()].filter(({ name }) => !retired.includes(name));
@@ -145,13 +156,6 @@ export class Planner {
   }
 
   #updateTimers(cluster: ClusterState, nowMs: number): void {
-    // A space without a leader keeps its timers, so that an election does not restart the wait for a dead holder.
-    for (const space of cluster.spaces.values()) {
-      const before = this.#absentSinceMs.get(space.name);
-      const absent = space.holders.filter((peer) => !isPresent(peer, space, cluster));
-      const timers = new Map(absent.map((peer) => [peer, before?.get(peer) ?? nowMs]));
-      this.#absentSinceMs.set(space.name, timers);
-    }
     const leaderless = [...cluster.nodes.values()]
       .flatMap(({ holds }) => holds)
       .filter(({ space }) => !cluster.spaces.has(space));
@@ -179,12 +183,17 @@ export class Planner {
   /** Takes the next step that a space needs. */
   #reconcile(space: ActiveSpace, cluster: ClusterState, plan: PlacementPlan, nowMs: number): void {
     const { name, holders, leader } = space;
-    const replicas = desiredReplicas(space, cluster);
+    const attendance = this.#attendance;
+    const desired = desiredReplicas(space, cluster);
+    // The data node that asks for the higher number may be restarting, and need not be a holder.
+    const replicas = attendance.expectsReturn(cluster)
+      ? Math.max(desired, space.replicas)
+      : desired;
+    plan.isWaiting ||= replicas !== desired;
     if (replicas !== space.replicas)
       return order(plan, leader, { kind: "resize", space: name, replicas });
-    const absentMs = (peer: string): number =>
-      nowMs - (this.#absentSinceMs.get(name)?.get(peer) ?? nowMs);
-    const isDead = (peer: string): boolean => absentMs(peer) >= this.#replaceAfterMs;
+    const isOverdue = (peer: string): boolean => attendance.isOverdue(peer, name);
+    const isDead = (peer: string): boolean => isOverdue(peer) && !isPresent(peer, space, cluster);
     const isUnwanted = (peer: string): boolean =>
       cluster.isDrained(peer) || isOutgrown(peer, space, cluster);
     const staying = holders.filter((peer) => !isUnwanted(peer) && !isDead(peer));
@@ -207,8 +216,12 @@ export class Planner {
       plan.isWaiting ||= holders.length > replicas || cluster.candidates(space).length > 0;
       if (leaving === undefined || votes(leaving, space)) return;
     }
+    plan.isWaiting ||=
+      holders.some((peer) => attendance.hasAbsences(peer, name)) &&
+      cluster.candidates(space).length > 0;
     if (holders.length <= replicas) return;
-    const surplus = leaving ?? leastSuited(cluster, space);
+    // An overdue holder goes even if it has returned during the copy, or its next absence would start another copy.
+    const surplus = leaving ?? holders.find(isOverdue) ?? leastSuited(cluster, space);
     if (surplus !== undefined) this.#dismiss(surplus, space, cluster, plan);
   }
 
@@ -287,7 +300,12 @@ export class Planner {
   #dismiss(peer: string, space: ActiveSpace, cluster: ClusterState, plan: PlacementPlan): void {
     // A leader forgets a dismissal when its term ends. So a leader that has to go first transfers its leadership.
     const others = peer === space.leader ? successorsOf(cluster, space) : [];
-    const successor = lowest(others, (other) => [cluster.leaderships(other)]);
+    const isAvoided = (other: string): boolean =>
+      !cluster.isDrained(peer) && this.#attendance.isOnProbation(other);
+    const successor = lowest(others, (other) => [
+      Number(isAvoided(other)),
+      cluster.leaderships(other),
+    ]);
     const kind = successor === undefined ? "dismiss" : "hand-over";
     order(plan, space.leader, { kind, space: space.name, peer: successor ?? peer });
   }
@@ -310,20 +328,33 @@ export class Planner {
     plan: PlacementPlan,
     nowMs: number,
   ): void {
-    const isExpected = (sinceMs: number): boolean => nowMs - sinceMs < this.#replaceAfterMs;
-    const absences = [...this.#absentSinceMs.values()].flatMap((timers) => [...timers.values()]);
-    if (absences.some(isExpected)) return;
+    const attendance = this.#attendance;
+    const awaitsHolder = (space: ActiveSpace): boolean =>
+      space.holders.some(
+        (peer) => !isPresent(peer, space, cluster) && !attendance.isOverdue(peer, space.name),
+      );
+    if (active.some(awaitsHolder)) return;
     const whole = active.filter(
       ({ isComplete, holders, replicas }) =>
         isComplete &&
         holders.length === replicas &&
         holders.every((peer) => cluster.nodes.has(peer)),
     );
-    const copy = bestCopy(cluster, whole, ({ name }, peer) => !this.#isFailedTarget(peer, name));
-    const handOver = copy === undefined ? bestHandOver(cluster, whole) : undefined;
-    if (nowMs - this.#stable.sinceMs < placement.stableMs)
-      plan.isWaiting ||= copy !== undefined || handOver !== undefined;
-    else if (copy !== undefined) this.#copy(copy.space, copy.peer, cluster, plan, nowMs);
+    const isReachable = ({ name }: ActiveSpace, peer: string): boolean =>
+      !this.#isFailedTarget(peer, name);
+    const anyone = (): boolean => true;
+    const step =
+      bestCopy(cluster, whole, isReachable, anyone) ?? bestHandOver(cluster, whole, anyone);
+    if (step === undefined) return;
+    // There is something to gain, now or once the data nodes have been steady for long enough.
+    plan.isWaiting = true;
+    if (nowMs - this.#stable.sinceMs < placement.stableMs) return;
+    const mayLead = (peer: string): boolean => !attendance.isOnProbation(peer);
+    const mayCopy = (space: ActiveSpace, peer: string): boolean =>
+      isReachable(space, peer) && !attendance.isUnreliable(peer);
+    const copy = bestCopy(cluster, whole, mayCopy, mayLead);
+    const handOver = bestHandOver(cluster, whole, mayLead);
+    if (copy !== undefined) this.#copy(copy.space, copy.peer, cluster, plan, nowMs);
     else if (handOver !== undefined) {
       const { space, peer } = handOver;
       order(plan, space.leader, { kind: "hand-over", space: space.name, peer });
@@ -374,29 +405,8 @@ function desiredReplicas(space: ActiveSpace, cluster: ClusterState): number {
   const haveAllAnswered = staying.every((peer) => cluster.nodes.has(peer));
   // A data node without the option `replicas` asks for the default number. Otherwise one new machine with `replicas: 1`
   // could reduce a space to a single copy.
-  const usual = defaultReplicas(space, staying, cluster);
-  const wanted = Math.max(0, ...listing.map(([, node]) => node.replicas ?? usual));
+  const wanted = Math.max(0, ...listing.map(([, node]) => node.replicas ?? placement.replicas));
   return wanted > current || (wanted > 0 && haveAllAnswered) ? wanted : current;
-}
-
-/** The number of voters that a data node without the option `replicas` asks for. */
-function defaultReplicas(
-  space: ActiveSpace,
-  staying: readonly string[],
-  cluster: ClusterState,
-): number {
-  const { name, holders, replicas: current } = space;
-  const { replicas: few, defaultSpaceReplicas: many } = placement;
-  if (name !== defaultSpace) return Math.max(current, few);
-  const candidates = cluster.candidates(space);
-  const atMost = staying.length + candidates.length;
-  if (staying.length < holders.length && current > few && atMost < current)
-    return atMost >= many ? many : few;
-  const ready =
-    staying.filter((peer) => isPresent(peer, space, cluster)).length +
-    candidates.filter((peer) => cluster.hasAmpleRoom(peer, space)).length;
-  const haveAllAnswered = staying.every((peer) => cluster.nodes.has(peer));
-  return Math.max(current, haveAllAnswered && ready >= many ? many : few);
 }
 
 function whyNoTarget(space: ActiveSpace, cluster: ClusterState): string {

@@ -11,6 +11,7 @@ import { spaceStates } from "../../../engine/spaces/records.ts";
 
 const text = v.pipe(v.string(), v.maxLength(1_024));
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const duration = v.pipe(v.number(), v.finite(), v.minValue(0));
 const list = <Item extends v.GenericSchema>(item: Item) => v.pipe(v.array(item), v.readonly());
 
 /** The schema of the name of a space. */
@@ -26,6 +27,24 @@ export const recordsSchema = list(
     retiredInstance: v.optional(text),
   }),
 );
+
+/** The schema of an {@link AttendanceRecord}. */
+export const attendanceSchema = v.object({
+  /** How long ago each data node was last absent or sick, and whether its absences had reached `replaceAfterMs`. */
+  lapses: list(v.object({ peer: text, agoMs: duration, wasOverdue: v.boolean() })),
+  /** The sum of each holder's absences. A holder that has returned has been present for `presentMs`. */
+  absences: list(
+    v.object({
+      space: spaceSchema,
+      peer: text,
+      totalMs: duration,
+      presentMs: v.optional(duration),
+    }),
+  ),
+});
+
+/** What one planner passes on to the next. */
+export type AttendanceRecord = v.InferOutput<typeof attendanceSchema>;
 
 const leaderReport = v.object({
   term: count,
@@ -92,6 +111,10 @@ export const nodeReportSchema = v.object({
    * `sick` data node has a sick replica or has failed to change its replicas, and is given no copy.
    */
   health: v.picklist(["ok", "strained", "sick"]),
+  /** How long ago it last restarted or woke from a freeze. Only the planner is told. */
+  interruptedAgoMs: v.optional(duration),
+  /** The last record that it was sent, in answer to a poll that has none. */
+  attendance: v.optional(v.object({ record: attendanceSchema, ageMs: duration })),
   /** True while a call of `leave()` waits. */
   wantsToLeave: v.boolean(),
   /** The spaces that it remembers. */
