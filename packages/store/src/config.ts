@@ -381,7 +381,15 @@ export const leaseSafeShare = 0.95;
  * How the leader checks whether a worker without a connection has crashed. A living worker needs less than a second to
  * find the leader and renew its lease. With an election before them, the rounds still end within three seconds.
  */
-export const crashCheck = { roundMs: 250, roundsIfRefused: 4, roundsIfNoAddress: 8 } as const;
+export const crashCheck = { roundMs: 250, rounds: 4 } as const;
+/**
+ * How a data node tests the addresses of a living worker. A refusal counts against an address if the worker is still
+ * connected `settleMs` later. Retries soon become rare, because most addresses that fail will never work.
+ */
+export const addressProbes = {
+  settleMs: 100,
+  retry: { firstMs: 2_000, longestMs: 600_000 },
+} as const;
 
 /** The longest name of a lock, an election or a schedule, in bytes of UTF-8. */
 export const lockNameBytesMax = 512;

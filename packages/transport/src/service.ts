@@ -173,6 +173,12 @@ export interface ServiceContext {
       readonly quiet?: boolean;
     },
   ): Promise<PeerId>;
+  /**
+   * Tests whether a peer answers at an address, with a new connection even if it is connected already.
+   *
+   * @throws `UNAVAILABLE` if nobody or another peer answers, or another `MosaikError` if the peer refuses the connection.
+   */
+  probe(peer: PeerId, address: string): Promise<void>;
 }
 
 /**

@@ -119,6 +119,7 @@ export class Process {
         return (await network.dial(this, target, protocol as Protocol<any>, signal)) as Link<any>;
       },
       connect: async () => peer,
+      probe: async () => {},
     };
   }
 

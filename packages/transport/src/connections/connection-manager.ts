@@ -105,6 +105,7 @@ export class ConnectionManager {
     | "serve"
     | "open"
     | "connect"
+    | "probe"
   >;
   readonly #revocationTexts = new WatchSource<readonly string[]>([]);
   #tickets: readonly string[];
@@ -243,6 +244,7 @@ export class ConnectionManager {
         checkOptions("open()", options, waitOptions);
         return await this.#openLink(protocol, peer, this.#orClosing(options?.signal));
       },
+      probe: (peer, address) => detached(() => this.#probe(peer, address)),
       connect: async (address, options) => {
         checkOptions("connect()", options, { ...waitOptions, quiet: "boolean" });
         try {
@@ -429,6 +431,14 @@ export class ConnectionManager {
     if (before.get(peer)?.address === reached && this.#admitted.get(peer)?.[0] !== managed)
       void managed.close("idle");
     return peer;
+  }
+
+  async #probe(peer: PeerId, address: string): Promise<void> {
+    const wasConnected = this.#admitted.has(peer);
+    const managed = this.#manage(await this.dialOnly({ peer, addresses: [address] }));
+    // If the connection ended before its admission, the peer would report it as refused.
+    await managed.admitted;
+    if (wasConnected && this.#admitted.get(peer)?.[0] !== managed) void managed.close("idle");
   }
 
   #setAddresses(peer: PeerId, addresses: readonly string[]): void {

@@ -1,10 +1,11 @@
+import type { Discovery } from "@mosaik/discovery";
 import { isMosaikError, type PeerId } from "@mosaik/primitives";
 import { every } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { wasRefused } from "@mosaik/transport/internal";
 import { crashCheck } from "../../config.ts";
 import { keyspaceProtocol } from "../../engine/wire.ts";
 import type { LeaseTimers, TimedHolder } from "./lease-timers.ts";
+import { WorkerAddresses } from "./worker-addresses.ts";
 
 /** The holder of non-exclusive leases, to which the leader has no connection. */
 interface SuspectHolder {
@@ -19,7 +20,7 @@ interface SuspectHolder {
    * What the dials have shown. `occupied` means that a dial was not refused, so something may be
    * listening there.
    */
-  address: "unknown" | "none" | "occupied" | "refusing";
+  address: "unknown" | "occupied" | "refusing";
   isDialling: boolean;
   /** Rounds are counted rather than time, so that a leader which was blocked itself first reads what has arrived. */
   rounds: number;
@@ -28,17 +29,19 @@ interface SuspectHolder {
 /**
  * Lets the leader end the leases of workers whose processes have died, long before those leases run out.
  *
- * The evidence is a closed connection, a refused dial, and no renewal meanwhile: a living client renews its leases as
- * soon as it has a new link or a new leader. Silence is no evidence, because the machine of a blocked process keeps its
- * connections and accepts new ones.
+ * The evidence is a refused dial at the worker's own address, and no renewal meanwhile: a living client renews its
+ * leases as soon as it has a new link or a new leader. A closed connection is no evidence, because a proxy may have
+ * closed it, so a worker that cannot be dialled keeps its leases. Nor is silence, because the machine of a blocked
+ * process keeps its connections and accepts new ones.
  *
- * The evidence can mislead, as when a firewall rejects packets. So it is never used for exclusive leases, whose holders
+ * The evidence misleads if a firewall rejects packets there. So it is never used for exclusive leases, whose holders
  * rely on their time. A worker's runs are fenced, so the worst outcome for a worker is a job that runs again.
  */
 export class CrashedHolders implements Disposable {
   readonly #context: ServiceContext;
   readonly #space: string;
   readonly #leases: LeaseTimers;
+  readonly #addresses: WorkerAddresses;
   readonly #found: () => void;
   readonly #suspects = new Map<PeerId, SuspectHolder>();
   readonly #disconnects: Disposable;
@@ -46,10 +49,17 @@ export class CrashedHolders implements Disposable {
   #isLeading = false;
 
   /** @param found - called after the timer of a lease was cut short. */
-  constructor(context: ServiceContext, space: string, leases: LeaseTimers, found: () => void) {
+  constructor(
+    context: ServiceContext,
+    catalog: Discovery["catalog"],
+    space: string,
+    leases: LeaseTimers,
+    found: () => void,
+  ) {
     this.#space = space;
     this.#context = context;
     this.#leases = leases;
+    this.#addresses = new WorkerAddresses(context, catalog, leases);
     this.#found = found;
     this.#disconnects = context.onDisconnect((peer, { name }) => {
       if (!this.#isLeading) return;
@@ -72,6 +82,7 @@ export class CrashedHolders implements Disposable {
 
   [Symbol.dispose](): void {
     this.#disconnects[Symbol.dispose]();
+    this.#addresses[Symbol.dispose]();
     this.setLeading(false);
   }
 
@@ -101,7 +112,7 @@ export class CrashedHolders implements Disposable {
       const runs = suspect.runs.filter((run) => this.#leases.isLatest(run));
       if (runs.length === 0 || this.#context.connections.value.has(peer)) {
         this.#suspects.delete(peer);
-      } else if (hasCrashed(suspect)) {
+      } else if (suspect.address === "refusing" && suspect.rounds >= crashCheck.rounds) {
         this.#suspects.delete(peer);
         this.#context.log.info("a worker's process has ended, so its jobs run elsewhere", { peer });
         for (const run of runs) this.#leases.cutShort(run);
@@ -117,24 +128,21 @@ export class CrashedHolders implements Disposable {
       // Only the connection matters. A client does not even serve this protocol.
       (await this.#context.open(keyspaceProtocol(this.#space), peer)).close();
     } catch (error) {
-      if (isMosaikError(error, "UNAVAILABLE", "no-address")) suspect.address = "none";
-      else if (!wasRefused(error)) suspect.address = "occupied";
+      const isRefused = suspect.runs.some(({ holder }) =>
+        this.#addresses.hasRefused(holder, error),
+      );
+      if (isMosaikError(error, "UNAVAILABLE", "no-address")) suspect.address = "unknown";
+      else if (!isRefused) suspect.address = "occupied";
       else if (suspect.cause !== "silent" || suspect.address === "occupied") {
         // This may be the end of a partition, after which a living worker needs its time to come back.
         if (suspect.address === "occupied") suspect.rounds = 0;
         suspect.address = "refusing";
       } else if (this.#suspects.get(peer) === suspect) {
-        // Its connection was never closed, so this address may always have refused, as it does behind a NAT.
+        // Its connection was never closed, which points to a firewall rather than to the end of its process.
         this.#suspects.delete(peer);
       }
     }
     // An address that has refused needs no further dial.
     suspect.isDialling = suspect.address === "refusing";
   }
-}
-
-function hasCrashed({ cause, address, rounds }: SuspectHolder): boolean {
-  if (address === "refusing") return rounds >= crashCheck.roundsIfRefused;
-  // A client that does not listen cannot be dialled. It gets more time to come back by itself.
-  return address === "none" && cause === "closed" && rounds >= crashCheck.roundsIfNoAddress;
 }

@@ -303,7 +303,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
       changed,
     });
     this.audits = new LeaseAudits(context, this, this.registry);
-    this.#crashes = new CrashedHolders(context, space, this.leases, changed);
+    this.#crashes = new CrashedHolders(context, discovery.catalog, space, this.leases, changed);
     const loads = new PeerLoads(context.clock);
     const ownRights = new ClientRights(context.gate, this.registry, context.peer);
     readers.set(space, {

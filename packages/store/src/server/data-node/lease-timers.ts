@@ -19,6 +19,9 @@ import { type Entry, prefixRange } from "../../engine/table.ts";
 /** A holder, with the version of the renewal that was timed. */
 export type TimedHolder = Pick<Silence, "holder" | "renewedAt">;
 
+/** Gets the peer of a holder that has non-exclusive leases, and `undefined` if the holder has none any more. */
+type WorkerListener = (holder: string, peer: PeerId | undefined) => void;
+
 interface HolderTimer extends LeaseHolder {
   /** When this data node applied the last renewal, on the monotonic clock. */
   readonly renewedMs: number;
@@ -40,6 +43,7 @@ export class LeaseTimers {
   readonly #timers = new Map<string, HolderTimer>();
   /** A bounded number of locks with long leases, by the id of the lease. After a restore, the disk no longer has them. */
   readonly #longLocks = new Map<string, LongLock>();
+  #workerChanged: WorkerListener | undefined;
   #epoch = 0;
   #earliestMs = Number.POSITIVE_INFINITY;
 
@@ -77,10 +81,12 @@ export class LeaseTimers {
 
   /** Starts the timers of all holders of a machine. */
   load(machine: KeyspaceMachine): void {
+    const before = [...this.#timers.keys()];
     this.#timers.clear();
     this.#longLocks.clear();
     this.#epoch = machine.head.epoch;
     for (const [id, entry] of machine.view(holdersCollection).scan({})) this.#start(id, entry);
+    for (const holder of before) if (!this.#timers.has(holder)) this.#report(holder);
     for (const holder of this.#timers.keys()) {
       const longestFirst = { ...prefixRange(sortPrefix(holder, true)), reverse: true };
       for (const [id, entry] of machine.view(leasesCollection).scan(longestFirst))
@@ -97,7 +103,7 @@ export class LeaseTimers {
     if (change.kind === "cleared") return;
     if (collection.name === holdersCollection.name) {
       if (change.kind === "put") this.#start(change.key, change.entry);
-      else this.#timers.delete(change.key);
+      else if (this.#timers.delete(change.key)) this.#report(change.key);
     } else if (collection.name === leasesCollection.name) {
       if (change.kind === "put") this.#remember(change.key, change.entry);
       else this.#longLocks.delete(change.key);
@@ -117,6 +123,17 @@ export class LeaseTimers {
       overdue.push({ holder, renewedAt, epoch: this.#epoch, silentMs, isCutShort });
     }
     return overdue;
+  }
+
+  /** Reports every holder to one listener now, and again whenever it renews, changes or ends. */
+  followWorkers(listener: WorkerListener): Disposable {
+    this.#workerChanged = listener;
+    for (const holder of this.#timers.keys()) this.#report(holder);
+    return {
+      [Symbol.dispose]: () => {
+        this.#workerChanged = undefined;
+      },
+    };
   }
 
   /** The peers that hold non-exclusive leases. */
@@ -158,6 +175,13 @@ export class LeaseTimers {
     this.#timers.delete(id);
     this.#timers.set(id, timer);
     this.#earliestMs = Math.min(this.#earliestMs, dueMs(timer));
+    this.#report(id);
+  }
+
+  #report(holder: string): void {
+    const timer = this.#timers.get(holder);
+    const isWorker = timer !== undefined && timer.nonExclusive > 0;
+    this.#workerChanged?.(holder, isWorker ? (timer.peer as PeerId) : undefined); // taken from the link of its client
   }
 
   /** Notes an exclusive lease that outlasts the usual grace period, and returns whether there was room for its name. */

@@ -24,18 +24,27 @@ function standStill(cluster: Cluster, node: Client): Disposable {
   };
 }
 
-it.each([
-  ["listens", true],
-  ["does not listen", false],
-])("the job of a killed worker that %s runs elsewhere within three seconds", (_, isListening) =>
+it("the job of a killed worker runs elsewhere within three seconds", () =>
   withQueue({}, async (_queue, cluster) => {
-    const node = await cluster.client({ isListening });
+    const node = await cluster.client();
     const { queue, job } = await startJob(cluster, node);
     cluster.kill(node);
     expect(await cluster.within(3_000, queue.waitFor(job))).toBe("second");
     expect(await queue.get(job.id)).toMatchObject({ attempt: 2, losses: 1, failures: 0 });
-  }),
-);
+  }));
+
+it("the job of a killed worker that does not listen waits for its lease", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client({ isListening: false });
+    const worker = (await node.open(numbers())).work(hang);
+    const job = await queue.add(1);
+    await cluster.until(() => worker.running === 1);
+    queue.work(() => "second");
+    cluster.kill(node);
+    await cluster.sleep(13_000);
+    expect(await queue.get(job.id)).toMatchObject({ state: "running", attempt: 1 });
+    expect(await cluster.within(3_000, queue.waitFor(job))).toBe("second");
+  }));
 
 it.each(["in its process", "in another process"])(
   "the job of a worker that dies together with the leader, %s, runs elsewhere within three seconds",
@@ -83,14 +92,16 @@ it("the job of a worker that is killed after a long silence runs elsewhere withi
   }));
 
 it(
-  "a worker that does not listen keeps its job when its connections are reset",
+  "a worker that does not listen keeps its job while its proxy is away for four seconds",
   { tags: "slow" },
   () =>
     withQueue({}, async (_queue, cluster) => {
-      const { queue, job } = await startJob(cluster, await cluster.client({ isListening: false }));
-      cluster.memory.change({ connectionLoss: 1 });
-      await cluster.sleep(500);
-      cluster.memory.change({ connectionLoss: 0 });
+      const node = await cluster.client({ isListening: false });
+      const { queue, job } = await startJob(cluster, node);
+      cluster.memory.change({ connectFailure: 1 });
+      cluster.memory.reset(node.peer);
+      await cluster.sleep(4_000);
+      cluster.memory.change({ connectFailure: 0 });
       await cluster.sleep(10_000);
       expect(await queue.get(job.id)).toMatchObject({ state: "running", attempt: 1 });
     }),

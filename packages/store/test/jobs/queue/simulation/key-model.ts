@@ -139,10 +139,8 @@ function* checkHandlers(journal: Journal, { concurrency }: KeyPlan): Generator<s
     for (const [at, { serial, startedMs }] of key === undefined ? [] : runs.entries()) {
       const others = runs.slice(0, at).filter((other) => {
         const { worker, returnedMs, abortedMs } = other;
-        const isClusterCalm = journal.isCalm(other.startedMs, startedMs);
-        // A process that stands still aborts nothing, and one that does not listen can be taken for dead.
+        // A process that stands still aborts nothing.
         if (!isCalm(worker.pauses, other.startedMs, startedMs)) return false;
-        if (!(worker.isListening || isClusterCalm)) return false;
         // The data nodes agree on the time only nearly.
         const fencedMs = abortedMs === undefined ? undefined : abortedMs + worker.leaseMs - 20;
         const ends = [returnedMs, worker.killedMs, fencedMs];

@@ -21,6 +21,9 @@ import { checkDeadlines, checkPauses } from "./time-model.ts";
 const lossesMax = 5;
 const suspectLosses = 2;
 const crashMs = 3_000;
+const leaseGrowth = 4;
+/** How long the end of a lease may take to show in a watch. */
+const expiryMs = 1_000;
 const staleStartMs = 1_000;
 
 /** All promises that were broken. */
@@ -214,6 +217,13 @@ function* checkRuns(journal: Journal): Generator<string> {
   }
 }
 
+/** The longest lease that the worker of a run may have: its own, or what the lost runs of some job have earned. */
+function longestLeaseMs({ worker }: RunFacts, journal: Journal): number {
+  const earlier = journal.steps.filter(({ seenMs }) => seenMs <= (worker.killedMs ?? 0));
+  const losses = Math.max(0, ...earlier.map(({ after }) => after?.losses ?? 0));
+  return losses === 0 ? worker.leaseMs : settings.longLeaseMs * leaseGrowth ** losses;
+}
+
 /** Silence is not death, a crash is noticed soon, and a job that kills its workers takes no others with it. */
 function* checkLosses(journal: Journal): Generator<string> {
   const suspects: RunFacts[] = [];
@@ -227,12 +237,13 @@ function* checkLosses(journal: Journal): Generator<string> {
     const isAlive =
       killedMs === undefined && !isClosing && !overlaps(journal.moves, run.startedMs, seenMs);
     const isClusterCalm = journal.isCalm(run.startedMs, seenMs);
-    // A worker that does not listen looks dead if its connection is closed and it cannot come back.
-    if (isLost && isAlive && leaseMs === settings.longLeaseMs && (isListening || isClusterCalm)) {
+    // Only a firewall that rejects at its address would excuse this, and no fault of the simulator does that.
+    if (isLost && isAlive && leaseMs === settings.longLeaseMs) {
       yield `${nameOf(run)} was taken from a living worker within its lease`;
     }
     const isUndisturbed = isClusterCalm && isCalm(pauses, run.startedMs, seenMs);
-    if (isUndisturbed && killedMs !== undefined && seenMs > killedMs + crashMs) {
+    const noticeMs = isListening ? crashMs : longestLeaseMs(run, journal) + expiryMs;
+    if (isUndisturbed && killedMs !== undefined && seenMs > killedMs + noticeMs) {
       yield `${nameOf(run)} was given back ${seenMs - killedMs} ms after its worker was killed`;
     }
     const hasDiedWithWorker =
