@@ -68,6 +68,8 @@ export interface KeyPlan {
 export interface Plan {
   readonly dataNodes: 1 | 3;
   readonly workers: number;
+  /** If true, all workers only dial, and have the long lease. Otherwise each worker draws both. */
+  readonly isBehindProxy?: boolean;
   readonly behaviours: readonly Behaviour[];
   readonly faults: readonly FaultName[];
   readonly changes: readonly JobChange[];

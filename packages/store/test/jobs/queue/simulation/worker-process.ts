@@ -89,7 +89,9 @@ export class WorkerProcess implements Program {
   constructor(stage: Stage, process: Process, readsAll: boolean) {
     const { plan, journal, dice } = stage;
     const concurrency = dice.between(1, 6);
-    const leaseMs = dice.pick([settings.shortLeaseMs, settings.longLeaseMs]);
+    const leaseMs = plan.isBehindProxy
+      ? settings.longLeaseMs
+      : dice.pick([settings.shortLeaseMs, settings.longLeaseMs]);
     this.#stage = stage;
     this.#process = process;
     this.facts = {

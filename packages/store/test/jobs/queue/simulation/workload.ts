@@ -86,7 +86,7 @@ class Story implements WorkloadRun {
         name: `queue worker ${slot}`,
         keepsIdentity: false,
         // A job that kills five workers which only dial would wait for half an hour of growing leases.
-        isListening: dice.chance(0.8) || plan.behaviours.includes("kills"),
+        isListening: !plan.isBehindProxy && (dice.chance(0.8) || plan.behaviours.includes("kills")),
         clockErrorMs: dice.between(-5_000, 5_000),
         program: (process) => {
           const worker = new WorkerProcess(stage, process, readsAll);
