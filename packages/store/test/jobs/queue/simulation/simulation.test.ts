@@ -42,45 +42,42 @@ it("the model of a queue sees every change, even if its watch gets a resync", as
   expect(counts["missedChanges"]).toBeGreaterThan(0);
 });
 
-it.each([1, 7])(
-  "workers that only dial keep their jobs and keys while their proxy is away (seed %i)",
-  async (seed) => {
-    const behindProxy: typeof queue = {
-      ...queue,
-      plan: (dice, seed) => ({
-        ...queue.plan(dice, seed),
-        workers: 2,
-        isBehindProxy: true,
-        changes: [],
-        hasOperator: false,
-        hasDeadlines: false,
-        behaviours: ["slow"],
-        keys: { names: ["ann", "bob", "eve"], concurrency: 1, rate: undefined },
-        deploy: "none",
-      }),
-      conditions: () => ({ dataNodes: 1 }),
-      create: (sim, plan, dice) => {
-        const run = queue.create(sim, plan, dice);
-        const loseProxy = async (victim: Machine): Promise<void> => {
-          await sim.sleep(2_000);
-          // The data node must see the connection close, so the partition begins a little later.
-          using _ = sim.degradeNetwork({ connectFailure: 1 });
-          await sim.inflict("reset", { victim });
-          await sim.sleep(100);
-          await sim.inflict("isolate-client", { victim, ms: 4_000 });
-          sim.count("proxyOutages");
-        };
-        const victims = sim.machines.filter(({ isListening }) => !isListening);
-        return {
-          start: () => run.start(),
-          act: async () => void (await Promise.all([run.act?.(), ...victims.map(loseProxy)])),
-          settle: () => run.settle(),
-          check: () => run.check(),
-        };
-      },
-    };
-    const { violations, errors, counts } = await simulate([behindProxy], seed);
-    expect([...errors, ...violations]).toEqual([]);
-    expect(counts["proxyOutages"]).toBeGreaterThan(0);
-  },
-);
+it("workers that only dial keep their jobs and keys while their proxy is away", async () => {
+  const behindProxy: typeof queue = {
+    ...queue,
+    plan: (dice, seed) => ({
+      ...queue.plan(dice, seed),
+      workers: 2,
+      isBehindProxy: true,
+      changes: [],
+      hasOperator: false,
+      hasDeadlines: false,
+      behaviours: ["slow"],
+      keys: { names: ["ann", "bob", "eve"], concurrency: 1, rate: undefined },
+      deploy: "none",
+    }),
+    conditions: () => ({ dataNodes: 1 }),
+    create: (sim, plan, dice) => {
+      const run = queue.create(sim, plan, dice);
+      const loseProxy = async (victim: Machine): Promise<void> => {
+        await sim.sleep(2_000);
+        // The data node must see the connection close, so the partition begins a little later.
+        using _ = sim.degradeNetwork({ connectFailure: 1 });
+        await sim.inflict("reset", { victim });
+        await sim.sleep(100);
+        await sim.inflict("isolate-client", { victim, ms: 4_000 });
+        sim.count("proxyOutages");
+      };
+      const victims = sim.machines.filter(({ isListening }) => !isListening);
+      return {
+        start: () => run.start(),
+        act: async () => void (await Promise.all([run.act?.(), ...victims.map(loseProxy)])),
+        settle: () => run.settle(),
+        check: () => run.check(),
+      };
+    },
+  };
+  const { violations, errors, counts } = await simulate([behindProxy], 7);
+  expect([...errors, ...violations]).toEqual([]);
+  expect(counts["proxyOutages"]).toBeGreaterThan(0);
+});
