@@ -95,6 +95,8 @@ export const DisappearedSection = defineSection("catalog.disappeared", {
       aliveAt: v.optional(v.number()),
       /** True after the action `catalog.dismiss`. */
       dismissed: v.optional(v.boolean()),
+      /** False if the peer lacks the grant `keep:data`, so that it is no data node, whatever it has offered. */
+      mayKeepData: v.optional(v.boolean()),
     }),
   ),
 });

@@ -476,11 +476,16 @@ class RunningDiscovery implements Discovery {
 
   #describeDisappeared(): Infer<typeof DisappearedSection.value> {
     this.#sweepDisappeared();
+    const { gate } = this.#context;
+    const right = { grant: "keep:data" } as const;
     const described = this.#disappeared.all.map(({ entry, at, aliveAt, dismissed }) => {
       const { tags, offers } = entryValue(entry, 0);
+      const isRefused =
+        gate.checksGrants && !gate.allows(entry, right) && !gate.pending(entry, right);
       const optional = {
         ...(aliveAt !== undefined && { aliveAt }),
         ...(dismissed && { dismissed }),
+        ...(isRefused && { mayKeepData: false }),
       };
       return [entry.peer, { tags, offers, at, ...optional }] as const;
     });

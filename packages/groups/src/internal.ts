@@ -16,6 +16,7 @@ export {
   RecoverAction,
   StepDownAction,
 } from "./diagnostics.ts";
+export { groupIdentity } from "./group-key.ts";
 export type { MachineVersion } from "./machine-definition.ts";
 export { VersionCommand, VersionedMachine } from "./machine-versions.ts";
 export { failureDomainOf } from "./member/failure-domains.ts";

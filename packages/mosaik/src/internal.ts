@@ -63,3 +63,9 @@ export {
   streamsOf,
 } from "./operations/snapshot/streams.ts";
 export { isInspectable, nameFrom, roleFrom } from "./operations/snapshot/tags.ts";
+export {
+  findDataNodes,
+  inspectPeer,
+  isTrusted,
+  trustedOffers,
+} from "./operations/trust/sources.ts";

@@ -9,6 +9,7 @@ export { defineProblem, type ProblemReporter } from "@mosaik/transport";
 export { followDefinitions } from "./client/bounds.ts";
 export type { Executor, KeyspaceClient } from "./client/client.ts";
 export { type ClientFlow, type ClientReport, ClientSection } from "./client/client-section.ts";
+export { dataNodesOffering, servedSpaces } from "./client/data-nodes.ts";
 export type { TransactionExecutor } from "./client/definition.ts";
 export { inventoryPages } from "./client/keyspace.ts";
 export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./client/offers.ts";
@@ -38,7 +39,7 @@ export {
   type ReadOperation,
 } from "./engine/operation.ts";
 export type { ReadPoint, Written } from "./engine/requests.ts";
-export type { LockSort } from "./engine/rights.ts";
+export { keepData, type LockSort } from "./engine/rights.ts";
 export { keyspaceMachineName, spaceOfMachine } from "./engine/spaces/machine-names.ts";
 export type { Move, MoveSet } from "./engine/spaces/move.ts";
 export { attachedName, checkSpace, defaultSpace } from "./engine/spaces/names.ts";

@@ -76,7 +76,7 @@ function applyFact(draft: Draft, fact: Fact): void {
     case "entry":
       return updatePeer(draft, fact.peer, { entry: fact.entry, heardAt: fact.at });
     case "access":
-      return updatePeer(draft, fact.peer, { access: fact.access });
+      return applyAccess(draft, fact);
     case "section":
       return applySection(draft, fact);
     case "event":
@@ -100,6 +100,14 @@ function removePeer(draft: Draft, id: string): void {
   if (peer === undefined) return;
   draft.peers.delete(id);
   draft.departed = [...draft.departed, peer].slice(-departedMax);
+}
+
+/** Also forgets the sections that the peer no longer has, such as those of a data node that has lost its grant. */
+function applyAccess(draft: Draft, { peer, access }: Fact & { kind: "access" }): void {
+  if (access.state !== "open") return updatePeer(draft, peer, { access });
+  const held = [...(draft.peers.get(peer)?.sections ?? [])];
+  const sections = new Map(held.filter(([name]) => access.sections.includes(name)));
+  updatePeer(draft, peer, { access, sections });
 }
 
 function applySection(

@@ -3,6 +3,7 @@ import { isMosaikError, type PeerId } from "@mosaik/primitives";
 import { isTool } from "@mosaik/primitives/internal";
 import type { DiagnosticEvent, MissedEvents } from "@mosaik/transport";
 import type { EventFact } from "@mosaik/transport/internal";
+import { inspectPeer } from "mosaik/internal";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { readKeyOf } from "../network/inspect.ts";
@@ -61,7 +62,7 @@ async function followNode(
   { key, signal, old }: EventsRequest,
   each: (event: DiagnosticEvent | MissedEvents) => void,
 ): Promise<void> {
-  await using inspection = await node.diagnostics.inspect(peer, { key, signal });
+  await using inspection = await inspectPeer(node, peer, { key, signal });
   const after = old ? 0 : Number.MAX_SAFE_INTEGER; // no event has that number yet, so only new ones are sent
   for await (const event of inspection.events({ after, signal })) each(event);
 }

@@ -126,6 +126,7 @@ class Updates {
       this.#add({ at, kind: "access", peer, access: shown });
     }
     told.access = access;
+    for (const name of told.sections.keys()) if (!sections.has(name)) told.sections.delete(name);
     for (const [name, { at, value }] of sections) {
       const delta = difference(told.sections.get(name), value);
       if (delta === undefined || this.#add({ at, kind: "section", peer, name, delta }))

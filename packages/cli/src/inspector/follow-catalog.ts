@@ -2,6 +2,7 @@ import type { PeerEntry } from "@mosaik/discovery";
 import type { PeerId } from "@mosaik/primitives";
 import { every } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
+import { isTrusted, trustedOffers } from "mosaik/internal";
 import type { InspectorNode } from "./procedure.ts";
 import type { CatalogNews } from "./wire.ts";
 
@@ -25,14 +26,16 @@ export async function followCatalog(
   tell: (news: CatalogNews) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const known = new Set<PeerId>();
+  /** For each peer that was reported, whether its offers as a data node were accepted. */
+  const known = new Map<PeerId, boolean>();
   const missing = new Map<PeerId, { readonly reason: string; readonly since: number }>();
   let aloneAt = Number.NEGATIVE_INFINITY;
 
-  const enter = ({ peer, tags, addresses, offers, at }: PeerEntry): void => {
-    known.add(peer);
+  const enter = (signed: PeerEntry): void => {
+    const { peer, tags, addresses, at } = signed;
+    known.set(peer, isTrusted(node, signed));
     missing.delete(peer);
-    const offered = Object.fromEntries([...offers].map(([kind, ids]) => [kind, [...ids]]));
+    const offered = trustedOffers(node, signed);
     const entry = { tags: [...tags], addresses: [...addresses], offers: offered, signedAt: at };
     tell({ kind: "entry", peer, entry });
   };
@@ -43,11 +46,15 @@ export async function followCatalog(
   };
   const readAll = (): void => {
     const { peers, me } = node.discovery.catalog.value;
-    for (const peer of known) if (peer !== me.peer && !peers.has(peer)) depart(peer, "unnoticed");
+    for (const peer of known.keys())
+      if (peer !== me.peer && !peers.has(peer)) depart(peer, "unnoticed");
     for (const entry of [me, ...peers.values()]) enter(entry);
   };
   const check = (): void => {
     const now = systemClock.monotonic();
+    // A ticket is verified, expires or is revoked without any change of the catalog.
+    for (const entry of node.discovery.catalog.value.peers.values())
+      if (known.get(entry.peer) === !isTrusted(node, entry)) enter(entry);
     const connections = [...node.connections.value.values()];
     // An application that is its own data node may be the whole network.
     const isAlone =

@@ -132,6 +132,9 @@ export class FollowedNetwork {
       sections: [...client.sections.keys()],
       ...(client.mayAct && { actions: [...client.actions.keys()] }),
     });
+    // A peer that is no longer trusted has fewer sections than before.
+    const held = this.peers.get(client.peer)?.sections;
+    for (const name of held?.keys() ?? []) if (!client.sections.has(name)) held?.delete(name);
     const sections = followed.filter(({ section }) => client.sections.has(section.name));
     const pace = Math.max(1, this.#inspectable().length / inspectorLimits.inspectionsAtFullRate);
     await Promise.all(

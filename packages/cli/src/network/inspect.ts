@@ -1,6 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
 import type { DiagnosticsClient, Section } from "@mosaik/transport";
-import { isInspectable } from "mosaik/internal";
+import { inspectPeer, isInspectable, isTrusted } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
@@ -33,6 +33,13 @@ export function readKeyOf(
 export function inspectablePeers({ discovery }: CliNode): PeerId[] {
   const { peers } = discovery.catalog.value;
   return [...peers.values()].filter(isInspectable).map(({ peer }) => peer);
+}
+
+/** Sorts peers so that those come first whose word on data nodes counts. */
+export function trustedFirst(node: CliNode, peers: Iterable<PeerId>): PeerId[] {
+  const entries = node.discovery.catalog.value.peers;
+  const rank = (peer: PeerId): number => Number(!isTrusted(node, entries.get(peer) ?? { peer }));
+  return [...peers].sort((a, b) => rank(a) - rank(b));
 }
 
 /** The result of inspecting a node. */
@@ -68,7 +75,7 @@ async function inspectNode<Value>(
   inspect: (inspection: DiagnosticsClient) => Promise<Value>,
 ): Promise<InspectResult<Value>> {
   try {
-    await using inspection = await node.diagnostics.inspect(peer, { key, signal });
+    await using inspection = await inspectPeer(node, peer, { key, signal });
     return { ok: true, value: await inspect(inspection) };
   } catch (error) {
     return { ok: false, error };
@@ -112,7 +119,7 @@ export async function inspectToRead(
   peer: PeerId,
 ): Promise<DiagnosticsClient> {
   const key = await readKeyOf(environment, options);
-  return node.diagnostics.inspect(peer, { key, signal });
+  return inspectPeer(node, peer, { key, signal });
 }
 
 /**

@@ -1,10 +1,11 @@
 import { DisappearedSection } from "@mosaik/discovery/internal";
 import type { Infer, PeerId } from "@mosaik/primitives";
+import { isTrusted } from "mosaik/internal";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { learnNames, peerLabel } from "../output/peer-label.ts";
-import { inspectToRead } from "./inspect.ts";
+import { inspectToRead, trustedFirst } from "./inspect.ts";
 import type { CliNode, NodeSession } from "./join.ts";
 
 /** A peer that disappeared, as others last knew it. */
@@ -30,10 +31,11 @@ export async function readDisappeared(
       return {};
     }
   };
-  const [neighbour] = session.node.connections.value.keys();
+  const [neighbour] = trustedFirst(session.node, session.node.connections.value.keys());
   // This node may notice a loss before its neighbour does. Only the neighbour knows whether a peer was dismissed.
   const [own, told] = await Promise.all([ask(session.node.peer), neighbour && ask(neighbour)]);
-  const found = Object.entries({ ...own, ...told });
+  const isBelieved = neighbour !== undefined && isTrusted(session.node, { peer: neighbour });
+  const found = Object.entries(isBelieved ? { ...own, ...told } : { ...told, ...own });
   const peers = found.map(([peer, one]) => ({ peer: peer as PeerId, ...one })); // the section has peer ids
   learnNames(peers);
   return peers.sort((a, b) => a.at - b.at);

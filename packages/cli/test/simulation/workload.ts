@@ -7,6 +7,7 @@ import type {
   WorkloadRun,
 } from "@mosaik/simulator";
 import { healthHandler, type NetworkWatch, watchNetwork } from "mosaik/operations";
+import { addImpostor, admitGuests, madeUpSpace } from "./impostor.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { minute, type Story, stories } from "./stories.ts";
 
@@ -31,7 +32,7 @@ export const verdict: Workload<Plan> = {
             afterMs: dice.between(minute, 4 * minute),
           },
   }),
-  conditions: ({ failover }) => ({ dataNodes: failover ? 3 : 1 }),
+  conditions: ({ failover }) => ({ dataNodes: failover ? 3 : 1, admit: admitGuests }),
   plantedBugs,
   create: (sim, plan) => new VerdictRun(sim, plan),
 };
@@ -41,6 +42,7 @@ class VerdictRun implements WorkloadRun {
   readonly #plan: Plan;
   readonly #application: Machine;
   readonly #operator: Machine;
+  readonly #impostor: Machine;
   readonly #fixed = Promise.withResolvers<void>();
   /** The titles that the stories have given cause for, with the time from which the verdict must have each. */
   readonly #due = new Map<string, number>();
@@ -52,10 +54,11 @@ class VerdictRun implements WorkloadRun {
     this.#plan = plan;
     this.#application = sim.addMachine({ name: "application" });
     this.#operator = sim.addMachine({ name: "operator" });
+    this.#impostor = addImpostor(sim);
   }
 
   async start(): Promise<void> {
-    await Promise.all([this.#application.start(), this.#operator.start()]);
+    await Promise.all([this.#application.start(), this.#operator.start(), this.#impostor.start()]);
   }
 
   async act(): Promise<void> {
@@ -119,6 +122,8 @@ class VerdictRun implements WorkloadRun {
     await sim.sleep(lookEveryMs);
     const isCalm = sim.now >= this.#calmFrom;
     const alarms = watch.assess().problems.filter(({ severity }) => severity !== "notice");
+    if (alarms.some(({ title }) => title.includes(madeUpSpace)))
+      sim.violation("the verdict believes a peer that may not keep data");
     for (const { title, subject } of alarms) {
       const isOfWork = subject.kind === "queue" || subject.kind === "log";
       if ((isCalm || isOfWork) && !this.#due.has(title)) sim.violation(`false alarm: ${title}`);

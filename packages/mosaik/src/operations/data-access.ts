@@ -4,6 +4,7 @@ import { waitAtMost } from "@mosaik/primitives/internal";
 import type { Keyspace } from "@mosaik/store";
 import { placementOffer } from "@mosaik/store/internal";
 import type { DiagnosticsService } from "@mosaik/transport";
+import { findDataNodes } from "./trust/sources.ts";
 
 /** How long the other data nodes get to answer after the first one, in milliseconds. */
 const stragglerMs = 1_000;
@@ -37,7 +38,7 @@ export async function dataAccessOf(
   // An application that mounts the inspector may be a data node itself. It may hold the data, and is its own operator.
   if (catalog.me.offers.get(placementOffer.kind)?.has(placementOffer.id))
     return { mayRead: true, mayAct: true };
-  const dataNodes = catalog.offering(placementOffer.kind, placementOffer.id);
+  const { dataNodes } = await findDataNodes(node);
   if (dataNodes.length === 0)
     throw new MosaikError("UNAVAILABLE", "the network has no running data node");
   const answered = new AbortController();
@@ -46,7 +47,7 @@ export async function dataAccessOf(
     ...(key !== undefined && { key }),
   };
   const answers: DataAccess[] = [];
-  const asking = dataNodes.map(async ({ peer }) => {
+  const asking = dataNodes.map(async (peer) => {
     await using inspection = await node.diagnostics.inspect(peer, options);
     answers.push({ mayRead: inspection.mayReadData, mayAct: inspection.mayAct });
   });

@@ -6,6 +6,7 @@ import {
   invariant,
   type OptionNames,
   onAbort,
+  sanitizeText,
   sleep,
 } from "@mosaik/primitives/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
@@ -24,6 +25,7 @@ import { type NetworkState, type ObservedEvent, snapshotOf } from "./snapshot/ne
 import type { ObservedNode } from "./snapshot/observed-node.ts";
 import { withEarlier } from "./snapshot/rates.ts";
 import { isInspectable } from "./snapshot/tags.ts";
+import { trustedOffers } from "./trust/sources.ts";
 
 /** Options of {@link watchNetwork}. */
 export interface WatchNetworkOptions {
@@ -43,6 +45,8 @@ const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true
  * among them. The nodes of a larger network take turns, each of which lasts about `everyMs`. Nodes
  * on other machines answer only if `key` is their read key. The watch ends when it or its node is
  * closed.
+ *
+ * If this node checks grants, it accepts reports about the shared data only from peers with `keep:data`.
  *
  * @throws `TypeError` for an unknown option, and `RangeError` if `everyMs` is not a positive
  * integer.
@@ -69,16 +73,10 @@ interface WatchedNode {
   report: NodeReport;
   /** An earlier report, for rates. */
   before: NodeReport | undefined;
-  /** Its tags and offers in the catalog. */
-  entry: Pick<ObservedNode, "tags" | "offers"> | undefined;
+  /** Its last entry in the catalog. */
+  entry: PeerEntry | undefined;
   /** The time at which it left the catalog, or `undefined` while it is present. */
   goneAt: number | undefined;
-}
-
-function noteEntry(watched: WatchedNode, entry: PeerEntry | undefined): void {
-  if (entry === undefined) return;
-  const offers = [...entry.offers].map(([kind, ids]) => [kind, [...ids]]);
-  watched.entry = { tags: [...entry.tags], offers: Object.fromEntries(offers) };
 }
 
 /** The running watch of a network, from {@link watchNetwork}. */
@@ -144,11 +142,11 @@ export class NetworkWatch implements Disposable {
     const nodes = [...this.#watched].map(([peer, watched]): ObservedNode => {
       const { access, failure, report, before } = watched;
       const entry = peer === this.#node.peer ? me : peers.get(peer);
-      noteEntry(watched, entry);
+      watched.entry = entry ?? watched.entry;
       return {
         ...withEarlier(report, before),
-        tags: watched.entry?.tags ?? report.node?.tags ?? [],
-        offers: watched.entry?.offers ?? {},
+        tags: [...(watched.entry?.tags ?? report.node?.tags ?? [])],
+        offers: watched.entry ? trustedOffers(this.#node, watched.entry) : {},
         access,
         failure,
       };
@@ -284,7 +282,7 @@ export class NetworkWatch implements Disposable {
       };
       this.#watched.set(peer, watched);
       // The catalog may drop a peer that is read through another node before the first assessment.
-      if (watched.entry === undefined) noteEntry(watched, peers.get(peer));
+      watched.entry ??= peers.get(peer);
     }
     this.#watcher.follow(present);
   }
@@ -305,7 +303,7 @@ export class NetworkWatch implements Disposable {
   }
 
   #failed(peer: PeerId, error: unknown): void {
-    const failure = error instanceof Error ? error.message : String(error);
+    const failure = sanitizeText(error instanceof Error ? error.message : String(error));
     const access = accessAfterError(error);
     this.#update(peer, { access, failure, report: { peer }, before: undefined });
     // It may have counted as present only because it answered through another node.

@@ -10,7 +10,8 @@ function setUp(open: () => Promise<unknown>) {
   const world = new World({ seed: 1 });
   const inspect = vi.fn(open);
   const node = {
-    diagnostics: { clock: world.clock(), inspect },
+    diagnostics: { clock: world.clock(), inspect, context: { gate: { checksGrants: false } } },
+    discovery: { catalog: { value: { peers: new Map() } } },
     connections: { value: new Map() },
   };
   const heard: string[] = [];

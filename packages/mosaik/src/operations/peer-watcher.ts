@@ -1,4 +1,4 @@
-import type { Discovery } from "@mosaik/discovery";
+import type { Discovery, PeerEntry } from "@mosaik/discovery";
 import { type Clock, isMosaikError, type PeerId } from "@mosaik/primitives";
 import { Deadline, sleep, waitAtMost } from "@mosaik/primitives/internal";
 import {
@@ -10,6 +10,7 @@ import {
 } from "@mosaik/transport";
 import { networkWatchLimits } from "./config.ts";
 import { accessAfter } from "./snapshot/observed-node.ts";
+import { inspectPeer, isTrusted } from "./trust/sources.ts";
 
 /** What `watchNetwork` needs of a node. Every node from `createNode` has it. */
 export interface WatchingNode extends Pick<NodeHandle, "peer" | "connections" | "closing"> {
@@ -46,6 +47,8 @@ interface WatchedPeer {
   readonly cursor: { lastEvent: number; startedAt: number };
   client: DiagnosticsClient | undefined;
   isForwarded: boolean;
+  /** Its last catalog entry. The catalog may drop a peer that is read through another node. */
+  entry: PeerEntry | undefined;
 }
 
 /**
@@ -89,10 +92,14 @@ export class PeerWatcher {
     }
     for (const peer of peers) {
       const before = this.#watched.get(peer);
-      if (before !== undefined && !before.stop.signal.aborted) continue;
+      const entry = this.#node.discovery.catalog.value.peers.get(peer) ?? before?.entry;
+      if (before !== undefined && !before.stop.signal.aborted) {
+        before.entry = entry;
+        continue;
+      }
       const cursor = before?.cursor ?? { lastEvent: 0, startedAt: 0 };
       const stop = new AbortController();
-      const watched = { peer, stop, cursor, client: undefined, isForwarded: false };
+      const watched = { peer, stop, cursor, client: undefined, isForwarded: false, entry };
       this.#watched.set(peer, watched);
       this.#waiting.add(watched);
       this.#beginTurns();
@@ -169,9 +176,9 @@ export class PeerWatcher {
   async #open(watched: WatchedPeer, signal: AbortSignal): Promise<DiagnosticsClient> {
     const { peer } = watched;
     const { key } = this.#reader;
-    const { diagnostics, connections } = this.#node;
+    const { connections } = this.#node;
     const isConnected = () => peer === this.#node.peer || connections.value.has(peer);
-    const direct = diagnostics.inspect(peer, { signal, key });
+    const direct = inspectPeer(this.#node, peer, { signal, key });
     const via = isConnected() ? undefined : this.#forwarder();
     watched.isForwarded = via !== undefined;
     if (via === undefined) return direct;
@@ -179,7 +186,7 @@ export class PeerWatcher {
     await waitAtMost(this.#clock, networkWatchLimits.directMs, Promise.allSettled([direct]));
     watched.isForwarded = !isConnected();
     if (!watched.isForwarded) return direct;
-    const forwarded = diagnostics.inspect(peer, { signal, key, via });
+    const forwarded = inspectPeer(this.#node, peer, { signal, key, via }, watched.entry);
     // The direct dial may only be slow, so the first client counts, and the other is closed.
     const first = await Promise.any([direct, forwarded]).catch(() => forwarded);
     for (const opening of [direct, forwarded])
@@ -193,12 +200,13 @@ export class PeerWatcher {
   /** A peer that was reached at an address that it does not announce, as through a port-forward or a load balancer. */
   #forwarder(): PeerId | undefined {
     const bare = (address: string): string => address.replace(/\/p2p\/\w+$/, "");
+    const candidates: PeerId[] = [];
     for (const [peer, { direction, address, isResponsive }] of this.#node.connections.value) {
       const announced = this.#node.discovery.catalog.value.peers.get(peer)?.addresses.map(bare);
       if (direction === "outbound" && isResponsive && announced?.includes(bare(address)) === false)
-        return peer;
+        candidates.push(peer);
     }
-    return undefined;
+    return candidates.find((peer) => isTrusted(this.#node, { peer })) ?? candidates[0];
   }
 
   /** Follows the events of a peer for as long as the connection lasts. It never rejects. */

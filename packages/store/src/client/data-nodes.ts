@@ -14,7 +14,7 @@ import {
 /** The nodes that make an offer and may keep data. Any other node could make up its answers. */
 export function dataNodesOffering(
   { gate }: ServiceContext,
-  { catalog }: Discovery,
+  { catalog }: Pick<Discovery, "catalog">,
   offer: Offer,
 ): PeerId[] {
   return nodesOffering(catalog.value, offer)
@@ -23,7 +23,10 @@ export function dataNodesOffering(
 }
 
 /** The spaces that those nodes serve: the default space first, and the others by name. */
-export function servedSpaces({ gate }: ServiceContext, { catalog }: Discovery): string[] {
+export function servedSpaces(
+  { gate }: ServiceContext,
+  { catalog }: Pick<Discovery, "catalog">,
+): string[] {
   const spaces = nodesOffering(catalog.value, dataNodeOffer)
     .filter((entry) => gate.allows(entry, keepData))
     .flatMap(({ offers }) => offeredSpaces(offers.get(spaceOfferKind)));

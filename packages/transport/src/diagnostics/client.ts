@@ -33,6 +33,15 @@ export interface ReadSectionOptions<Query> {
 
 const readNames: OptionNames<ReadSectionOptions<unknown>> = { query: true, signal: true };
 
+/** Decides how much of a node's reports a tool gets to see. */
+interface ReportFilter {
+  readonly hiddenSections: readonly string[];
+  /** Gets each value of a section before it is validated. Its errors reach the reader. */
+  section(name: string, value: unknown): unknown;
+  /** Returns `undefined` to drop the event. */
+  event(event: DiagnosticEvent): DiagnosticEvent | undefined;
+}
+
 /** A request that waits for answers. */
 interface PendingDiagnosticsRequest {
   message(message: DiagnosticsMessage): void;
@@ -104,6 +113,8 @@ export class DiagnosticsClient implements AsyncDisposable {
   readonly clock: Clock;
   readonly #link: DiagnosticsLink;
   readonly #pending: PendingRequests;
+  readonly #sections: Map<string, number>;
+  #filter: ReportFilter | undefined;
   #nextId = 1;
 
   /** @internal Made by `DiagnosticsService.inspect`. */
@@ -118,10 +129,18 @@ export class DiagnosticsClient implements AsyncDisposable {
     this.peer = peer;
     this.#link = link;
     this.#pending = pending;
-    this.mayAct = welcome.mayAct;
+    // A forwarder could have written the welcome itself.
+    this.mayAct = welcome.mayAct && peer === link.peer;
     this.mayReadData = welcome.mayReadData;
-    this.sections = new Map(welcome.sections.map(({ name, version }) => [name, version]));
+    this.#sections = new Map(welcome.sections.map(({ name, version }) => [name, version]));
+    this.sections = this.#sections;
     this.actions = new Map(welcome.actions.map(({ name, version }) => [name, version]));
+  }
+
+  /** @internal Passes all later reports through a filter. */
+  restrict(filter: ReportFilter): void {
+    this.#filter = filter;
+    for (const name of filter.hiddenSections) this.#sections.delete(name);
   }
 
   /** True once the connection has ended. */
@@ -147,7 +166,7 @@ export class DiagnosticsClient implements AsyncDisposable {
     const { query, signal } = options;
     const asked = { name, version, query: query as Plain }; // the encoder refuses what is not
     const answer = await this.#request((id) => ({ kind: "read", id, ...asked }), signal);
-    return checked(value, answer);
+    return checked(value, this.#filtered(name, answer));
   }
 
   /**
@@ -219,7 +238,7 @@ export class DiagnosticsClient implements AsyncDisposable {
     try {
       this.#send({ ...request, query: query as Plain }); // the encoder refuses what is not
       for await (const now of latest.changes(signal ? { signal } : {})) {
-        if (now !== undefined) yield checked(schema, now.value);
+        if (now !== undefined) yield checked(schema, this.#filtered(name, now.value));
       }
       signal?.throwIfAborted();
       if (failure !== undefined) throw failure;
@@ -249,10 +268,14 @@ export class DiagnosticsClient implements AsyncDisposable {
     if (this.closed) stream.end();
     if (stream.ended) return stream;
     this.#pending.set(id, {
-      message(message) {
+      message: (message) => {
         if (message.kind !== "happened") return stream.end();
         if (message.missed > 0) stream.push({ kind: "missed", count: message.missed });
-        for (const event of message.events) stream.push({ kind: "event", ...event });
+        for (const sent of message.events) {
+          const event = { kind: "event", ...sent } as const;
+          const kept = this.#filter ? this.#filter.event(event) : event;
+          if (kept !== undefined) stream.push(kept);
+        }
       },
       ended: () => stream.end(),
     });
@@ -267,6 +290,10 @@ export class DiagnosticsClient implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
+  }
+
+  #filtered(name: string, value: Plain): unknown {
+    return this.#filter ? this.#filter.section(name, value) : value;
   }
 
   #request(
@@ -354,7 +381,7 @@ function unconfirmed(cause: MosaikError): MosaikError {
   return new MosaikError("UNKNOWN_OUTCOME", message, { cause });
 }
 
-function checked<Value>(schema: Section<Value>["value"], answer: Plain): Value {
+function checked<Value>(schema: Section<Value>["value"], answer: unknown): Value {
   const fitted = validate(schema, answer);
   if (fitted.ok) return fitted.value;
   const message = "the answer does not fit its section";

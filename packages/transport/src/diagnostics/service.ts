@@ -106,6 +106,8 @@ export function diagnostics(options: DiagnosticsOptions = {}): ServiceFactory<Di
 export class DiagnosticsService implements Service {
   /** @internal The clock of this node, which is virtual in a test. */
   readonly clock: Clock;
+  /** @internal The context of this node, by whose gate the tools judge the sources of reports. */
+  readonly context: ServiceContext;
   readonly #resources: ServerResources;
   readonly #ownKey: string | undefined;
   readonly #serving: Disposable;
@@ -138,6 +140,7 @@ export class DiagnosticsService implements Service {
       ...access,
     };
     this.clock = clock;
+    this.context = context;
     this.#ownKey = ownKey;
     this.#serving = context.serve(DiagnosticsProtocol, (link) => this.#accept(link));
   }

@@ -21,7 +21,7 @@ import { type ClientNode, type NodeSession, withNode } from "../../network/join.
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { saveFile, saveSnapshot } from "../groups/snapshot.ts";
-import { findGroup, type GroupView, instancesOf, readGroupViews } from "../groups/views.ts";
+import { findSpaceGroup, type GroupView, instancesOf, readGroupViews } from "../groups/views.ts";
 import { joinSnapshots } from "./backup-file.ts";
 import {
   chooseSpaces,
@@ -108,7 +108,7 @@ function sourceOf(
     throw new CliError("UNAVAILABLE", `nothing was saved, because ${describeSilent(space)}`, {
       hint,
     });
-  const group = findGroup(groups, report.group);
+  const group = findSpaceGroup(groups, report.group);
   const instances = instancesOf(group);
   const whose = all.length === 1 ? "" : ` of the space '${name}'`;
   if (instances.length === 0) {

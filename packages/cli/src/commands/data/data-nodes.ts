@@ -6,11 +6,12 @@ import {
   defaultSpace,
   existingSpaces,
   PlacementSection,
-  placementOffer,
 } from "@mosaik/store/internal";
 import {
   dataAccessOf,
   dataNodesOf,
+  findDataNodes,
+  inspectPeer,
   type ObservedPlacement,
   placementOf,
   spacesOffered,
@@ -21,6 +22,7 @@ import { CliError } from "../../errors.ts";
 import { notAnOperator, readKeyOf } from "../../network/inspect.ts";
 import type { ClientNode, NodeSession } from "../../network/join.ts";
 import { readDisappeared } from "../../network/names.ts";
+import { peerLabel } from "../../output/peer-label.ts";
 import { type Column, notice } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 
@@ -99,18 +101,19 @@ export async function readDataNodes(
   session: NodeSession<ClientNode>,
 ): Promise<DataNodeAnswers> {
   const { node } = session;
-  const offering = node.discovery.catalog.value.offering(placementOffer.kind, placementOffer.id);
+  const { dataNodes: offering, impostors } = await findDataNodes(node);
   if (offering.length === 0) {
-    throw new CliError("UNAVAILABLE", "the network has no running data node", {
+    const ignored = impostors.map((peer) => `; ${peerLabel(peer)} lacks the grant "keep:data"`);
+    throw new CliError("UNAVAILABLE", `the network has no running data node${ignored.join("")}`, {
       hint: "start one with mosaik node --dir FOLDER, or pass `dir` to createNode",
     });
   }
   const key = await readKeyOf(environment, options);
   // Data nodes that hang must not hide those of other spaces, so each has its own place in line and its own deadline.
   const results = await Promise.allSettled(
-    offering.map(async ({ peer }) => {
+    offering.map(async (peer) => {
       const signal = session.deadline;
-      await using inspection = await node.diagnostics.inspect(peer, { key, signal });
+      await using inspection = await inspectPeer(node, peer, { key, signal });
       const [dataNode, placement] = await Promise.all([
         inspection.read(DataNodeSection, { signal }),
         inspection.read(PlacementSection, { signal }),
@@ -123,9 +126,7 @@ export async function readDataNodes(
     result.status === "fulfilled" ? [result.value] : [],
   );
   if (answers.length === 0) throw results.find((result) => result.status === "rejected")?.reason;
-  const silent = offering
-    .filter((_, at) => results[at]?.status === "rejected")
-    .map(({ peer }) => peer);
+  const silent = offering.filter((_, at) => results[at]?.status === "rejected");
   return { reports: dataNodesOf(answers), placement: placementOf(answers), silent };
 }
 

@@ -8,7 +8,7 @@ import { CliError, messageOf } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { type RestoreFlags, recoverIn, restoreSnapshots, verifyFile } from "../groups/recover.ts";
-import { findGroup, readGroupViews } from "../groups/views.ts";
+import { findSpaceGroup, readGroupViews } from "../groups/views.ts";
 import { findSnapshots } from "./backup-file.ts";
 import { chooseSpaces, quoted, readSpaces, type SpacesFlag } from "./data-nodes.ts";
 import { findSplitMoves, undoesMove } from "./split-moves.ts";
@@ -52,7 +52,7 @@ export async function restore(
         const hint = `${remedy}${chosen.length > 1 ? ", or choose the other spaces with --space" : ""}`;
         throw new CliError("UNAVAILABLE", message, { hint });
       }
-      const group = findGroup(groups, report.group);
+      const group = findSpaceGroup(groups, report.group);
       return {
         group,
         range,

@@ -12,7 +12,7 @@ import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
 import { DataNodeSection, spaceOfMachine } from "@mosaik/store/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
-import { isPlaced } from "mosaik/internal";
+import { isPlaced, isTrusted } from "mosaik/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, messageOf } from "../../errors.ts";
@@ -326,6 +326,11 @@ export async function restoreSnapshots(
   const begun = targets.filter(({ group, peer }) => group.reports.get(peer)?.instance !== "");
   const file = options.save ? resolve(environment.cwd, options.save) : freeName(`${path}.before`);
   const saving = begun.length === 0 ? "" : `, and save the current state to ${file}`;
+  for (const { group, peer } of targets) {
+    // Any peer can claim to be in a group of the application, and can choose its own name.
+    if (spaceOfMachine(group.name) === undefined)
+      notice(environment, {}, `the snapshot will be sent to ${peerLabel(peer)} (${peer})`);
+  }
   await confirm(environment, options, `replace ${titlesOf(targets)} with ${path}${saving}?`);
 
   const { signal } = session;
@@ -343,6 +348,9 @@ export async function restoreSnapshots(
     const { group, peer, range, title } = target;
     try {
       await using client = await inspectToWrite(environment, options, session, peer);
+      // The question may have been open for long.
+      if (spaceOfMachine(group.name) !== undefined && !isTrusted(session.node, { peer }))
+        throw new CliError("NOT_ALLOWED", `${peerLabel(peer)} has lost the grant "keep:data"`);
       const bytes = createReadStream(path, range);
       const instance = await uploadSnapshot(client, group.id as GroupId, bytes, { signal });
       done.push({ ...target, instance });
@@ -358,7 +366,7 @@ export async function restoreSnapshots(
         ...(saved ? [`the previous state was saved to ${file}`] : []),
       ].join("; ");
       // An interrupted command prints no error, but this one must be heard.
-      if (signal.aborted) environment.stderr.write(`warning: ${message}\n`);
+      if (signal.aborted) notice(environment, {}, `warning: ${message}`);
       throw new CliError("UNKNOWN_OUTCOME", message, { cause, hint: "run this command again" });
     }
   }

@@ -1,6 +1,7 @@
 import { GroupsSection } from "@mosaik/groups/internal";
 import type { PeerId } from "@mosaik/primitives";
 import { isTool } from "@mosaik/primitives/internal";
+import { spaceOfMachine } from "@mosaik/store/internal";
 import {
   assessNetwork,
   bestReport,
@@ -76,6 +77,9 @@ export function leaderOf({ leader }: GroupView): PeerId | undefined {
  */
 export function findGroup(groups: readonly GroupView[], nameOrId: string): GroupView {
   const digits = nameOrId.replace(/…$/, "");
+  // A peer chooses the name of its group, which could be the id of another group.
+  const exact = groups.find(({ id }) => id === nameOrId);
+  if (exact !== undefined) return exact;
   const found = groups.filter(({ id, name }) => name === nameOrId || id.startsWith(digits));
   const [first, second] = digits === "" ? [] : found;
   if (first === undefined) {
@@ -86,4 +90,10 @@ export function findGroup(groups: readonly GroupView[], nameOrId: string): Group
   throw new CliError("USAGE", `${found.length} groups match '${nameOrId}'`, {
     hint: "use more digits of the id",
   });
+}
+
+/** Like {@link findGroup}, but only among the groups of spaces, which no peer other than a data node can report. */
+export function findSpaceGroup(groups: readonly GroupView[], id: string): GroupView {
+  const ofSpaces = groups.filter(({ name }) => spaceOfMachine(name) !== undefined);
+  return findGroup(ofSpaces, id);
 }

@@ -2,7 +2,7 @@ import { DismissAction } from "@mosaik/discovery/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { inspectToWrite } from "../../network/inspect.ts";
+import { inspectToWrite, trustedFirst } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
 import { findPeer } from "../../network/names.ts";
 import { confirm } from "../../output/confirm.ts";
@@ -25,7 +25,7 @@ export async function dismissPeer(
       throw new CliError("USAGE", message);
     }
     await confirm(environment, options, `is ${name} gone for good?`);
-    for (const other of peers.keys()) {
+    for (const other of trustedFirst(session.node, peers.keys())) {
       await using client = await inspectToWrite(environment, options, session, other);
       const { dismissed } = await client.act(DismissAction, { peer }, { signal: session.deadline });
       if (!dismissed) continue; // it joined later

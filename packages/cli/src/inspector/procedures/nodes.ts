@@ -5,6 +5,7 @@ import { isId } from "@mosaik/primitives/internal";
 import { PublishAction, StreamSampleSection } from "@mosaik/streams/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import { LogNamespacesAction, LogsSection } from "@mosaik/transport/internal";
+import { inspectPeer } from "mosaik/internal";
 import * as v from "valibot";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 
@@ -41,7 +42,7 @@ async function withInspection(
 ): Promise<unknown> {
   const open = inspectionOf?.(peer);
   if (open !== undefined) return use(open);
-  await using client = await node.diagnostics.inspect(peer, { key, signal });
+  await using client = await inspectPeer(node, peer, { key, signal });
   return await use(client);
 }
 
@@ -61,7 +62,12 @@ export const nodeProcedures = {
     ({ peer, name, version, input }, context) => {
       const action = { name, version, input: anything, output: anything };
       const { signal } = context;
-      return withInspection(context, peer, (client) => client.act(action, input, { signal }));
+      // The open connection may be forwarded, and then it is read-only.
+      const open = context.inspectionOf?.(peer);
+      const inspectionOf = () => (open?.mayAct ? open : undefined);
+      return withInspection({ ...context, inspectionOf }, peer, (client) =>
+        client.act(action, input, { signal }),
+      );
     },
     "none",
   ),

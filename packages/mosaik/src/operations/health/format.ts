@@ -64,3 +64,17 @@ export function formatSpan(ms: number): string {
   if (hours < 48) return `${hours} h ${minutes % 60} min`;
   return `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
+
+/** How much of a title is kept before its source, so that both fit into the 512 characters of the section. */
+const titleLengthMax = 400;
+
+/** Adds the reporting peer to the title of a problem, unless the title names it already. */
+export function withSource(title: string, peer: string): string {
+  const kept = title.slice(0, titleLengthMax);
+  return kept.includes(peer) ? kept : `${kept}, says ${peer}`;
+}
+
+/** A title from {@link withSource} without the peer. It still differs from the same title of a trusted node. */
+export function withoutSource(title: string, peer: string): string {
+  return title.replace(`, says ${peer}`, ", says a peer");
+}

@@ -2,6 +2,7 @@ import { givenName, isTool, withoutHost } from "@mosaik/primitives/internal";
 import { driftMs, noticeMs } from "../config.ts";
 import type { NodeReport } from "../report.ts";
 import { clockAheadMs, type ObservedNode } from "./observed-node.ts";
+import { isDataNode } from "./spaces.ts";
 
 /** A node that disappeared without leaving gracefully: it crashed, froze or was cut off. */
 export type DisappearedNode = Readonly<
@@ -23,12 +24,15 @@ export interface Disappearances {
 export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   const present = new Set(nodes.map(({ peer }) => peer));
   const first = new Map<string, DisappearedNode>();
-  const reports = nodes.flatMap((node) => {
+  const remembered = nodes.flatMap((node) => {
     const aheadMs = Math.round(clockAheadMs(node) ?? 0);
     return Object.entries(node.disappeared ?? {}).map(
       ([peer, one]) => [peer, { ...one, at: one.at - aheadMs }] as const,
     );
   });
+  // The records of untrusted peers have lost the offers of data nodes, and must not replace or dismiss the full records.
+  const dataNodes = new Set(remembered.flatMap(([peer, one]) => (isDataNode(one) ? [peer] : [])));
+  const reports = remembered.filter(([peer, one]) => isDataNode(one) || !dataNodes.has(peer));
   const dismissed = new Set(reports.flatMap(([peer, one]) => (one.dismissed ? [peer] : [])));
   for (const [peer, one] of reports) {
     if (present.has(peer) || dismissed.has(peer) || isTool(one.tags)) continue;

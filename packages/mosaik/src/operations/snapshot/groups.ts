@@ -105,7 +105,11 @@ export function groupsOf<Peer extends string>(
       groups.set(id, (groups.get(id) ?? new Map<Peer, GroupMembership>()).set(peer, report));
     }
   }
-  const all = [...groups].map(([id, reports]) => groupOf(nodes, id, reports));
+  const all = [...groups].map(([id, reports]) => {
+    // Only data nodes can report the group of a space, but any peer can use its id with another machine.
+    const ofSpace = [...reports].filter(([, { machine }]) => spaceOfMachine(machine) !== undefined);
+    return groupOf(nodes, id, ofSpace.length > 0 ? new Map(ofSpace) : reports);
+  });
   return all.sort((a, b) => (a.name + a.id < b.name + b.id ? -1 : 1));
 }
 

@@ -6,7 +6,7 @@ import { hasFacts, PeerUnreachable, severities } from "@mosaik/transport/interna
 import { doesWithout } from "../../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { clockAheadMs, type ObservedNode } from "../../snapshot/observed-node.ts";
-import { countOf, listOf } from "../format.ts";
+import { countOf, listOf, withoutSource } from "../format.ts";
 import { type FoundProblem, found, type Symptom, symptom } from "../problem.ts";
 
 /**
@@ -37,7 +37,7 @@ export function withReportedProblems(
     ...causedBy.map((peer) => symptom(PeerUnreachable, { peer })),
   ]);
   const unexplained = reports.filter((report) => !symptoms.some((one) => matches(report, one)));
-  const alike = Map.groupBy(unexplained, ({ title }) => title);
+  const alike = Map.groupBy(unexplained, ({ title, peer }) => withoutSource(title, peer));
   return [
     ...checked.map((problem) => (hasLasted(problem) ? { ...problem, graceMs: 0 } : problem)),
     ...[...alike.values()].flatMap((same) => together(snapshot, same)),
@@ -76,7 +76,7 @@ function together(snapshot: NetworkSnapshot, reports: readonly Report[]): FoundP
   const names = new Set(reports.map((report) => snapshot.nameOf(report.peer)));
   return [
     found({
-      id: `reported ${title}`,
+      id: `reported ${withoutSource(title, peer)}`,
       severity,
       title: title.replaceAll(peer, () => snapshot.nameOf(peer)),
       subject: queue === undefined ? { kind: "node", id: peer } : { kind: "queue", id: queue },

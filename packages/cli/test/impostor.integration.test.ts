@@ -1,0 +1,76 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ed25519 } from "@mosaik/primitives/system";
+import { createNode, defineMap, silentLogger } from "mosaik";
+import { issueTicket } from "mosaik/tickets";
+import { expect, onTestFinished, test } from "vitest";
+import { z } from "zod";
+import { FollowedNetwork } from "../src/inspector/followed-network.ts";
+import { invoke } from "./invoke.ts";
+
+const network = "impostor";
+const Salaries = defineMap("salaries", { schema: z.number() });
+const issuerKey = Buffer.alloc(32, 1);
+const issuer = ed25519.identity(issuerKey).peer;
+
+/** Starts a data node that checks no tickets itself, and so starts without `keep:data` too. */
+async function startDataNode(name: string, grants: "keep:data"[]) {
+  const secretKey = Buffer.alloc(32, name);
+  const { peer } = ed25519.identity(secretKey);
+  const claims = { network, peer, class: "join", grants };
+  const { ticket } = await issueTicket({ secretKey: issuerKey, ...claims });
+  return createNode({
+    network,
+    secretKey,
+    tickets: [ticket],
+    authorities: [issuer],
+    tags: [`name=${name}`],
+    data: "memory",
+    founders: 1,
+    listen: ["127.0.0.1:0"],
+    mdns: false,
+    log: silentLogger,
+  });
+}
+
+test("a backup is sent only to a peer that may keep data", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "mosaik-impostor-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const [keyFile, backup] = [join(folder, "issuer"), join(folder, "backup")];
+  writeFileSync(keyFile, issuerKey.toString("hex"), { mode: 0o600 });
+  const flags = ["--network", network, "--admit", issuer, "--authority-key", keyFile];
+  const run = ({ addresses }: { addresses: readonly string[] }, ...command: string[]) =>
+    invoke([...command, ...flags, "--seed", addresses[0] ?? ""]);
+
+  await using db = await startDataNode("db", ["keep:data"]);
+  await using laptop = await startDataNode("laptop", []);
+  const [real, stolen] = await Promise.all([db.open(Salaries), laptop.open(Salaries)]);
+  await real.set("ann", 7);
+  expect(await run(db, "data", "backup", backup)).toMatchObject({ exitCode: 0 });
+
+  const asData = await run(laptop, "data", "restore", backup, "--yes");
+  expect(asData.err).toContain('no running data node; laptop lacks the grant "keep:data"');
+  const asGroup = await run(laptop, "groups", "restore", "mosaik/keyspace", backup, "--yes");
+  expect(asGroup.err).toContain("no group 'mosaik/keyspace'");
+  expect(await stolen.get("ann")).toBeUndefined();
+  expect(await run(db, "data", "restore", backup, "--yes")).toMatchObject({ exitCode: 0 });
+});
+
+test("the inspector passes on no claim of a peer that may not keep data", async () => {
+  await using laptop = await startDataNode("laptop", []);
+  await laptop.open(Salaries);
+  await using node = await createNode({
+    network,
+    grants: {},
+    listen: [],
+    seeds: laptop.addresses,
+    log: silentLogger,
+  });
+  const followed = new FollowedNetwork(node, undefined, silentLogger);
+  onTestFinished(() => followed.close());
+  const state = () => followed.peers.get(laptop.peer);
+  await expect.poll(() => state()?.sections.get("groups")?.value).toEqual({});
+  expect(state()?.access).toMatchObject({ sections: expect.not.arrayContaining(["keyspace"]) });
+  expect(state()?.entry.offers).not.toHaveProperty("keyspace");
+});
