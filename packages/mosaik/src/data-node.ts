@@ -74,8 +74,8 @@ export interface DataOptions {
    */
   readonly founders?: number | readonly string[] | undefined;
   /**
-   * How much shared data this data node can hold, in bytes. The spaces that it holds get equal
-   * shares, except that a space which needs more keeps what it needs. **The smallest share among the
+   * How much shared data this data node can hold, in bytes. The spaces that it holds share this by
+   * use, and each keeps its data and at least a quarter of an equal share. **The smallest share among the
    * voters of a space is its quota.** To raise a quota, start more data nodes, or restart them one by
    * one with a higher value. A data node that is too small for a space is given no copy of it.
    *

@@ -480,6 +480,17 @@ export const placement = {
   /** How long the founders of a named space wait for each other before each attempt. */
   bootstrapDelayMs: 500,
 } as const;
+/** How a data node divides its quota among its spaces. */
+export const sharing = {
+  /** The part of an equal share that a space keeps however little it uses, so that it can start to grow. */
+  keptPart: 1 / 4,
+  /** The share that a space asks for, as a multiple of its data. Writes use the difference while a new share is committed. */
+  growth: 2,
+  /** The quota is divided again when a space has grown or shrunk by this part of its free room. */
+  stepOfRoom: 1 / 8,
+  /** The smallest such step, as a part of its share, because each new share costs an entry in the log. */
+  stepOfShare: 1 / 1_024,
+} as const;
 /** How many drained data nodes the default space remembers. Beyond that, it forgets the oldest. */
 export const drainedNodesMax = 1_024;
 /** How often those who wait for a move look whether it is over, in milliseconds. */

@@ -20,6 +20,10 @@ export const noQuota: QuotaState = { capacities: [], overheadBytes: 0, inherited
 /** `nearly-full`: writes still work. `full`: writes that grow the data are refused, or soon will be. */
 export type QuotaLevel = "ok" | "nearly-full" | "full";
 
+/** Explains why a message names a quota that nobody has set. */
+export const howQuotaIsShared =
+  "That quota is its share of a data node's quotaBytes, of which any other spaces there keep their data and some room to grow";
+
 const coordinationCollections = [
   leasesCollection,
   holdersCollection,
@@ -152,7 +156,7 @@ export class Quota {
     const peer = this.#head.quota.capacities[0]?.peer;
     const message =
       `the key space is full, so nothing was written: it uses ${formatBytes(usedBytes)} of its quota of ` +
-      `${formatBytes(quotaBytes)}, and the write needs ${formatBytes(bytes)} more. Delete data that you no longer ` +
+      `${formatBytes(quotaBytes)}, and the write needs ${formatBytes(bytes)} more. ${howQuotaIsShared}. Delete data that you no longer ` +
       "need (mosaik collections ls shows the sizes), or restart the data nodes with a higher quotaBytes (mosaik node --quota)";
     const data = { usedBytes, quotaBytes, peer };
     return new MosaikError("QUOTA_EXCEEDED", message, { detail: "key-space", data });

@@ -103,6 +103,8 @@ interface SpaceInit extends DataNodeInit, Founding {
   readonly records: () => readonly SpaceRecord[];
   /** Called when the status of the member has changed. */
   readonly changed: () => void;
+  /** Called when the size of the data or `claimedBytes` may have changed. */
+  readonly roomChanged: () => void;
   /** The reporters of the spaces that are running, which it joins. */
   readonly reporters: Set<Reporter>;
 }
@@ -116,6 +118,8 @@ export interface RunningSpace extends Omit<ServedSpace, "group">, KeyspaceMember
   readonly hasBeenReady: boolean;
   /** True while the space has not started, and too few data nodes serve it to start it. */
   readonly lacksFounders: boolean;
+  /** Its share in bytes, or a higher share that stays in force until the space has committed the new one. */
+  readonly claimedBytes: number;
   /** Sets its share of the capacity of the data node, in bytes. */
   setShare(bytes: number): void;
   close(): Promise<void>;
@@ -235,6 +239,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
   readonly #remedy: string | undefined;
   readonly #exists: Watch<boolean>;
   readonly #changed: () => void;
+  readonly #roomChanged: () => void;
   readonly #founderCount: number;
   readonly #name: string;
   readonly #discovery: Discovery;
@@ -273,6 +278,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     this.#remedy = remedy;
     this.#exists = init.exists;
     this.#changed = init.changed;
+    this.#roomChanged = init.roomChanged;
     this.#founderCount = init.founderCount;
     this.#discovery = discovery;
     this.watches = new Watches(machine);
@@ -287,7 +293,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     this.#missing = new MissingSpaces(context, discovery, space, () =>
       existingSpaces(mergeRecords(init.records(), this.machine.head.records.spaces)),
     );
-    this.#quota = new QuotaKeeper(context, this);
+    this.#quota = new QuotaKeeper(context, this, () => this.#afterWrites.schedule());
     this.#names = new NameKeeper(context, discovery, this);
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
     this.#afterWrites = new OncePerTurn(context.clock, () => this.#followWrites());
@@ -421,6 +427,10 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     return this.hasBegun && !this.machine.hasBeenWritten && this.#others.mayGiveWay(isOtherOlder);
   }
 
+  get claimedBytes(): number {
+    return this.#quota.claimedBytes;
+  }
+
   setShare(bytes: number): void {
     if (bytes === this.capacity.bytes) return;
     this.capacity = { peer: this.context.peer, bytes };
@@ -490,6 +500,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     this.#followReservations();
     this.#duties.review();
     this.#moves.review();
+    this.#roomChanged();
     this.#quota.warn();
     this.#names.followWrites();
   }

@@ -2,7 +2,7 @@ import type { Timer } from "@mosaik/primitives";
 import { backoffMs, formatBytes } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { quotaCalmShare, retryBackoff } from "../../config.ts";
-import type { QuotaLevel } from "../../engine/quota.ts";
+import { howQuotaIsShared, type QuotaLevel } from "../../engine/quota.ts";
 import { SpaceFull, SpaceNearlyFull } from "../problems.ts";
 import type { KeyspaceMember } from "./member.ts";
 
@@ -14,6 +14,9 @@ import type { KeyspaceMember } from "./member.ts";
 export class QuotaKeeper {
   readonly #context: ServiceContext;
   readonly #member: KeyspaceMember;
+  readonly #committed: () => void;
+  /** The highest capacity that was proposed since the last one was confirmed. It may still be committed. */
+  #proposedBytes = 0;
   #isBusy = false;
   #isClosed = false;
   #failures = 0;
@@ -21,7 +24,9 @@ export class QuotaKeeper {
   #reportedLevel: QuotaLevel = "ok";
   readonly #problems: ProblemReporter;
 
-  constructor(context: ServiceContext, member: KeyspaceMember) {
+  /** @param committed - called when a capacity of this data node has been committed. */
+  constructor(context: ServiceContext, member: KeyspaceMember, committed: () => void) {
+    this.#committed = committed;
     this.#context = context;
     this.#problems = context.diagnostics.problems();
     this.#member = member;
@@ -30,6 +35,16 @@ export class QuotaKeeper {
   /** Call it whenever the overview of the group has changed. */
   review(): void {
     if (this.#isActive && !this.#isBusy) this.#declare();
+  }
+
+  /** The most that the space may take of this data node: its share, or a higher share that is still in force. */
+  get claimedBytes(): number {
+    return Math.max(this.#member.capacity.bytes, this.#declaredBytes ?? 0, this.#proposedBytes);
+  }
+
+  get #declaredBytes(): number | undefined {
+    const { machine, capacity } = this.#member;
+    return machine.head.quota.capacities.find(({ peer }) => peer === capacity.peer)?.bytes;
   }
 
   get #isActive(): boolean {
@@ -49,11 +64,15 @@ export class QuotaKeeper {
     const isVoter = (peer: string) =>
       members.some((member) => member.voting && member.peer === peer);
     // A data node that has lost its vote must not undo what the leader has cleaned up.
-    if (!isVoter(capacity.peer)) return;
+    if (!isVoter(capacity.peer)) {
+      this.#proposedBytes = 0;
+      return;
+    }
     const { capacities } = machine.head.quota;
     const gone = role === "leader" ? capacities.filter(({ peer }) => !isVoter(peer)) : [];
-    const declared = capacities.find(({ peer }) => peer === capacity.peer);
-    if (declared?.bytes === capacity.bytes && gone.length === 0) return;
+    const isDeclared = this.#declaredBytes === capacity.bytes && this.#proposedBytes === 0;
+    if (isDeclared && gone.length === 0) return;
+    this.#proposedBytes = Math.max(this.#proposedBytes, capacity.bytes);
     this.#isBusy = true;
     const proceed = (): void => {
       this.#isBusy = false;
@@ -62,6 +81,8 @@ export class QuotaKeeper {
     group.propose({ kind: "capacity", capacity, gone: gone.map(({ peer }) => peer) }).then(
       () => {
         this.#failures = 0;
+        this.#proposedBytes = 0;
+        this.#committed();
         proceed();
       },
       (error: unknown) => {
@@ -91,7 +112,7 @@ export class QuotaKeeper {
         : "is nearly full, and will refuse writes that grow the data";
     const message =
       `the key space ${state}: it uses ${formatBytes(usedBytes)} of its quota of ${formatBytes(quotaBytes)}. ` +
-      "Delete data, or restart the data nodes with a higher quotaBytes (mosaik node --quota)";
+      `${howQuotaIsShared}. Delete data, or restart the data nodes with a higher quotaBytes (mosaik node --quota)`;
     const problem = level === "full" ? SpaceFull : SpaceNearlyFull;
     const details = { usedBytes, quotaBytes, setBy: head.quota.capacities[0]?.peer };
     this.#problems.set(problem, { space: this.#member.space }, message, details);

@@ -12,7 +12,7 @@ import type { Reporter } from "../diagnostics/reporter.ts";
 import { PlacementBlocked, ReplicasFailing } from "../problems.ts";
 import { type DataNodeFile, writeNodeFile } from "./node-file.ts";
 import type { PlacementOrder, ReplicaReport } from "./planner/reports.ts";
-import { neededBytes, type StorageDemand, shareQuota } from "./planner/shares.ts";
+import { isShareStale, neededBytes, type StorageDemand, shareQuota } from "./planner/shares.ts";
 
 /** A space that this data node runs a member of. */
 export interface LocalReplica {
@@ -25,6 +25,8 @@ export interface LocalReplica {
   readonly isCopy: boolean;
   /** The room that the planner has reserved for a copy, in bytes, until that has caught up. */
   reservedBytes: number | undefined;
+  /** The share that the last division of the quota has allotted to it, and the size of its data at that time. */
+  allotted: { readonly shareBytes: number; readonly usedBytes: number };
 }
 
 type ReleaseOrder = Extract<PlacementOrder, { kind: "release" }>;
@@ -158,13 +160,15 @@ export class LocalReplicas {
       const { running } = replica;
       const { instance, online, state, alarms, catchUp } = running.group.status.value;
       const leads = leaderReportOf(running);
+      const { usedBytes, limitBytes, reservedBytes } = demandOf(replica);
       return {
         space,
         instance,
         isBlank: isBlank(running),
         isOnline: online,
         isSick: state !== "running" || alarms.some(({ kind }) => kind === "hung-disk"),
-        ...demandOf(replica),
+        usedBytes,
+        neededBytes: Math.max(reservedBytes, neededBytes(usedBytes, limitBytes)),
         shareBytes: running.capacity.bytes,
         ...(catchUp && { progress: { ...catchUp } }),
         ...(leads && { leads }),
@@ -303,6 +307,7 @@ export class LocalReplicas {
       reporters: this.reporters,
       records: () => this.#records,
       changed: this.#changed,
+      roomChanged: () => this.#followUse(space),
     });
     const replica: LocalReplica = {
       running,
@@ -310,6 +315,7 @@ export class LocalReplicas {
       exists,
       isCopy: reservedBytes !== undefined,
       reservedBytes,
+      allotted: { shareBytes: 0, usedBytes: 0 },
     };
     this.#held.set(space, replica);
     exists.set(!this.#mayFound(space));
@@ -339,13 +345,41 @@ export class LocalReplicas {
     this.#divideQuota();
   }
 
-  /**
-   * Divides the quota when a replica comes or goes. A change of size does not, so deleting data never lowers a quota.
-   */
+  #followUse(space: string): void {
+    const replica = this.#held.get(space);
+    if (replica === undefined) return; // it is starting or has stopped, and both divide the quota
+    const { shareBytes, usedBytes } = replica.allotted;
+    if (isShareStale(shareBytes, usedBytes, replica.running.machine.quota.usedBytes))
+      this.#divideQuota();
+    else this.#raiseShares();
+  }
+
+  /** Lowers shares at once. Beyond its data and what it has claimed already, a share rises only in `#raiseShares`. */
   #divideQuota(): void {
     const replicas = [...this.#held.values()];
     const shares = shareQuota(this.quotaBytes, replicas.map(demandOf));
-    for (const [at, { running }] of replicas.entries()) running.setShare(shares[at] ?? 0);
+    for (const [at, replica] of replicas.entries()) {
+      const { running } = replica;
+      const { usedBytes, reservedBytes } = demandOf(replica);
+      const shareBytes = shares[at] ?? 0;
+      replica.allotted = { shareBytes, usedBytes };
+      running.setShare(
+        Math.min(shareBytes, Math.max(running.claimedBytes, usedBytes, reservedBytes)),
+      );
+    }
+    this.#raiseShares();
+  }
+
+  /** Hands out the room that other spaces have given up. Until they have committed that, they could still fill it. */
+  #raiseShares(): void {
+    for (const { running, allotted } of this.#held.values()) {
+      if (running.capacity.bytes >= allotted.shareBytes) continue;
+      let roomBytes = this.quotaBytes;
+      for (const { running: other } of this.#held.values())
+        if (other !== running) roomBytes -= other.claimedBytes;
+      if (roomBytes > running.capacity.bytes)
+        running.setShare(Math.min(allotted.shareBytes, roomBytes));
+    }
   }
 
   async #save(): Promise<void> {
@@ -406,7 +440,7 @@ function isUnfounded({ state }: SpaceRecord): boolean {
 
 function demandOf({ running, reservedBytes = 0 }: LocalReplica): StorageDemand {
   const { usedBytes, limitBytes } = running.machine.quota;
-  return { usedBytes, neededBytes: Math.max(reservedBytes, neededBytes(usedBytes, limitBytes)) };
+  return { usedBytes, limitBytes, reservedBytes };
 }
 
 function leaderReportOf({ group, machine, isServing }: RunningSpace): ReplicaReport["leads"] {

@@ -77,7 +77,7 @@ test("a key space warns near its quota, and is an error at it", () => {
     assess(dataNode("db-1", { quota: { ...quota, usedBytes, level } })).problems;
   expect(at(7e8, "ok")).toEqual([]);
   expect(at(8e8, "nearly-full")).toMatchObject([
-    { severity: "warning", evidence: "it uses 800 MB of 1000 MB, the quota of db-1" },
+    { severity: "warning", evidence: "it uses 800 MB of 1000 MB, its share of the quota of db-1" },
   ]);
   expect(at(1e9, "full")).toMatchObject([{ severity: "error", title: "The key space is full" }]);
 });

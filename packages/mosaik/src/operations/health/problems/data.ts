@@ -186,7 +186,7 @@ function full(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): Fo
       subject: dataOf(name),
       title: `The ${snapshot.namesSpaces ? `space ${name}` : "key space"} is ${isFull ? "full" : "nearly full"}`,
       evidence:
-        `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, the quota of ${snapshot.nameOf(setBy)}` +
+        `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, its share of the quota of ${snapshot.nameOf(setBy)}` +
         (isFull ? "; writes that add data are refused" : "") +
         (areJobsHeld ? ", and no job starts, because results have used up the reserve" : ""),
       remedy:

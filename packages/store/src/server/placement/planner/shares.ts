@@ -1,28 +1,40 @@
-import { placement } from "../../../config.ts";
+import { placement, sharing } from "../../../config.ts";
 
 /** The room that a space needs on a data node, in bytes: its data and some headroom, but no more than its quota. */
 export function neededBytes(usedBytes: number, quotaBytes: number): number {
   return Math.min(quotaBytes, Math.ceil(usedBytes * placement.headroom));
 }
 
-/** How much of the quota of a data node a space uses, and how much it needs with headroom, in bytes. */
+/** What a space asks of the quota of a data node, in bytes. */
 export interface StorageDemand {
   readonly usedBytes: number;
-  readonly neededBytes: number;
+  /** The present quota of the space. Its data may exceed that, because jobs have a reserve. */
+  readonly limitBytes: number;
+  /** The room that the planner has reserved for a copy that is still arriving, or 0. */
+  readonly reservedBytes: number;
 }
 
 /**
  * Divides the quota of a data node among its spaces, and returns their shares in the same order. The shares are equal,
- * except that a space which needs more keeps what it needs (max-min fairness with a floor).
+ * except that a space which needs more gets what the others do not need (max-min fairness with floors).
  */
 export function shareQuota(quotaBytes: number, demands: readonly StorageDemand[]): number[] {
-  const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
-  let floors = demands.map((demand) => demand.neededBytes);
-  if (sum(floors) > quotaBytes) {
-    // The planner never overfills a data node, so an operator has lowered the quota. The spaces lose their headroom
-    // first, and then shrink in proportion to their data.
-    const used = demands.map((demand) => demand.usedBytes);
-    floors = used.map((bytes) => Math.floor(bytes * Math.min(1, quotaBytes / (sum(used) || 1))));
+  // The needs of a space, the most urgent first. The first need that does not fit is met in proportion.
+  const needs: readonly ((demand: StorageDemand) => number)[] = [
+    ({ usedBytes, limitBytes }) => Math.min(usedBytes, limitBytes),
+    ({ reservedBytes }) => reservedBytes,
+    () => Math.floor((sharing.keptPart * quotaBytes) / demands.length),
+    // Data beyond the quota comes only now, or a full space could take the room of the others reserve by reserve.
+    ({ usedBytes }) => usedBytes,
+    ({ usedBytes }) => sharing.growth * usedBytes,
+  ];
+  let floors = demands.map(() => 0);
+  for (const need of needs) {
+    const lacks = demands.map((demand, at) => Math.max(0, need(demand) - (floors[at] ?? 0)));
+    const [freeBytes, lackingBytes] = [quotaBytes - sum(floors), sum(lacks)];
+    const partOf = (lack: number): number =>
+      lackingBytes <= freeBytes ? lack : Math.floor(freeBytes * (lack / lackingBytes));
+    floors = floors.map((floor, at) => floor + partOf(lacks[at] ?? 0));
   }
   let [restBytes, count] = [quotaBytes, floors.length];
   for (const floor of floors.toSorted((a, b) => b - a)) {
@@ -31,4 +43,17 @@ export function shareQuota(quotaBytes: number, demands: readonly StorageDemand[]
     count--;
   }
   return floors.map((floor) => Math.max(floor, Math.floor(restBytes / count)));
+}
+
+/** True if the data of a space has changed so much since its share was computed that the quota must be divided again. */
+export function isShareStale(shareBytes: number, usedThen: number, usedNow: number): boolean {
+  const stepBytes = Math.max(
+    sharing.stepOfRoom * (shareBytes - usedThen),
+    sharing.stepOfShare * shareBytes,
+  );
+  return Math.abs(usedNow - usedThen) > stepBytes;
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((a, b) => a + b, 0);
 }
