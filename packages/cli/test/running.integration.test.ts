@@ -96,6 +96,7 @@ test.each([
   ["--founders 3", "--founders has no effect on a node that keeps no shared data"],
   ["--space events", "--space has no effect on a node that keeps no shared data"],
   ["--data memory --space a --space b,a", "space must list 1 to 16 different names"],
+  ["--data memory --join-only", "--join-only needs a data node on disk"],
   ["--quota 1G", "--quota has no effect on a node that keeps no shared data"],
   ["--data memory --quota 500", "--quota must be at least 64k"],
   ["--data memory --founders 0", "expected an integer of at least 1"],

@@ -74,6 +74,15 @@ export interface DataOptions {
    */
   readonly founders?: number | readonly string[] | undefined;
   /**
+   * Keeps this data node from bootstrapping the default space, even if it is one of the `founders`.
+   * Set it on all data nodes after the network's first start. Otherwise founders that have all lost
+   * their disks may start a second key space before the other data nodes find them (split brain).
+   * Remove it to start again after all disks of the default space were lost.
+   *
+   * Named spaces start as usual. It needs `dir`. Default: false.
+   */
+  readonly joinOnly?: boolean | undefined;
+  /**
    * How much shared data this data node can hold, in bytes. The spaces that it holds share this by
    * use, and each keeps its data and at least a quarter of an equal share. **The smallest share among the
    * voters of a space is its quota.** To raise a quota, start more data nodes, or restart them one by
@@ -158,8 +167,8 @@ export function checkDataOptions(options: HostOptions): void {
     );
   }
   checkOptions("tuning.data", tuning?.data, tuningNames);
-  const name = (["space", "replicas", "founders", "quotaBytes"] as const).find(
-    (one) => options[one] !== undefined,
+  const name = (["space", "replicas", "founders", "joinOnly", "quotaBytes"] as const).find(
+    (one) => options[one] !== undefined && options[one] !== false,
   );
   if (name !== undefined && !isDataNode(options)) {
     throw new TypeError(
@@ -212,6 +221,7 @@ export function dataNodeOf(
   const withFounders = (start: Pick<DataNodeWiring, keyof FoundingOptions | "foundingBySpace">) => {
     const common: DataNodeWiring = {
       ...start,
+      joinOnly: options.joinOnly,
       space,
       replicas: options.replicas,
       replaceAfterMs: tuning?.data?.replaceAfterMs,

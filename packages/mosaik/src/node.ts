@@ -205,6 +205,7 @@ export async function startNode(
     space: _space,
     replicas: _replicas,
     founders: _founders,
+    joinOnly: _joinOnly,
     quotaBytes: _quotaBytes,
     ...rest
   } = options;
@@ -290,6 +291,7 @@ const optionNames: OptionNames<AllOptions> = {
   space: true,
   replicas: true,
   founders: true,
+  joinOnly: "boolean",
   quotaBytes: true,
   tags: true,
   ...libp2pNames,

@@ -19,6 +19,7 @@ const variableNames = [
   "DATA",
   "DIR",
   "FOUNDERS",
+  "JOIN_ONLY",
   "KEY_FILE",
   "LISTEN",
   "MDNS",
@@ -52,6 +53,7 @@ const variableNames = [
  * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_SPACE`, `MOSAIK_REPLICAS`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `space`, `replicas`, `founders`, `quotaBytes` (such as `20G`) |
  * | `MOSAIK_KEY_FILE`, `MOSAIK_TICKET_FILE`, `MOSAIK_ADMIT`, `MOSAIK_AUTHORITY` | `secretKey`, `tickets`, `admit` (the issuer of tickets for joining), `authorities` |
  * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
+ * | `MOSAIK_JOIN_ONLY` | `joinOnly` |
  * | `MOSAIK_MDNS`, `MOSAIK_RELAY` | `mdns`, `relay` |
  *
  * The node reads the ticket file again every second, so a renewed ticket needs no restart.
@@ -103,6 +105,7 @@ export function optionsFromEnv(
         "a number, or tags with commas between them",
         parseFounders,
       ),
+      joinOnly: read.boolean("JOIN_ONLY"),
       quotaBytes: read.parsed("QUOTA", "a size such as 500M or 20G", parseSize),
       secretKey: secretKeyOf(read),
       tickets: ticketsOf(read),

@@ -75,6 +75,7 @@ test("the pods start", async () => {
     kubectl apply --kustomize ~/kubernetes
     kubectl scale statefulset/data --replicas 3`);
   await untilReady();
+  await shell("kubectl create configmap data-founded --from-literal=MOSAIK_JOIN_ONLY=true");
   const address = await shell("kubectl get service api --output 'jsonpath={.spec.clusterIP}'");
   apis.push({ url: `http://${address}` });
 });
@@ -154,6 +155,7 @@ test("no request fails while a lost volume is replaced", (context) =>
   underLoad(context, apis, async () => {
     await shell("kubectl delete pvc data-data-1 --wait=false; kubectl delete pod data-1");
     await untilReady();
+    expect(await shell("kubectl exec data-1 -- printenv MOSAIK_JOIN_ONLY")).toBe("true");
     await untilPlaced(Array(3).fill("ready"));
   }));
 

@@ -94,6 +94,10 @@ export function createCommands(environment: Environment): AnyCommand[] {
         parseFounders,
       )
       .option(
+        "--join-only",
+        "never bootstrap the default space; set it after the first start, so that reinstalled founders cannot start a second one",
+      )
+      .option(
         "--quota <size>",
         "how much data this data node can hold, such as 20G; its spaces share that, and the smallest share among the voters of a space is its quota (default: 8G or a quarter of the disk; in memory, a quarter of the heap)",
         parseSize,

@@ -47,10 +47,13 @@ spec:
           image: backend-data
           command: [mosaik, node, --dir=/data/node, "--listen=0.0.0.0:4180", --log-format=json]
           args: [--tag=name=$(POD), --tag=failure-domain=$(ZONE)]
-          envFrom: [{ secretRef: { name: backend-keys } }]
+          envFrom:
+            - secretRef: { name: backend-keys }
+            # Create this after the first start, as the README says. It sets MOSAIK_JOIN_ONLY.
+            - configMapRef: { name: data-founded, optional: true }
           env:
             - { name: MOSAIK_NETWORK, value: backend }
-            - { name: MOSAIK_SEED, value: "data-0.data:4180,data-1.data:4180,data-2.data:4180" }
+            - { name: MOSAIK_SEED, value: "data:4180" } # the headless service, which lists all pods
             # Only these pods may start the key space, so new pods never start a second one.
             - { name: MOSAIK_FOUNDERS, value: "name=data-0,name=data-1,name=data-2" }
             - { name: MOSAIK_HEALTH, value: "0.0.0.0:8080" }

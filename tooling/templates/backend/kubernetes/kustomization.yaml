@@ -1,6 +1,8 @@
 # kubectl create secret generic backend-keys --from-env-file=.env
 # kubectl apply --kustomize kubernetes
 # kubectl scale statefulset/data --replicas 3
+# Once the data pods are ready:
+# kubectl create configmap data-founded --from-literal=MOSAIK_JOIN_ONLY=true
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [data.yaml, api.yaml, worker.yaml, verdict.yaml]

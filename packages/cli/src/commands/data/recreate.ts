@@ -35,7 +35,11 @@ export async function recreate(
       });
     }
     printer.one({ space, recreated: true }, () => [
-      [{ text: `the space '${space}' starts again without data, once it has its founders` }],
+      [
+        {
+          text: `the space '${space}' starts again without data, once it has its founders${space === defaultSpace ? ", which must run without --join-only" : ""}`,
+        },
+      ],
       [{ text: "wait until mosaik data status shows it as ready, and then restore a backup" }],
     ]);
   });

@@ -23,7 +23,7 @@ export function foundersCheck(reports: readonly NodeReport[]): Finding[] {
     warning(
       "founders",
       `${counts.length} data nodes have a number as \`founders\`, so new ones that cannot reach the others could start a second key space (split brain)`,
-      "name three data nodes by their tags, as in --founders db-1,db-2,db-3",
+      "start them with --join-only, or name three data nodes by their tags, as in --founders db-1,db-2,db-3",
     ),
   ];
 }

@@ -24,6 +24,7 @@ type RunFlags = NodeFlags & {
   readonly space?: readonly string[] | undefined;
   readonly replicas?: number | undefined;
   readonly founders?: number | readonly string[] | undefined;
+  readonly joinOnly?: boolean | undefined;
   readonly quota?: number | undefined;
 };
 
@@ -101,6 +102,11 @@ function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
       hint: "keep the data on disk, or leave --replicas out",
     });
   }
+  if (flags.joinOnly && place !== "disk") {
+    throw new CliError("USAGE", "--join-only needs a data node on disk", {
+      hint: "keep the data on disk with --dir FOLDER, or leave --join-only out",
+    });
+  }
   if (quota !== undefined && quota < quotaBytesMin) {
     throw new CliError(
       "USAGE",
@@ -136,6 +142,7 @@ async function startNode(
     ...(dir !== undefined && { dir: resolve(environment.cwd, dir) }),
     ...(data !== "disk" && { data: data === "memory" ? data : false }),
     ...(founders !== undefined && { founders }),
+    joinOnly: options.joinOnly,
     space: options.space,
     replicas: options.replicas,
     quotaBytes: options.quota,

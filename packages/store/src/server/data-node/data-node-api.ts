@@ -23,6 +23,8 @@ export interface Founding {
 
 /** Options of `dataNode`. */
 export interface DataNodeOptions extends Pick<Founding, "founders"> {
+  /** Never helps to start the default space, even as one of its `founders`. It needs a durable storage. Default: false. */
+  readonly joinOnly?: boolean | undefined;
   /**
    * The space that this data node may hold, or a list of up to 16. On disk, the data nodes decide among themselves
    * which of them hold a space. In memory, a data node holds all that it lists. Default: `"default"`.

@@ -17,6 +17,7 @@ import type { DataNode, DataNodeOptions, DataNodeWiring } from "./data-node-api.
 
 const optionNames: OptionNames<DataNodeOptions> = {
   founders: true,
+  joinOnly: "boolean",
   space: true,
   replicas: true,
   replaceAfterMs: true,
@@ -76,6 +77,7 @@ export function wiredDataNode(
       const { startDataNode } = await context.clock.load(import("./start.ts"));
       const storage = options.storage ?? groups.storage;
       if (options.replicas !== undefined && !storage.durable) throw replicasInMemory();
+      if (options.joinOnly && !storage.durable) throw joinOnlyInMemory();
       const key = keyspaceGroupKey(context.network, storage.durable);
       const readers = new Map();
       localReaders.set(discovery, readers);
@@ -113,6 +115,12 @@ export function checkServedSpaces({
 function replicasInMemory(): TypeError {
   return new TypeError(
     "`replicas` needs a data node on disk: in memory, every data node holds all the spaces that it lists",
+  );
+}
+
+function joinOnlyInMemory(): TypeError {
+  return new TypeError(
+    "`joinOnly` needs a data node on disk: data nodes in memory must be able to start their spaces again",
   );
 }
 

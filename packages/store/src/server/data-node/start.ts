@@ -359,7 +359,7 @@ export class RunningDataNode implements DataNode {
           : typeof founders === "string"
             ? 1
             : founders.length,
-      ...(typeof founders === "number" && { countsFounders: true }),
+      ...(typeof founders === "number" && !options.joinOnly && { countsFounders: true }),
       ...(replicas !== undefined && { replicas }),
       ...(failureDomain !== undefined && { failureDomain }),
       health: isSick ? "sick" : isStrained ? "strained" : "ok",
@@ -381,6 +381,12 @@ export class RunningDataNode implements DataNode {
         `this data node may not have left, because ${silence}; call leave() again`,
       ),
     );
+    if (this.#init.options.joinOnly && this.#replicas.stateOf(defaultSpace) !== "founded") {
+      const message =
+        "this data node may only join, and has found no default space: check its seeds, and start the other data nodes. If the network is new, or all disks of the default space are lost, start it without `joinOnly` (--join-only)";
+      this.#problems.set(PlacementBlocked, { space: defaultSpace }, message);
+      return;
+    }
     const space = this.#listed.find(
       (one) => one !== defaultSpace && this.#replicas.stateOf(one) === undefined,
     );

@@ -35,7 +35,7 @@ type ReleaseOrder = Extract<PlacementOrder, { kind: "release" }>;
  * The replicas on this data node, and its memory of the spaces that exist.
  *
  * 1. On disk, it helps to found a named space only as one of its committed founders, and the default space only while
- *    it knows of none. In memory, it holds and founds every space that it lists.
+ *    it knows of none and `joinOnly` is off. In memory, it holds and founds every space that it lists.
  * 2. It deletes a replica only if that has nothing which the space lacks.
  * 3. Replicas are started and stopped one at a time, through {@link LocalReplicas.change}.
  */
@@ -197,7 +197,7 @@ export class LocalReplicas {
   #mayFound(space: string): boolean {
     const record = this.#recordOf(space);
     if (!this.#init.storage.durable) return true;
-    if (space === defaultSpace) return record?.state !== "founded";
+    if (space === defaultSpace) return !this.#init.options.joinOnly && record?.state !== "founded";
     return record?.state === "founding" && record.founders.includes(this.#init.context.peer);
   }
 

@@ -82,7 +82,7 @@ export const nodeReportSchema = v.object({
   quotaBytes: count,
   /** How many founders its option `founders` asks for. */
   founders: count,
-  /** True if that option is a number, so that any data nodes may found the default space. */
+  /** True if that option is a number and `joinOnly` is off, so that any data nodes may found the default space. */
   countsFounders: v.optional(v.boolean()),
   /** Its option `replicas`. */
   replicas: v.optional(count),
