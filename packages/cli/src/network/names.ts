@@ -59,11 +59,20 @@ export async function findPeer(
   throw new CliError("NOT_FOUND", message, { hint: "mosaik peers ls" });
 }
 
-/** The peer that has a name, id or id prefix, if any has. @throws `USAGE` if several have it. */
-export function choosePeer(peers: readonly PeerId[], text: string): PeerId | undefined {
+/**
+ * The peer that has a name, id or id prefix, if any has.
+ *
+ * @param describe - what tells a peer from its namesakes. Default: its id.
+ * @throws `USAGE` if several have it.
+ */
+export function choosePeer(
+  peers: readonly PeerId[],
+  text: string,
+  describe: (peer: PeerId) => string = String,
+): PeerId | undefined {
   const found = matches(peers, text);
   if (found.length < 2) return found[0];
-  const listed = found.map((peer) => `${peerLabel(peer)} (${peer})`).join(", ");
+  const listed = found.map((peer) => `${peerLabel(peer)} (${describe(peer)})`).join(", ");
   const message = `${found.length} peers match '${text}': ${listed}`;
   throw new CliError("USAGE", message, { hint: "use more digits of the id" });
 }

@@ -18,6 +18,8 @@ export interface ReplacedState {
   readonly longLocks: readonly LongLock[];
   /** No lease of any other lock was longer than this or than the default, in milliseconds. */
   readonly longestLeaseMs: number;
+  /** The data nodes that were drained at that version. It is absent if no state was replaced. */
+  readonly drained?: readonly string[] | undefined;
 }
 
 /** A lock, with the duration for which its holder may rely on it without hearing of a restore. */
@@ -107,6 +109,7 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
         layout.struct({ collection: collectionLayout, key: keyLayout, leaseMs: layout.uint() }),
       ),
       longestLeaseMs: layout.uint(),
+      drained: layout.optional(layout.list(layout.text())),
     }),
     capacity,
     overheadBytes: layout.uint(),

@@ -210,6 +210,8 @@ export class KeyspaceMachine
   #apply(command: KeyspaceCommand): CommandResult {
     if (command.kind === "records") {
       this.#head.records = changeRecords(this.#head.records, command);
+      // After a restore, the versions tell which of two states has the later drains.
+      if (command.drain.length + command.undrain.length > 0) this.#head.version++;
       return noOutcomes;
     }
     if (command.kind === "capacity") {
@@ -413,6 +415,8 @@ export class KeyspaceMachine
     const graceMs = Math.max(leaseMsDefault, predecessor.longestLeaseMs);
     head.graceUntil = isFirst ? 0 : Math.max(head.graceUntil, head.now + graceMs);
     const known = Math.max(head.version, predecessor.version);
+    // A restore takes back the data, but not what operators have since decided about the machines.
+    const laterDrains = predecessor.version > head.version ? predecessor.drained : undefined;
     const byTime = head.now * 1_000;
     // Use the gap only if necessary. It puts versions 71 minutes ahead of the time, and new data
     // nodes that restore an older backup within that time would hand out lower tokens.
@@ -424,7 +428,7 @@ export class KeyspaceMachine
     head.reservations = noReservations;
     // A backup may come from another network, and must not end a space of this one. The data nodes remember what is retired.
     const spaces = head.records.spaces.filter(({ state }) => state !== "retired");
-    head.records = { ...head.records, spaces };
+    head.records = { spaces, drained: laterDrains ?? head.records.drained };
     this.store.log.reset(head.version);
     // The leases in this state can no longer be renewed, and the leader ends them like any that run out.
     for (const lock of predecessor.longLocks)

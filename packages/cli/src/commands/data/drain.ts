@@ -70,8 +70,10 @@ async function findDataNode(
   const drained = Object.keys(placement.planner?.drains ?? {});
   // A new machine may have the name of one that was drained long ago.
   const lists = (options.undo ? [drained, present] : [present, drained]) as PeerId[][]; // the sections have peer ids
+  const describe = (peer: PeerId): string =>
+    `${peer}, which ${placement.machines.some((one) => one.peer === peer) ? "is running" : "does not answer"}`;
   for (const peers of lists) {
-    const peer = choosePeer([...new Set(peers)], name);
+    const peer = choosePeer([...new Set(peers)], name, describe);
     if (peer !== undefined) return peer;
   }
   const message = `no data node has the name or id prefix '${name}'`;

@@ -455,7 +455,10 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     const { head } = this.machine;
     this.predecessor = {
       ...this.leases.addLocksTo(this.predecessor),
-      version: Math.max(this.predecessor.version, head.version),
+      ...(head.version > this.predecessor.version && {
+        version: head.version,
+        drained: head.records.drained,
+      }),
     };
     // The cursors of their watches belong to the old machine. Clients come back and say where they were.
     for (const link of [...this.#links]) link.close();

@@ -141,7 +141,8 @@ export class Planner {
     );
     if (round.reports.get(peer)?.isDurable === false)
       return "it keeps its data in memory, and leaves its spaces when it is stopped";
-    return whyDrainIsBlocked(peer, round, cluster);
+    const reason = whyDrainIsBlocked(peer, round, cluster);
+    return reason && withSilentNodes(reason, round, cluster);
   }
 
   #updateTimers(cluster: ClusterState, nowMs: number): void {
@@ -445,11 +446,28 @@ function drainOf(
   { orders }: PlacementPlan,
 ): Drain {
   const reason = whyDrainIsBlocked(peer, round, cluster);
-  if (reason !== undefined) return { state: "blocked", reason };
+  if (reason !== undefined)
+    return { state: "blocked", reason: withSilentNodes(reason, round, cluster) };
   const isMember = [...cluster.spaces.values()].some(({ holders }) => holders.includes(peer));
   if (isMember || orders.has(peer)) return { state: "moving" };
   const [kept] = cluster.nodes.get(peer)?.holds ?? [];
   if (kept === undefined) return { state: "done" };
   const why = `it keeps its files of the space "${kept.space}" until all replicas elsewhere answer`;
-  return { state: "blocked", reason: why };
+  return { state: "blocked", reason: withSilentNodes(why, round, cluster) };
+}
+
+/** How many silent data nodes the reason of a drain names, because its length is limited. */
+const silentNamedMax = 3;
+
+/** Adds the data nodes that do not answer to a reason, because they are often its cause. */
+function withSilentNodes(
+  reason: string,
+  { reports, silent }: PollRound,
+  cluster: ClusterState,
+): string {
+  const holders = [...cluster.spaces.values()].flatMap((space) => space.holders);
+  const peers = [...new Set([...holders, ...silent])].filter((peer) => !reports.has(peer));
+  if (peers.length === 0) return reason;
+  const more = peers.length > silentNamedMax ? ` and ${peers.length - silentNamedMax} more` : "";
+  return `${reason}. There is no answer from ${peers.slice(0, silentNamedMax).join(", ")}${more}`;
 }
