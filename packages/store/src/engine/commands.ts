@@ -81,7 +81,11 @@ export interface CheckedFrame {
 }
 
 const stamp = { now: layout.float, wallMs: layout.float };
-const capacity = layout.struct({ peer: layout.text(), bytes: layout.uint() });
+const capacity = layout.struct({
+  peer: layout.text(),
+  bytes: layout.uint(),
+  reachableBytes: layout.optional(layout.uint()),
+});
 
 /** The layout of a command in the log. */
 export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {

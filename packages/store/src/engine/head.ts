@@ -6,6 +6,8 @@ import type { KeySpan } from "./transaction/range-set.ts";
 export interface Capacity {
   readonly peer: string;
   readonly bytes: number;
+  /** How far this share can grow beside the other spaces of the data node, in bytes. Default: `bytes`. */
+  readonly reachableBytes?: number | undefined;
 }
 
 /** The replicated part of the quota. It decides the outcome of writes, so no local setting may take its place. */

@@ -58,6 +58,12 @@ export class Quota {
     return this.#head.quota.capacities[0]?.bytes ?? Number.MAX_SAFE_INTEGER;
   }
 
+  /** How far the quota can follow the data, if the other spaces on the voters do not grow. */
+  get reachableBytes(): number {
+    const sizes = this.#head.quota.capacities.map((one) => one.reachableBytes ?? one.bytes);
+    return Math.min(Number.MAX_SAFE_INTEGER, ...sizes);
+  }
+
   /** The size of each reserve. */
   get reserveBytes(): number {
     return reserveAbove(this.limitBytes);

@@ -120,8 +120,8 @@ export interface RunningSpace extends Omit<ServedSpace, "group">, KeyspaceMember
   readonly lacksFounders: boolean;
   /** Its share in bytes, or a higher share that stays in force until the space has committed the new one. */
   readonly claimedBytes: number;
-  /** Sets its share of the capacity of the data node, in bytes. */
-  setShare(bytes: number): void;
+  /** Sets its share of the capacity of the data node, and how far that can grow, in bytes. */
+  setShare(bytes: number, reachableBytes?: number): void;
   close(): Promise<void>;
 }
 
@@ -431,9 +431,9 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     return this.#quota.claimedBytes;
   }
 
-  setShare(bytes: number): void {
-    if (bytes === this.capacity.bytes) return;
-    this.capacity = { peer: this.context.peer, bytes };
+  setShare(bytes: number, reachableBytes = this.capacity.reachableBytes): void {
+    if (bytes === this.capacity.bytes && reachableBytes === this.capacity.reachableBytes) return;
+    this.capacity = { peer: this.context.peer, bytes, reachableBytes };
     this.#flush.schedule();
   }
 

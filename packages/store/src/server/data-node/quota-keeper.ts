@@ -2,6 +2,7 @@ import type { Timer } from "@mosaik/primitives";
 import { backoffMs, formatBytes } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { quotaCalmShare, retryBackoff } from "../../config.ts";
+import type { Capacity } from "../../engine/head.ts";
 import { howQuotaIsShared, type QuotaLevel } from "../../engine/quota.ts";
 import { SpaceFull, SpaceNearlyFull } from "../problems.ts";
 import type { KeyspaceMember } from "./member.ts";
@@ -39,12 +40,12 @@ export class QuotaKeeper {
 
   /** The most that the space may take of this data node: its share, or a higher share that is still in force. */
   get claimedBytes(): number {
-    return Math.max(this.#member.capacity.bytes, this.#declaredBytes ?? 0, this.#proposedBytes);
+    return Math.max(this.#member.capacity.bytes, this.#declared?.bytes ?? 0, this.#proposedBytes);
   }
 
-  get #declaredBytes(): number | undefined {
+  get #declared(): Capacity | undefined {
     const { machine, capacity } = this.#member;
-    return machine.head.quota.capacities.find(({ peer }) => peer === capacity.peer)?.bytes;
+    return machine.head.quota.capacities.find(({ peer }) => peer === capacity.peer);
   }
 
   get #isActive(): boolean {
@@ -70,7 +71,11 @@ export class QuotaKeeper {
     }
     const { capacities } = machine.head.quota;
     const gone = role === "leader" ? capacities.filter(({ peer }) => !isVoter(peer)) : [];
-    const isDeclared = this.#declaredBytes === capacity.bytes && this.#proposedBytes === 0;
+    const declared = this.#declared;
+    const isDeclared =
+      declared?.bytes === capacity.bytes &&
+      declared.reachableBytes === capacity.reachableBytes &&
+      this.#proposedBytes === 0;
     if (isDeclared && gone.length === 0) return;
     this.#proposedBytes = Math.max(this.#proposedBytes, capacity.bytes);
     this.#isBusy = true;

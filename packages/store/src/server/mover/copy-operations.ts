@@ -127,7 +127,8 @@ export const surveySet: ReadOperation<
     const sum = (size: "records" | "recordBytes") =>
       stored.reduce((all, one) => all + one[size], 0);
     const obstacles = role === undefined ? [] : obstaclesIn(context, set, role);
-    const [bytes, free] = [needed ? quota.sizeOf(needed) : 0, quota.limitBytes - quota.usedBytes];
+    const bytes = needed ? quota.sizeOf(needed) : 0;
+    const free = quota.reachableBytes - quota.usedBytes;
     if (bytes > 0 && bytes > free)
       obstacles.push(
         `the set needs ${formatBytes(bytes)}, but the quota of the target has only ${formatBytes(Math.max(0, free))} left`,

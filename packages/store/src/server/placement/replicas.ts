@@ -12,7 +12,13 @@ import type { Reporter } from "../diagnostics/reporter.ts";
 import { PlacementBlocked, ReplicasFailing } from "../problems.ts";
 import { type DataNodeFile, writeNodeFile } from "./node-file.ts";
 import type { PlacementOrder, ReplicaReport } from "./planner/reports.ts";
-import { isShareStale, neededBytes, type StorageDemand, shareQuota } from "./planner/shares.ts";
+import {
+  isShareStale,
+  neededBytes,
+  roomBeside,
+  type StorageDemand,
+  shareQuota,
+} from "./planner/shares.ts";
 
 /** A space that this data node runs a member of. */
 export interface LocalReplica {
@@ -357,7 +363,8 @@ export class LocalReplicas {
   /** Lowers shares at once. Beyond its data and what it has claimed already, a share rises only in `#raiseShares`. */
   #divideQuota(): void {
     const replicas = [...this.#held.values()];
-    const shares = shareQuota(this.quotaBytes, replicas.map(demandOf));
+    const demands = replicas.map(demandOf);
+    const shares = shareQuota(this.quotaBytes, demands);
     for (const [at, replica] of replicas.entries()) {
       const { running } = replica;
       const { usedBytes, reservedBytes } = demandOf(replica);
@@ -365,6 +372,7 @@ export class LocalReplicas {
       replica.allotted = { shareBytes, usedBytes };
       running.setShare(
         Math.min(shareBytes, Math.max(running.claimedBytes, usedBytes, reservedBytes)),
+        Math.max(shareBytes, roomBeside(this.quotaBytes, demands.toSpliced(at, 1))),
       );
     }
     this.#raiseShares();

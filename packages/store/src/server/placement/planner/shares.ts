@@ -23,7 +23,7 @@ export function shareQuota(quotaBytes: number, demands: readonly StorageDemand[]
   const needs: readonly ((demand: StorageDemand) => number)[] = [
     ({ usedBytes, limitBytes }) => Math.min(usedBytes, limitBytes),
     ({ reservedBytes }) => reservedBytes,
-    () => Math.floor((sharing.keptPart * quotaBytes) / demands.length),
+    () => keptBytes(quotaBytes, demands.length),
     // Data beyond the quota comes only now, or a full space could take the room of the others reserve by reserve.
     ({ usedBytes }) => usedBytes,
     ({ usedBytes }) => sharing.growth * usedBytes,
@@ -52,6 +52,16 @@ export function isShareStale(shareBytes: number, usedThen: number, usedNow: numb
     sharing.stepOfShare * shareBytes,
   );
   return Math.abs(usedNow - usedThen) > stepBytes;
+}
+
+/** How much of the quota one space can get while the others stay as they are, in bytes. */
+export function roomBeside(quotaBytes: number, others: readonly StorageDemand[]): number {
+  const kept = keptBytes(quotaBytes, others.length + 1);
+  return quotaBytes - sum(others.map((one) => Math.max(kept, one.usedBytes, one.reservedBytes)));
+}
+
+function keptBytes(quotaBytes: number, spaces: number): number {
+  return Math.floor((sharing.keptPart * quotaBytes) / spaces);
 }
 
 function sum(numbers: readonly number[]): number {
