@@ -257,7 +257,8 @@ export const writeCopy: WriteOperation<PageStart & { readonly entries: Uint8Arra
       const { store, quota } = movesOf(context);
       checkMember(context, id, { sort: "collection", name }, "arriving");
       const collection = stored(store.inventory.open(name));
-      if (quota.exceeds(0)) throw quota.refusal(entries.length);
+      // The copy may be faster than the share that follows it.
+      if (quota.usedBytes > quota.reachableBytes) throw quota.refusal(entries.length);
       // What is adopted cannot be undone, so the whole page is decoded first.
       const page: CopiedEntry[] = [];
       for (
