@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNode, type Node } from "mosaik";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { invoke } from "./invoke.ts";
+import { authorities } from "./authority.ts";
+import { asAuthority, invoke } from "./invoke.ts";
 
 test("a data node that was replaced under its name, with an empty folder, is listed once", async () => {
   const network = "replaced";
@@ -22,7 +23,8 @@ test("a data node that was replaced under its name, with an empty folder, is lis
       seeds,
       dir,
       founders: 3,
-      tuning: { data: { replaceAfterMs: 5_000 } },
+      joinOnly: nodes.length >= 3,
+      authorities,
       tags: [`name=${name}`],
     });
     nodes.push(node);
@@ -53,7 +55,30 @@ test("a data node that was replaced under its name, with an empty folder, is lis
     );
   await untilVoting([first, second, lost]);
   await lost.close();
-  await untilVoting([first, second, await start("db-3")]);
+  const successor = await start("db-3");
+  await vi.waitUntil(
+    () =>
+      first.discovery.catalog.value.peers.has(successor.peer) && successor.discovery.joined.value,
+    60_000,
+  );
+  const drain = (name: string) =>
+    invoke([
+      "data",
+      "drain",
+      name,
+      "--network",
+      network,
+      "--seed",
+      first.addresses[0] ?? "",
+      "--timeout",
+      "1m",
+      ...asAuthority,
+    ]);
+  const { err } = await drain("db-3");
+  expect(err).toContain(`${lost.peer}, which does not answer`);
+  expect(err).toContain(`${successor.peer}, which is running`);
+  expect(await drain(lost.peer)).toMatchObject({ exitCode: 0 });
+  await untilVoting([first, second, successor]);
 
   const namesOf = (rows: { name: string }[]) => rows.map(({ name }) => name).sort();
   const names = ["db-1", "db-2", "db-3"];

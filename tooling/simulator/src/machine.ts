@@ -65,6 +65,8 @@ export class Machine {
   readonly processes: Process[] = [];
   /** The capacity of a data node from its next start on, in bytes. Default: no limit. */
   quotaBytes: number | undefined;
+  /** The option `joinOnly` of a data node from its next start on. */
+  joinOnly = false;
   /** The tags of its node from its next start on. Default: those in its options. */
   tags: readonly string[] | undefined;
   /** How many times longer than usual its disk takes to make a write durable. */

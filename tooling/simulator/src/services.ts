@@ -39,6 +39,7 @@ export function simulatedServices(machine: Machine, sim: Simulation): ServiceFac
     dataNode: wiredDataNode({
       space: machine.spaces,
       founders: isOnlySeed ? "this-node" : Math.min(dataNodes, 3),
+      joinOnly: machine.joinOnly,
       mayBeSeed: isOnlySeed,
       storage: isDurable ? onDisk : memoryStorage(),
       engine: modelEngine,

@@ -1,6 +1,11 @@
 import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
-import { RecreateAction, RetireAction } from "@mosaik/store/internal";
-import { defineMap } from "mosaik";
+import {
+  DrainAction,
+  PlacementSection,
+  RecreateAction,
+  RetireAction,
+} from "@mosaik/store/internal";
+import { defineMap, silentLogger } from "mosaik";
 import { watchNetwork } from "mosaik/operations";
 import { createTestCluster, type TestCluster, type TestNode } from "mosaik/testing";
 import { expect, test } from "vitest";
@@ -22,22 +27,31 @@ async function addNodes(cluster: TestCluster, count: number, space: string | str
 
 test("six data nodes hold more than three", { tags: "slow" }, async () => {
   const spaces = ["default", "a", "b", "c"];
-  await using cluster = await createTestCluster({ space: spaces, quotaBytes: 2_000_000 });
+  await using cluster = await createTestCluster({
+    space: spaces,
+    quotaBytes: 2_000_000,
+    log: silentLogger,
+  });
   const client = await cluster.addNode();
   let stored = 0;
   const fill = async (): Promise<number> => {
-    for (const space of spaces) {
-      const map = await client.open(mapIn(space));
-      const add = () =>
-        map.set(`${stored}`, "x".repeat(40_000)).then(
-          () => true,
-          () => false,
-        );
-      while (await add()) stored++;
+    // The spaces grow evenly, because a single one could take most of a machine.
+    for (let before = -1; stored > before; ) {
+      before = stored;
+      for (const space of spaces) {
+        const map = await client.open(mapIn(space));
+        const add = () =>
+          map.set(`${stored}`, "x".repeat(40_000)).then(
+            () => true,
+            () => false,
+          );
+        if (await add()) stored++;
+      }
     }
     return stored;
   };
-  expect(await fill()).toBe(48);
+  // A machine has room for 49 entries, and each share ends with less than one entry of free room.
+  expect(await fill()).toBeOneOf([46, 47, 48, 49]);
   await addNodes(cluster, 3, spaces);
   await cluster.advance(3_600_000);
   expect(cluster.dataNodes.map((node) => heldBy(node).length).sort()).toEqual([2, 2, 2, 2, 3, 3]);
@@ -101,6 +115,24 @@ test("a data node that has left is given nothing again, also after a restart", a
   await cluster.advance(60_000);
   expect(cluster.dataNodes.map(heldBy)).toEqual([[], [], [], spaces, spaces, spaces]);
   expect(await events.get("a")).toBe("kept");
+});
+
+test("a restore neither revives a drain that was undone, nor undoes a later one", async () => {
+  await using cluster = await createTestCluster();
+  const leader = await cluster.leader();
+  const { id } = leader.dataNode?.group ?? expect.unreachable();
+  await using inspection = await leader.diagnostics.inspect(leader.peer);
+  const drain = ({ peer }: TestNode, isDrained: boolean) =>
+    cluster.advanceUntil(inspection.act(DrainAction, { peer, isDrained }));
+  const [earlier, later] = (await addNodes(cluster, 2, "default")) as [TestNode, TestNode];
+  await drain(earlier, true);
+  const backup = await cluster.advanceUntil(Array.fromAsync(downloadSnapshot(inspection, id)));
+  await drain(later, true);
+  await drain(earlier, false);
+  await cluster.advanceUntil(uploadSnapshot(inspection, id, backup));
+  await cluster.advance(5_000);
+  const { plan } = await cluster.advanceUntil(inspection.read(PlacementSection));
+  expect(Object.keys(plan?.drains ?? {})).toEqual([later.peer]);
 });
 
 test("a holder that has missed the retirement of its space does not bring it back", async () => {

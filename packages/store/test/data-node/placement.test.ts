@@ -1,5 +1,6 @@
 import { discovery } from "@mosaik/discovery";
 import { groups } from "@mosaik/groups";
+import { createLogger } from "@mosaik/primitives";
 import { diagnostics } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
@@ -136,6 +137,23 @@ test("new machines found no second default space while one machine without a cop
     );
     expect(instances).toEqual([undefined, "", "", ""]);
     await expect(nodes[1]?.data.list()).rejects.toThrow("has not been given a copy");
+  }));
+
+test("an empty founder with `joinOnly` starts no default space and says why, but still starts named spaces", () =>
+  inCluster(async (cluster) => {
+    const lines: string[] = [];
+    const log = createLogger(({ message }) => void lines.push(message));
+    const empty = await cluster.dataNode({ founders: 1, joinOnly: true }, { log });
+    await cluster.sleep(30_000);
+    expect([empty.dataNode.spaces.size, empty.dataNode.unreadySpace]).toEqual([0, "default"]);
+    expect(lines.join()).toContain("start it without `joinOnly`");
+    await empty.close();
+    const founder = await cluster.restart(empty, {}, { joinOnly: false });
+    await settle(cluster, [founder]);
+    await founder.close();
+    const again = await cluster.restart(founder, {}, { joinOnly: true, space });
+    await settle(cluster, [again]);
+    expect([...again.dataNode.spaces.keys()]).toEqual(space);
   }));
 
 test("a default space that is founded again creates nothing until it has read the names of the others", () =>

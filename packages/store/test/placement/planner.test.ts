@@ -233,6 +233,17 @@ describe("shrinking", () => {
     expect(newPlanner().whyNotDrain("c", round(nodes))).toContain(reason);
   });
 
+  test("a refused or blocked drain names the holder that does not answer", () => {
+    const named = /There is no answer from c$/;
+    expect(newPlanner().whyNotDrain("b", round(withoutC))).toMatch(named);
+    expect(
+      newPlanner()
+        .plan(round(withoutC, { drained: "b" }))
+        .drains.get("b")?.reason,
+    ).toMatch(named);
+    expect(newPlanner().whyNotDrain("b", round(complete))).not.toContain("no answer");
+  });
+
   test("a drain is done only when the data node is not a member and has no files", () => {
     const stateIn = (nodes: Parameters<typeof round>[0]) =>
       newPlanner()

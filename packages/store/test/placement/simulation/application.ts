@@ -7,7 +7,7 @@ import type { PlacementModel } from "./model.ts";
 
 const entryBytes = 10_240;
 
-/** Uses one space: it stores some data, holds a lock, and keeps counting. Its data does not grow after the start. */
+/** Uses one space: it stores some data, holds a lock, and keeps counting. */
 export class Application {
   /** While this is set, a restore may take writes back. */
   isBeingRestored = false;
@@ -54,6 +54,20 @@ export class Application {
     }
     const since = this.#sim.now;
     await this.#sim.expect(`${this.#space} takes writes`, () => this.#confirmedCallAt > since);
+  }
+
+  /** Stores this many more bytes without a pause, and deletes them again. */
+  async swell(bytes: number): Promise<void> {
+    const space = this.#space;
+    const bulk = await this.#process.node.open(
+      defineMap(`bulk-${space}`, { schema: z.string(), space }),
+    );
+    const value = "x".repeat(10 * entryBytes);
+    for (let stored = 0; stored < bytes; stored += value.length) {
+      const calledAt = this.#sim.now;
+      await bulk.set(`${stored}`, value).catch((error: unknown) => this.#failed(error, calledAt));
+    }
+    await bulk.clear();
   }
 
   #texts() {

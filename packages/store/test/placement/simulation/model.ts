@@ -188,6 +188,12 @@ export class PlacementModel {
       if (role === "leader") this.#space(space).usedBytes = usedBytes;
       if (online && capacity.bytes < usedBytes)
         this.#sim.violation(`${space} uses ${usedBytes} bytes of its ${capacity.bytes} on ${name}`);
+      // A small machine may lack the room for that beside the data.
+      if (
+        quotaBytes === quotas.large &&
+        capacity.bytes < Math.floor(quotaBytes / machine.spaces.length / 4)
+      )
+        this.#sim.violation(`${space} has less than a quarter of an equal share on ${name}`);
       sharedBytes += capacity.bytes;
     }
     if (Math.max(sharedBytes, this.bytesOn(machine)) > quotaBytes)

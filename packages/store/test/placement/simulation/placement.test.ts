@@ -40,6 +40,13 @@ test("twelve spaces spread from three machines to six and drain back, and no cal
   expect(busiestBytesOf6 / busiestBytesOf3).toBeLessThanOrEqual(0.6);
 });
 
+test("empty founders that may only join found no second default space", async () => {
+  expect(await play(["default"], [{ kind: "reinstall" }])).toMatchObject({
+    violations: [],
+    errors: [],
+  });
+});
+
 test("placement keeps its rules with a space whose holders are all dead", async () => {
   expect(await simulate([placement], 4)).toMatchObject({ violations: [], errors: [] });
 });

@@ -8,6 +8,8 @@ export type Step =
   | { readonly kind: "grow"; readonly machines: readonly ("large" | "small")[] }
   | { readonly kind: "drain"; readonly by: "leave" | "action" }
   | { readonly kind: "undo" }
+  /** Starts three empty founders that may only join, and that reach only each other for a while. */
+  | { readonly kind: "reinstall" }
   /** Waits until the network is still, and counts the bytes of its busiest machine. */
   | { readonly kind: "measure" };
 
@@ -61,6 +63,7 @@ export function drawPlan(dice: Dice, seed: number): Plan {
     trial === "lost-space" ? 0 : dice.between(0, trial === "nothing" ? count : count - 1);
   for (let left = drains; left > 0; left--) steps.push(drain());
   if (drains > 0 && dice.chance(0.3)) steps.push({ kind: "undo" });
+  if (trial === "rollout" && !isCalm) steps.push({ kind: "reinstall" });
   const some = (): number => dice.between(1, 6) * 10 * KiB;
   return {
     spaces: { default: some(), big: 340 * KiB, a: some(), b: some() },

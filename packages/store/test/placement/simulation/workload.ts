@@ -3,7 +3,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
 import type { Dice, Machine, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
 import { placement as limits } from "../../../src/config.ts";
-import { DrainAction } from "../../../src/internal.ts";
+import { DrainAction, PlacementSection } from "../../../src/internal.ts";
 import { Application } from "./application.ts";
 import { type Copy, PlacementModel } from "./model.ts";
 import { drawPlan, type Plan, quotas, replaceAfterMs, type Step } from "./plan.ts";
@@ -82,6 +82,10 @@ class PlacementRun implements WorkloadRun {
     if (trial === "rollout" && model.moves > moves)
       sim.violation("a rolling restart has moved data");
     await Promise.all([...this.#applications.values()].map((one) => one.verify()));
+    // Shares follow use, so any space can take far more than an equal share of large machines.
+    const [space, application] = this.#dice.pick([...this.#applications]);
+    if (model.membersOf(space).every((holder) => model.able.includes(holder)))
+      await application.swell(0.55 * quotas.large);
   }
 
   /** Violations are reported when they happen. */
@@ -132,6 +136,19 @@ class PlacementRun implements WorkloadRun {
         const machine = this.#dice.pick([...model.drained]);
         model.drained.delete(machine);
         return this.#insist(`undo the drain of ${machine.name}`, () => this.#ask(machine, "undo"));
+      }
+      case "reinstall": {
+        using _harm = model.noteHarm();
+        const added: Machine[] = [];
+        while (added.length < 3) {
+          const options = { seeds: sim.dataNodes.map(({ address }) => address) };
+          const machine = this.#equip(sim.addDataNode("default", { options }), "large");
+          machine.joinOnly = true;
+          added.push(machine);
+        }
+        using _cut = sim.network.partition(added.map(({ peer }) => peer));
+        await Promise.all(added.map((machine) => machine.start()));
+        return await sim.sleep(15_000);
       }
       case "measure": {
         await this.#rest();
@@ -286,9 +303,19 @@ class PlacementRun implements WorkloadRun {
       invariant(node !== undefined && group !== undefined, "a network at rest has a leader");
       return { inspection: await node.diagnostics.inspect(node.peer), group };
     };
+    // The backup has a drain that is undone before the restore.
+    const undone = model.able.length > 3 ? this.#dice.pick(model.able) : undefined;
+    if (undone !== undefined) {
+      await this.#drain(undone, "action");
+      await this.#rest();
+    }
     const backup: Uint8Array[] = [];
     const source = await inspectLeader();
     for await (const part of downloadSnapshot(source.inspection, source.group)) backup.push(part);
+    if (undone !== undefined) {
+      model.drained.delete(undone);
+      await this.#insist(`undo the drain of ${undone.name}`, () => this.#ask(undone, "undo"));
+    }
     await this.#restartAll((machine) => {
       machine.spaces = [...machine.spaces, "late"];
     });
@@ -307,6 +334,11 @@ class PlacementRun implements WorkloadRun {
     await sim.untilSettled();
     await application.verify();
     application.isBeingRestored = false;
+    await this.#rest();
+    const { plan } = await (await inspectLeader()).inspection.read(PlacementSection);
+    for (const machine of sim.dataNodes)
+      if ((plan?.drains[machine.peer] !== undefined) !== model.drained.has(machine))
+        sim.violation(`the restore has changed whether ${machine.name} is drained`);
   }
 }
 

@@ -1,0 +1,47 @@
+import { moveData } from "@mosaik/store/internal";
+import { defineMap, type SharedMap, silentLogger } from "mosaik";
+import { createTestCluster } from "mosaik/testing";
+import { expect, test } from "vitest";
+import { z } from "zod";
+
+const mapIn = (space: string) => defineMap(`in-${space}`, { schema: z.string(), space });
+const start = (quotaBytes: number) =>
+  createTestCluster({
+    space: ["default", "jobs", "events"],
+    quotaBytes,
+    latencyMs: [1, 5],
+    log: silentLogger,
+  });
+
+/** Writes entries of 19 kB without a pause until one is refused, and returns their number. */
+async function fill(map: SharedMap<string, string>): Promise<number> {
+  const write = async () => {
+    for (let at = 0; ; at++) await map.set(`${at}`, "x".repeat(19_000));
+  };
+  await expect(write()).rejects.toMatchObject({
+    code: "QUOTA_EXCEEDED",
+    message: expect.stringMatching(/its share of .* other spaces .*--quota\)$/),
+  });
+  return map.size();
+}
+
+test("a space takes all but a quarter of the others' shares, and gives the room back with its data", async () => {
+  await using cluster = await start(600_000);
+  const client = await cluster.addNode();
+  const [events, jobs] = [await client.open(mapIn("events")), await client.open(mapIn("jobs"))];
+  expect([await fill(events), await fill(jobs)]).toEqual([26, 2]);
+  await events.clear();
+  expect([await fill(jobs), await fill(events)]).toEqual([26, 2]);
+});
+
+test("a collection moves to a space whose share has to grow for it, unless the machines lack the room", async () => {
+  await using cluster = await start(6_000_000);
+  const client = await cluster.addNode();
+  const events = await client.open(mapIn("events"));
+  const move = (to: string) =>
+    cluster.advanceUntil(moveData(client.data.client, { to, collections: ["in-events"] }));
+  for (let at = 0; at < 24; at++) await events.set(`${at}`, "x".repeat(100_000));
+  expect(await move("jobs")).toMatchObject({ entries: 24 });
+  for (let at = 24; at < 32; at++) await events.set(`${at}`, "x".repeat(100_000));
+  await expect(move("events")).rejects.toThrow("the quota of the target has only");
+});
