@@ -10,6 +10,7 @@ import { watchNetwork } from "mosaik/operations";
 import { createTestCluster, type TestCluster, type TestNode } from "mosaik/testing";
 import { expect, test } from "vitest";
 import { z } from "zod";
+import { collect } from "../../../store/test/jobs/setup.ts";
 
 const mapIn = (space: string) => defineMap(`in-${space}`, { schema: z.string(), space });
 const heldBy = (node: TestNode) => [...(node.dataNode?.spaces.keys() ?? [])];
@@ -126,7 +127,7 @@ test("a restore neither revives a drain that was undone, nor undoes a later one"
     cluster.advanceUntil(inspection.act(DrainAction, { peer, isDrained }));
   const [earlier, later] = (await addNodes(cluster, 2, "default")) as [TestNode, TestNode];
   await drain(earlier, true);
-  const backup = await cluster.advanceUntil(Array.fromAsync(downloadSnapshot(inspection, id)));
+  const backup = await cluster.advanceUntil(collect(downloadSnapshot(inspection, id)));
   await drain(later, true);
   await drain(earlier, false);
   await cluster.advanceUntil(uploadSnapshot(inspection, id, backup));

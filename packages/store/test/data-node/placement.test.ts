@@ -1,6 +1,5 @@
 import { discovery } from "@mosaik/discovery";
 import { groups } from "@mosaik/groups";
-import { createLogger } from "@mosaik/primitives";
 import { diagnostics } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
@@ -9,6 +8,7 @@ import { defineMap, keyspaceClient } from "../../src/index.ts";
 import { type DataNodeWiring, RecreateAction, wiredDataNode } from "../../src/internal.ts";
 import { placementProtocol } from "../../src/server/placement/wire.ts";
 import { type Cluster, inCluster, type Server } from "../cluster.ts";
+import { recordingLogger } from "../jobs/setup.ts";
 
 const Events = defineMap("events", { schema: z.string(), space: "events" });
 const space = ["default", "events"];
@@ -141,8 +141,7 @@ test("new machines found no second default space while one machine without a cop
 
 test("an empty founder with `joinOnly` starts no default space and says why, but still starts named spaces", () =>
   inCluster(async (cluster) => {
-    const lines: string[] = [];
-    const log = createLogger(({ message }) => void lines.push(message));
+    const { log, lines } = recordingLogger();
     const empty = await cluster.dataNode({ founders: 1, joinOnly: true }, { log });
     await cluster.sleep(30_000);
     expect([empty.dataNode.spaces.size, empty.dataNode.unreadySpace]).toEqual([0, "default"]);

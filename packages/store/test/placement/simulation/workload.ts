@@ -82,6 +82,7 @@ class PlacementRun implements WorkloadRun {
     if (trial === "rollout" && model.moves > moves)
       sim.violation("a rolling restart has moved data");
     await Promise.all([...this.#applications.values()].map((one) => one.verify()));
+    if (trial !== "restore") return; // The rest writes megabytes, so only some seeds do it.
     // Shares follow use, so any space can take far more than an equal share of large machines.
     const [space, application] = this.#dice.pick([...this.#applications]);
     if (model.membersOf(space).every((holder) => model.able.includes(holder)))
