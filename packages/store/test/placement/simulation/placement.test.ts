@@ -40,6 +40,13 @@ test("twelve spaces spread from three machines to six and drain back, and no cal
   expect(busiestBytesOf6 / busiestBytesOf3).toBeLessThanOrEqual(0.6);
 });
 
+test("one space can take most of its machines", async () => {
+  expect(await play(["default", "a"], [{ kind: "swell" }])).toMatchObject({
+    violations: [],
+    errors: [],
+  });
+});
+
 test("empty founders that may only join found no second default space", async () => {
   expect(await play(["default"], [{ kind: "reinstall" }])).toMatchObject({
     violations: [],

@@ -8,6 +8,8 @@ export type Step =
   | { readonly kind: "grow"; readonly machines: readonly ("large" | "small")[] }
   | { readonly kind: "drain"; readonly by: "leave" | "action" }
   | { readonly kind: "undo" }
+  /** Lets one space take more than half of a large machine for a moment. */
+  | { readonly kind: "swell" }
   /** Starts three empty founders that may only join, and that reach only each other for a while. */
   | { readonly kind: "reinstall" }
   /** Waits until the network is still, and counts the bytes of its busiest machine. */
@@ -53,7 +55,8 @@ export function drawPlan(dice: Dice, seed: number): Plan {
   const trial = trials[seed % trials.length] ?? "nothing";
   const isCalm = (seed - 1) % 18 < 6;
   const drain = (): Step => ({ kind: "drain", by: dice.pick(["leave", "action"]) });
-  const steps: Step[] = [];
+  // A share does not grow while a voter is down.
+  const steps: Step[] = isCalm ? [{ kind: "swell" }] : [];
   // Three large machines cannot do without one of them, although the small one is free.
   if (dice.chance(0.5)) steps.push({ kind: "grow", machines: ["small"] }, drain());
   // A space can be lost beside a majority of the default space only if there are enough machines.

@@ -82,11 +82,6 @@ class PlacementRun implements WorkloadRun {
     if (trial === "rollout" && model.moves > moves)
       sim.violation("a rolling restart has moved data");
     await Promise.all([...this.#applications.values()].map((one) => one.verify()));
-    if (trial !== "restore") return; // The rest writes megabytes, so only some seeds do it.
-    // Shares follow use, so any space can take far more than an equal share of large machines.
-    const [space, application] = this.#dice.pick([...this.#applications]);
-    if (model.membersOf(space).every((holder) => model.able.includes(holder)))
-      await application.swell(0.55 * quotas.large);
   }
 
   /** Violations are reported when they happen. */
@@ -138,6 +133,8 @@ class PlacementRun implements WorkloadRun {
         model.drained.delete(machine);
         return this.#insist(`undo the drain of ${machine.name}`, () => this.#ask(machine, "undo"));
       }
+      case "swell":
+        return this.#dice.pick([...this.#applications.values()]).swell(0.55 * quotas.large);
       case "reinstall": {
         using _harm = model.noteHarm();
         const added: Machine[] = [];
