@@ -1,3 +1,5 @@
+/** @module-tag slow */
+
 import { moveData } from "@mosaik/store/internal";
 import { defineMap, type SharedMap, silentLogger } from "mosaik";
 import { createTestCluster } from "mosaik/testing";

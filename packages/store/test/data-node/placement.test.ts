@@ -142,6 +142,7 @@ test("new machines found no second default space while one machine without a cop
 test("an empty founder with `joinOnly` starts no default space and says why, but still starts named spaces", () =>
   inCluster(async (cluster) => {
     const { log, lines } = recordingLogger();
+    await cluster.client(); // A data node that reaches none of its seeds founds nothing anyway.
     const empty = await cluster.dataNode({ founders: 1, joinOnly: true }, { log });
     await cluster.sleep(30_000);
     expect([empty.dataNode.spaces.size, empty.dataNode.unreadySpace]).toEqual([0, "default"]);
