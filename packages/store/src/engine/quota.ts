@@ -20,6 +20,10 @@ export const noQuota: QuotaState = { capacities: [], overheadBytes: 0, inherited
 /** `nearly-full`: writes still work. `full`: writes that grow the data are refused, or soon will be. */
 export type QuotaLevel = "ok" | "nearly-full" | "full";
 
+/** Explains why a message names a quota that nobody has set. */
+export const howQuotaIsShared =
+  "That quota is its share of a data node's quotaBytes, of which any other spaces there keep their data and some room to grow";
+
 const coordinationCollections = [
   leasesCollection,
   holdersCollection,
@@ -52,6 +56,12 @@ export class Quota {
 
   get limitBytes(): number {
     return this.#head.quota.capacities[0]?.bytes ?? Number.MAX_SAFE_INTEGER;
+  }
+
+  /** How far the quota can follow the data, if the other spaces on the voters do not grow. */
+  get reachableBytes(): number {
+    const sizes = this.#head.quota.capacities.map((one) => one.reachableBytes ?? one.bytes);
+    return Math.min(Number.MAX_SAFE_INTEGER, ...sizes);
   }
 
   /** The size of each reserve. */
@@ -152,7 +162,7 @@ export class Quota {
     const peer = this.#head.quota.capacities[0]?.peer;
     const message =
       `the key space is full, so nothing was written: it uses ${formatBytes(usedBytes)} of its quota of ` +
-      `${formatBytes(quotaBytes)}, and the write needs ${formatBytes(bytes)} more. Delete data that you no longer ` +
+      `${formatBytes(quotaBytes)}, and the write needs ${formatBytes(bytes)} more. ${howQuotaIsShared}. Delete data that you no longer ` +
       "need (mosaik collections ls shows the sizes), or restart the data nodes with a higher quotaBytes (mosaik node --quota)";
     const data = { usedBytes, quotaBytes, peer };
     return new MosaikError("QUOTA_EXCEEDED", message, { detail: "key-space", data });

@@ -127,7 +127,8 @@ export const surveySet: ReadOperation<
     const sum = (size: "records" | "recordBytes") =>
       stored.reduce((all, one) => all + one[size], 0);
     const obstacles = role === undefined ? [] : obstaclesIn(context, set, role);
-    const [bytes, free] = [needed ? quota.sizeOf(needed) : 0, quota.limitBytes - quota.usedBytes];
+    const bytes = needed ? quota.sizeOf(needed) : 0;
+    const free = quota.reachableBytes - quota.usedBytes;
     if (bytes > 0 && bytes > free)
       obstacles.push(
         `the set needs ${formatBytes(bytes)}, but the quota of the target has only ${formatBytes(Math.max(0, free))} left`,
@@ -256,7 +257,8 @@ export const writeCopy: WriteOperation<PageStart & { readonly entries: Uint8Arra
       const { store, quota } = movesOf(context);
       checkMember(context, id, { sort: "collection", name }, "arriving");
       const collection = stored(store.inventory.open(name));
-      if (quota.exceeds(0)) throw quota.refusal(entries.length);
+      // The copy may be faster than the share that follows it.
+      if (quota.usedBytes > quota.reachableBytes) throw quota.refusal(entries.length);
       // What is adopted cannot be undone, so the whole page is decoded first.
       const page: CopiedEntry[] = [];
       for (
