@@ -207,6 +207,7 @@ export async function startNode(
     space: _space,
     replicas: _replicas,
     founders: _founders,
+    joinOnly: _joinOnly,
     quotaBytes: _quotaBytes,
     leaveOnClose: _leaveOnClose,
     ...rest
@@ -294,6 +295,7 @@ const optionNames: OptionNames<AllOptions> = {
   space: true,
   replicas: true,
   founders: true,
+  joinOnly: "boolean",
   quotaBytes: true,
   leaveOnClose: "boolean",
   tags: true,

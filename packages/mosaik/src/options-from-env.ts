@@ -19,6 +19,7 @@ const variableNames = [
   "DATA",
   "DIR",
   "FOUNDERS",
+  "JOIN_ONLY",
   "KEY_FILE",
   "LEAVE_ON_CLOSE",
   "LISTEN",
@@ -57,6 +58,7 @@ const variableNames = [
  * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
  * | `MOSAIK_REPLACE_AFTER` | `tuning.data.replaceAfterMs` (such as `90s` or `5m`) |
  * | `MOSAIK_LEAVE_ON_CLOSE` | `leaveOnClose` |
+ * | `MOSAIK_JOIN_ONLY` | `joinOnly` |
  * | `MOSAIK_MDNS`, `MOSAIK_RELAY`, `MOSAIK_OPEN_NETWORK` | `mdns`, `relay`, `openNetwork` |
  *
  * The node reads the ticket file again every second, so a renewed ticket needs no restart.
@@ -116,6 +118,7 @@ export function optionsFromEnv(
         "a number, or tags with commas between them",
         parseFounders,
       ),
+      joinOnly: read.boolean("JOIN_ONLY"),
       quotaBytes: read.parsed("QUOTA", "a size such as 500M or 20G", parseSize),
       leaveOnClose: read.boolean("LEAVE_ON_CLOSE"),
       secretKey: secretKeyOf(read),

@@ -381,7 +381,15 @@ export const leaseSafeShare = 0.95;
  * How the leader checks whether a worker without a connection has crashed. A living worker needs less than a second to
  * find the leader and renew its lease. With an election before them, the rounds still end within three seconds.
  */
-export const crashCheck = { roundMs: 250, roundsIfRefused: 4, roundsIfNoAddress: 8 } as const;
+export const crashCheck = { roundMs: 250, rounds: 4 } as const;
+/**
+ * How a data node tests the addresses of a living worker. A refusal counts against an address if the worker is still
+ * connected `settleMs` later. Retries soon become rare, because most addresses that fail will never work.
+ */
+export const addressProbes = {
+  settleMs: 100,
+  retry: { firstMs: 2_000, longestMs: 600_000 },
+} as const;
 
 /** The longest name of a lock, an election or a schedule, in bytes of UTF-8. */
 export const lockNameBytesMax = 512;
@@ -481,6 +489,17 @@ export const placement = {
   obstacleReportMs: 15_000,
   /** How long the founders of a named space wait for each other before each attempt. */
   bootstrapDelayMs: 500,
+} as const;
+/** How a data node divides its quota among its spaces. */
+export const sharing = {
+  /** The part of an equal share that a space keeps however little it uses, so that it can start to grow. */
+  keptPart: 1 / 4,
+  /** The share that a space asks for, as a multiple of its data. Writes use the difference while a new share is committed. */
+  growth: 2,
+  /** The quota is divided again when a space has grown or shrunk by this part of its free room. */
+  stepOfRoom: 1 / 8,
+  /** The smallest such step, as a part of its share, because each new share costs an entry in the log. */
+  stepOfShare: 1 / 1_024,
 } as const;
 /** How many drained data nodes the default space remembers. Beyond that, it forgets the oldest. */
 export const drainedNodesMax = 1_024;

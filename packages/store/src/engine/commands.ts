@@ -18,6 +18,8 @@ export interface ReplacedState {
   readonly longLocks: readonly LongLock[];
   /** No lease of any other lock was longer than this or than the default, in milliseconds. */
   readonly longestLeaseMs: number;
+  /** The data nodes that were drained at that version. It is absent if no state was replaced. */
+  readonly drained?: readonly string[] | undefined;
 }
 
 /** A lock, with the duration for which its holder may rely on it without hearing of a restore. */
@@ -79,7 +81,11 @@ export interface CheckedFrame {
 }
 
 const stamp = { now: layout.float, wallMs: layout.float };
-const capacity = layout.struct({ peer: layout.text(), bytes: layout.uint() });
+const capacity = layout.struct({
+  peer: layout.text(),
+  bytes: layout.uint(),
+  reachableBytes: layout.optional(layout.uint()),
+});
 
 /** The layout of a command in the log. */
 export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
@@ -107,6 +113,7 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
         layout.struct({ collection: collectionLayout, key: keyLayout, leaseMs: layout.uint() }),
       ),
       longestLeaseMs: layout.uint(),
+      drained: layout.optional(layout.list(layout.text())),
     }),
     capacity,
     overheadBytes: layout.uint(),

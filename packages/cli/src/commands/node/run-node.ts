@@ -27,6 +27,7 @@ type RunFlags = NodeFlags & {
   readonly replicas?: number | undefined;
   readonly replaceAfter?: number | undefined;
   readonly founders?: number | readonly string[] | undefined;
+  readonly joinOnly?: boolean | undefined;
   readonly quota?: number | undefined;
 };
 
@@ -121,6 +122,11 @@ function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
       },
     );
   }
+  if (flags.joinOnly && place !== "disk") {
+    throw new CliError("USAGE", "--join-only needs a data node on disk", {
+      hint: "keep the data on disk with --dir FOLDER, or leave --join-only out",
+    });
+  }
   if (quota !== undefined && quota < quotaBytesMin) {
     throw new CliError(
       "USAGE",
@@ -157,6 +163,7 @@ async function startNode(
     ...(data !== "disk" && { data: data === "memory" ? data : false }),
     ...(founders !== undefined && { founders }),
     leaveOnClose: options.leaveOnClose,
+    joinOnly: options.joinOnly,
     space: options.space,
     replicas: options.replicas,
     quotaBytes: options.quota,
