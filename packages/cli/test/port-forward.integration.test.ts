@@ -1,9 +1,14 @@
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { createNode, defineMap, defineStream } from "mosaik";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { invoke } from "./invoke.ts";
+import { pageAt } from "./page.ts";
 
 const network = "forwarded";
 const secret = "acf34345b4d512bec12999285075b726";
@@ -71,4 +76,60 @@ test("a client and the status command work through a port that leads to one of t
   });
   nodes[0]?.streams.consume(defineStream("alarms"));
   expect(await status()).toMatchObject({ problems: [{ title: "alarms has no producer" }] });
+});
+
+test("commands and the inspector use a data node that only their seed can reach", async () => {
+  const cwd = mkdtempSync(join(tmpdir(), "mosaik-forward-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const env = { MOSAIK_NETWORK: network, MOSAIK_SECRET: secret, MOSAIK_TIMEOUT: "1m" };
+  /** Runs a command until the test ends, and returns the first event that it prints. */
+  const keepRunning = (...args: string[]) =>
+    new Promise<{ addresses: string[]; url: string }>((resolve, reject) => {
+      const stop = new AbortController();
+      const onOut = (text: string) => resolve(JSON.parse(text));
+      const running = invoke([...args, "-o", "ndjson"], { env, cwd, signal: stop.signal, onOut });
+      running.then(({ err }) => reject(new Error(err)), reject);
+      onTestFinished(async () => {
+        stop.abort();
+        await running;
+      });
+    });
+  const { addresses: seeds } = await keepRunning(
+    "node",
+    "--data",
+    "none",
+    "--listen",
+    "127.0.0.1:0",
+  );
+  const firewall = await startProxy();
+  const hidden = { listen: ["127.0.0.1:0"], announce: [firewall.address] };
+  const dir = join(cwd, "data");
+  await using node = await createNode({ network, secret, seeds, dir, founders: 1, ...hidden });
+  const forward = await startProxy(() => Number(seeds[0]?.split(":")[1]));
+  const seed = ["--seed", forward.address];
+  const mosaik = async (...args: string[]) => {
+    const { exitCode, err } = await invoke([...args, ...seed], { env, cwd });
+    expect(exitCode, err).toBe(0);
+  };
+
+  // This is more than a tunnel sends without new credit.
+  const files = await node.open(defineMap("files", { schema: z.string() }));
+  const contents = Array.from({ length: 16 }, () => randomBytes(150_000).toString("base64"));
+  await Promise.all(contents.map((content, at) => files.set(`file-${at}`, content)));
+  await mosaik("data", "backup", "saved");
+  await mosaik("collections", "set", "files", "file-0", '"changed"');
+  expect(await files.get("file-0")).toBe("changed");
+  await mosaik("data", "restore", "saved", "--yes");
+  expect(await files.get("file-0")).toBe(contents[0]);
+
+  const alarms = node.streams.consume(defineStream("alarms"));
+  const alarm = alarms[Symbol.asyncIterator]().next();
+  await mosaik("streams", "pub", "alarms", '"fire"', "--announce", firewall.address);
+  expect((await alarm).value).toBe("fire");
+
+  writeFileSync(join(cwd, "index.html"), "the page");
+  const { url } = await keepRunning("inspect", "--no-open", "--port", "0", "--page", cwd, ...seed);
+  const page = pageAt((await fetch(url)).url);
+  const action = { peer: node.peer, name: "logs.switch", version: 1, input: { namespaces: "" } };
+  expect(await page.call("node.act", action)).toMatchObject({ ok: true });
 });

@@ -67,7 +67,7 @@ export interface Transport {
 
 /** The parts of a node that {@link Transport.watchReachability} uses. */
 export interface ReachabilityPorts {
-  readonly connections: Pick<ServiceContext, "connections" | "serve" | "open">;
+  readonly connections: Pick<ServiceContext, "connections" | "serve" | "open" | "gate">;
   /** Dials a target with the timeout of the node, without admission. */
   readonly dial: (target: DialTarget) => Promise<Connection>;
   readonly clock: Clock;
@@ -278,6 +278,11 @@ export interface ChannelListener {
 
 /** What a node gives to its transport. */
 export interface TransportContext {
+  /**
+   * True if peers that cannot be dialled are reached through a connected peer. The command line sets it. Default:
+   * `false`.
+   */
+  readonly opensTunnels?: boolean;
   readonly network: NetworkId;
   readonly identity: Identity;
   readonly clock: Clock;

@@ -32,6 +32,7 @@ import {
 } from "../../../packages/transport/src/connections/handshake.ts";
 import { PunchProtocol } from "../../../packages/transport/src/connections/hole-punching.ts";
 import { ReachProtocol } from "../../../packages/transport/src/connections/reachability.ts";
+import { TunnelProtocol } from "../../../packages/transport/src/connections/tunnels.ts";
 import { DiagnosticsProtocol } from "../../../packages/transport/src/diagnostics/wire.ts";
 import { frame, frameKinds } from "../../../packages/transport/src/framing.ts";
 import { encodeClose } from "../../../packages/transport/src/protocol.ts";
@@ -89,6 +90,7 @@ async function wireExamples(): Promise<Map<string, string>> {
   const addresses = ["/ip4/10.0.0.1/tcp/4180"];
   await message("reach", ReachProtocol, { kind: "dial", addresses });
   await message("punch", PunchProtocol, { kind: "dial" });
+  await message("tunnel", TunnelProtocol, { kind: "credit", count: 65_536 });
   examples.set(
     "close",
     described(frame(frameKinds.close, encodeClose(2, "bye")), [

@@ -259,7 +259,10 @@ export async function withCustomNode<Node extends CliNode>(
   );
   if (isSearching && environment.env["MOSAIK_MDNS"] === "off") throw notFound;
   const deadline = deadlineOf(environment, options);
-  const node = await start(init);
+  // The seed may be the only node that this machine can dial, as through a port-forward.
+  const transport: TransportFactory = (context) =>
+    init.transport({ ...context, opensTunnels: true });
+  const node = await start({ ...init, transport });
   try {
     using _remembering = rememberRevocations(environment, init, node);
     if (isSearching) await whenFound(node, deadline, notFound);

@@ -18,8 +18,11 @@ export const networkWatchLimits = {
   everyMs: 1_000,
   /** A node that does not answer within this many milliseconds counts as silent. */
   answerMs: 5_000,
-  /** How long a direct dial is waited for before a node is also asked through a port-forward, in milliseconds. */
-  directMs: 500,
+  /**
+   * How long a dial is waited for before another node is also asked to forward the reports, in milliseconds. It leaves
+   * time for a tunnel, whose reports nobody can falsify.
+   */
+  directMs: 2_500,
   /** Rates are measured over up to this many milliseconds, which evens out bursts. */
   rateMs: 4_000,
   /** A node may answer with a section that it computed this many milliseconds ago. */

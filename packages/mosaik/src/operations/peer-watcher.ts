@@ -187,6 +187,11 @@ export class PeerWatcher {
         (client) => client === first || client.close(),
         () => {},
       );
+    // A forwarded client allows no action, so it is opened anew once the peer is connected.
+    direct.then(
+      (client) => client === first || first.close(),
+      () => {},
+    );
     return first;
   }
 

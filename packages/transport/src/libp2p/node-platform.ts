@@ -8,6 +8,7 @@ import { withOwnPorts } from "./own-ports.ts";
 import { sharedPortOf, withSharedPorts } from "./shared-ports.ts";
 import { withoutSilentSockets } from "./silent-sockets.ts";
 import { socketTls } from "./tls.ts";
+import { Tunnelling } from "./tunnelling.ts";
 import { webSocketsOnDial } from "./websockets-on-dial.ts";
 import { socketYamux } from "./yamux/muxer.ts";
 
@@ -48,6 +49,7 @@ export const nodePlatform: Platform = {
     const { Relay } = await import("./relay.ts");
     return new Relay(init);
   },
+  tunnelling: (init) => new Tunnelling(init),
   watchReachability: async (init) => {
     const { Reachability } = await import("../connections/reachability.ts");
     return new Reachability(init);

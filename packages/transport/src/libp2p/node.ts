@@ -24,6 +24,7 @@ import {
 } from "./options.ts";
 import { privateFields } from "./private-fields.ts";
 import type { Relay, RelayInit } from "./relay.ts";
+import type { Tunnelling, TunnellingInit } from "./tunnelling.ts";
 
 /** A libp2p node, as far as it is used here. */
 export interface LibNode {
@@ -189,6 +190,8 @@ export interface Platform {
   discovery?(init: LanDiscoveryInit): Promise<{ close(): Promise<void> }>;
   /** Creates the relay server. It is absent on platforms that cannot listen. */
   readonly createRelay?: (init: RelayInit) => Promise<Relay>;
+  /** Carries, accepts and opens tunnels. It is absent in browsers. */
+  tunnelling?(init: TunnellingInit): Tunnelling;
   /** Watches whether others can dial this node. It is absent on platforms that cannot listen. */
   watchReachability?(init: ReachabilityInit): Promise<ReachabilityWatch>;
   /**

@@ -37,7 +37,8 @@ export interface Libp2pTransportOptions {
   readonly origins?: readonly string[];
   /**
    * Runs a relay for nodes that cannot be dialled, such as browsers. It serves only peers that were
-   * admitted to the network. `false` turns relaying off. Default: a small relay, for at most 64
+   * admitted to the network. `false` turns relaying off, also for commands that reach the other nodes
+   * through this node. Default: a small relay, for at most 64
    * nodes and 4 GiB an hour, which starts when a peer behind a NAT needs it.
    */
   readonly relay?: boolean | CircuitRelayOptions;

@@ -31,6 +31,7 @@ import { type AddressFilter, createLibp2pNode, type LibNode, type Platform } fro
 import { addressRefreshMs, type Libp2pSettings, unusedConnectionMs } from "./options.ts";
 import { fromLibPeer, privateKeyOf, toLibPeer } from "./peers.ts";
 import { Relaying } from "./relaying.ts";
+import type { Tunnelling } from "./tunnelling.ts";
 import { WebRtcDirect } from "./webrtc-direct.ts";
 
 /** Creates a transport with a libp2p node of its own. */
@@ -74,6 +75,7 @@ class Libp2pTransport implements Transport {
   readonly #relaying: Relaying;
   readonly #webRtcDirect: WebRtcDirect;
   readonly #platform: Platform;
+  #tunnelling: Tunnelling | undefined;
   #lan: { close(): Promise<void> } | undefined;
   #listener: TransportListener | undefined;
   #refresh: Timer | undefined;
@@ -159,6 +161,12 @@ class Libp2pTransport implements Transport {
   }
 
   watchReachability(ports: ReachabilityPorts): Promise<ReachabilityWatch> | undefined {
+    this.#tunnelling = this.#platform.tunnelling?.({
+      ...ports,
+      components: this.#node.components,
+      settings: this.#settings,
+      context: this.#context,
+    });
     const relays: RelayControl = {
       isAutomatic: this.#settings.viaRelays === undefined && this.#settings.listen.length > 0,
       offer: () => this.#relaying.offer(),
@@ -224,8 +232,14 @@ class Libp2pTransport implements Transport {
     const signal = AbortSignal.any([options.signal, this.#closed.signal]);
     signal.throwIfAborted();
     this.#throwIfFull();
+    const direct = (given: AbortSignal) => this.#dialAddresses(target, given);
+    const dialling = this.#tunnelling?.dial(target.peer, direct, signal) ?? direct(signal);
+    return this.#handOver(await dialling);
+  }
+
+  #dialAddresses(target: DialTarget, signal: AbortSignal): Promise<LibConnection> {
     const routes = routesTo(target);
-    const connection = await dialFirst({
+    return dialFirst({
       addresses: [...routes.keys()],
       signal,
       clock: this.#context.clock,
@@ -241,7 +255,6 @@ class Libp2pTransport implements Transport {
       },
       discard: (late) => late.abort(new Error("the dial was aborted")),
     });
-    return this.#handOver(connection);
   }
 
   close(): Promise<void> {

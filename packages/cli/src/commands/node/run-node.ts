@@ -123,11 +123,11 @@ async function startNode(
   options: RunFlags,
   data: NonNullable<RunFlags["data"]>,
 ): Promise<CliNode> {
-  const { dir, founders, relay = false } = options;
-  const listen = relay === false ? "for-peers" : "for-peers-and-pages";
+  const { dir, founders, relay, mdns = false } = options;
+  const listen = relay ? "for-peers-and-pages" : "for-peers";
   const init = await baseInit(
     environment,
-    { ...options, tag: options.tag ?? ["node"] },
+    { ...options, mdns, tag: options.tag ?? ["node"] },
     { listen, relay, logs: options.logFormat ?? "text", origins: options.origin },
   );
   const readKey = await readKeyOf(environment, options);

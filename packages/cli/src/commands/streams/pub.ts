@@ -1,9 +1,12 @@
+import { waitAtMost } from "@mosaik/primitives/internal";
+import { systemClock } from "@mosaik/primitives/system";
 import type { Producer } from "@mosaik/streams";
 import { parseJson, readLines } from "../../config/input.ts";
 import type { InspectFlags } from "../../config/options.ts";
 import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
-import { withCustomNode } from "../../network/join.ts";
+import { inspectablePeers } from "../../network/inspect.ts";
+import { type CliNode, type NodeSession, withCustomNode } from "../../network/join.ts";
 import { Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 import { definitionOf, type StreamFormat, startStreamNode } from "./definition.ts";
@@ -36,7 +39,10 @@ export async function publish(
       const definition = await definitionOf(environment, name, options, session);
       await using producer = session.node.streams.produce(definition);
       const atLeast = options.waitSubscribers ?? 1;
-      await producer.when.subscribed({ atLeast, signal: session.deadline });
+      const subscribed = producer.when.subscribed({ atLeast, signal: session.deadline });
+      if (!(await waitAtMost(systemClock, dialledWithinMs, Promise.allSettled([subscribed]))))
+        connectToAll(session);
+      await subscribed;
       const consumers = producer.consumers.length;
       const sent = await sendAll(environment, item, options, producer, session.signal);
       await producer.flush({ signal: session.deadline });
@@ -46,6 +52,15 @@ export async function publish(
     },
     { listen: "for-peers" },
   );
+}
+
+/** How long consumers get to dial the command, in milliseconds. */
+const dialledWithinMs = 1_000;
+
+/** Consumers cannot dial a command behind a port-forward, but they use a connection that it has opened. */
+function connectToAll({ node, deadline: signal }: NodeSession<CliNode>): void {
+  const others = inspectablePeers(node).filter((peer) => !node.connections.value.has(peer));
+  void Promise.allSettled(others.map((peer) => node.discovery.sync(peer, { signal })));
 }
 
 async function sendAll(

@@ -1,6 +1,7 @@
 import { defineProtocol, type TransportFactory } from "@mosaik/transport";
 import { PunchProtocol } from "../../../../transport/src/connections/hole-punching.ts";
 import { Reachability, ReachProtocol } from "../../../../transport/src/connections/reachability.ts";
+import { TunnelProtocol, TunnelServer } from "../../../../transport/src/connections/tunnels.ts";
 import { isAnswered, openRaw } from "../links.ts";
 import type { Scene, SceneNode } from "../scene.ts";
 import type { Row } from "../table.ts";
@@ -10,13 +11,23 @@ function startHost(scene: Scene): Promise<SceneNode> {
   const relays = { isAutomatic: false, offer: async () => false, onExhausted() {}, use() {} };
   const transport: TransportFactory = async (context) => {
     const memory = await scene.network.transport()(context);
-    memory.watchReachability = async (ports) =>
-      new Reachability({
+    memory.watchReachability = async (ports) => {
+      new TunnelServer({
+        ...ports,
+        carriesFor: "members",
+        bytesPerHourMax: 1e9,
+        accept(link) {
+          link.send({ kind: "credit", count: 1 });
+          return { message() {}, closed() {} };
+        },
+      });
+      return new Reachability({
         ...ports,
         relays,
         transport: memory,
         dialSimultaneously: async () => undefined,
       });
+    };
     return memory;
   };
   return scene.start({ transport });
@@ -57,6 +68,16 @@ export const rows: readonly Row[] = [
       const host = await startHost(scene);
       const request = { kind: "addresses", addresses: [] } as const;
       return (visitor) => () => isAnswered(scene, openRaw(visitor, PunchProtocol, host), request);
+    },
+  },
+  {
+    way: "opens a tunnel",
+    protocols: ["tunnel"],
+    needs: "admission",
+    async setUp(scene) {
+      const host = await startHost(scene);
+      const request = { kind: "connect", to: host.peer } as const;
+      return (visitor) => () => isAnswered(scene, openRaw(visitor, TunnelProtocol, host), request);
     },
   },
   {

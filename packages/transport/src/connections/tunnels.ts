@@ -1,0 +1,179 @@
+import { defineMessage, type PeerId } from "@mosaik/primitives";
+import { Deadline, isId, TokenBucket } from "@mosaik/primitives/internal";
+import * as v from "valibot";
+import { operating } from "../diagnostics/access.ts";
+import { defineProtocol, type Link } from "../protocol.ts";
+import { pathOf, type ReachabilityPorts } from "../transport.ts";
+
+/** The limits of tunnels. They are not in `config.ts`, which browsers load. */
+export const tunnelLimits = {
+  /** The maximum size of the payload of one message, in bytes. */
+  chunkBytesMax: 64 * 1024,
+  /**
+   * How many bytes an end may have sent that the other end has not confirmed, which is all that waits at the
+   * carrier. It covers the rate of a backup at a round trip of 150 ms.
+   */
+  windowBytes: 2 * 1024 * 1024,
+  /** How many tunnels one peer may open at a node, which refuses further tunnels. A tool needs one for each node. */
+  perPeerMax: 256,
+  /** How many it carries for all peers together that are not operators, so that they leave room at the targets. */
+  ofMembersMax: 192,
+  /** How long a request may take to arrive and be passed on, in milliseconds. It is longer than a dial takes. */
+  setUpMs: 10_000,
+  /** How long a direct dial may take before a tunnel is tried beside it, in milliseconds. */
+  directMs: 500,
+  /** How many connected peers are asked, one after another, while they refuse to carry a tunnel. */
+  carriersMax: 3,
+} as const;
+
+const peerId = v.custom<PeerId>((id) => typeof id === "string" && isId(id));
+
+const tunnelMessage = v.variant("kind", [
+  /** The first message to the carrier. */
+  v.object({ kind: v.literal("connect"), to: peerId }),
+  /** The first message from the carrier to the target. The handshake in the tunnel has to prove `from`. */
+  v.object({ kind: v.literal("accept"), from: peerId }),
+  v.object({ kind: v.literal("data"), bytes: v.instance(Uint8Array) }),
+  /** Allows the other end to send that many more bytes. The first credit comes from the target. */
+  v.object({
+    kind: v.literal("credit"),
+    count: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
+  }),
+]);
+
+/** A message of {@link TunnelProtocol}. */
+export type TunnelMessage = v.InferOutput<typeof tunnelMessage>;
+
+const reasons = { "not-carried": 100, "not-reached": 101 } as const;
+
+/** The protocol by which a node carries the bytes of a connection between two of its peers. */
+export const TunnelProtocol = defineProtocol("tunnel", {
+  version: 1,
+  message: defineMessage<TunnelMessage>("mosaik/tunnel", {
+    bytesMax: tunnelLimits.chunkBytesMax + 64,
+    schema: tunnelMessage,
+  }),
+  reasons,
+});
+
+/** One half of a tunnel, between the carrier and one of the ends. */
+export type TunnelLink = Link<TunnelMessage, typeof reasons>;
+
+/** Receives what arrives on a {@link TunnelLink} after the first message. */
+export type TunnelListener = Pick<Parameters<TunnelLink["listen"]>[0], "message" | "closed">;
+
+/** Options of {@link TunnelServer}. */
+export interface TunnelServerInit extends Pick<ReachabilityPorts, "connections" | "clock" | "log"> {
+  /** Whose tunnels this node carries. */
+  readonly carriesFor: "nobody" | "operators" | "members";
+  /** How many bytes per hour it carries for all peers together that are not operators. */
+  readonly bytesPerHourMax: number;
+  /** Takes a tunnel that ends at this node. */
+  readonly accept: (link: TunnelLink, from: PeerId) => TunnelListener;
+}
+
+/** What any message counts for in addition to its payload, so that empty messages are not free. */
+const overheadBytes = 32;
+
+/**
+ * Carries tunnels to other nodes, and accepts those that end here, for as long as the node runs.
+ * `docs/design/transport.md` explains why libp2p's relay does not do this job.
+ */
+export class TunnelServer {
+  readonly #init: TunnelServerInit;
+  readonly #budget: TokenBucket;
+  readonly #counts = new Map<PeerId, number>();
+  /** The tunnels that this node carries for peers that are not operators. */
+  readonly #ofMembers = new Set<TunnelLink>();
+
+  constructor(init: TunnelServerInit) {
+    this.#init = init;
+    const { bytesPerHourMax: burst, clock, connections } = init;
+    this.#budget = new TokenBucket({ perSecond: burst / 3_600, burst, nowMs: clock.monotonic() });
+    connections.serve(TunnelProtocol, (link) => this.#serve(link));
+  }
+
+  #serve(link: TunnelLink): void {
+    const { clock, accept } = this.#init;
+    const count = this.#count(link.peer, 1);
+    const silence = clock.after(tunnelLimits.setUpMs, () => link.close("protocol-violation"));
+    let listener: TunnelListener | undefined;
+    link.listen({
+      message: (message) => {
+        if (listener !== undefined) return listener.message(message);
+        silence.cancel();
+        if (count > tunnelLimits.perPeerMax) link.close("not-carried", "too many tunnels are open");
+        else if (message.kind === "connect") listener = this.#carry(link, message.to);
+        else if (message.kind === "accept") listener = accept(link, message.from);
+        else link.close("protocol-violation");
+      },
+      closed: (reason) => {
+        silence.cancel();
+        this.#count(link.peer, -1);
+        this.#ofMembers.delete(link);
+        listener?.closed(reason);
+      },
+    });
+  }
+
+  #count(peer: PeerId, change: number): number {
+    const count = (this.#counts.get(peer) ?? 0) + change;
+    if (count === 0) this.#counts.delete(peer);
+    else this.#counts.set(peer, count);
+    return count;
+  }
+
+  #carry(near: TunnelLink, target: PeerId): TunnelListener | undefined {
+    const { connections, clock, log } = this.#init;
+    const { peer } = near;
+    const address = connections.connections.value.get(peer)?.address;
+    const isDirect = address !== undefined && pathOf(address) !== "relay";
+    const refusal = isDirect ? this.#charge(peer, overheadBytes) : "tunnels cannot be chained";
+    if (refusal !== undefined) return void near.close("not-carried", refusal);
+    if (!this.#isOperator(peer) && this.#ofMembers.add(near).size > tunnelLimits.ofMembersMax)
+      return void near.close("not-carried", "too many tunnels are open");
+
+    const pass = (message: TunnelMessage, to: TunnelLink): void => {
+      const bytes = message.kind === "data" ? message.bytes.byteLength : 0;
+      if (bytes > tunnelLimits.chunkBytesMax) return near.close("protocol-violation");
+      const reason = this.#charge(peer, bytes + overheadBytes);
+      if (reason === undefined) return void to.send(message);
+      log.warn("closed the tunnel of a peer to another node", { peer, target, reason });
+      near.close("not-carried", reason);
+    };
+    let far: TunnelLink | undefined;
+    const open = async (): Promise<void> => {
+      using deadline = new Deadline(clock, tunnelLimits.setUpMs);
+      far = await connections.open(TunnelProtocol, target, { signal: deadline.signal });
+      far.listen({ message: (message) => pass(message, near), closed: () => near.close() });
+      if (near.closed) far.close();
+      else far.send({ kind: "accept", from: peer });
+    };
+    open().catch((error) => {
+      log.debug("the target of a tunnel was not reached", { peer, target, error });
+      near.close("not-reached");
+    });
+    return {
+      message: (message) => (far ? pass(message, far) : near.close("protocol-violation")),
+      closed: () => far?.close(),
+    };
+  }
+
+  #isOperator(peer: PeerId): boolean {
+    const { gate } = this.#init.connections;
+    return gate.hasOnlySecret || gate.allows({ peer }, operating);
+  }
+
+  /** Counts bytes that are carried for a peer, or returns why they must not be. Its rights may change at any time. */
+  #charge(peer: PeerId, bytes: number): string | undefined {
+    const { carriesFor, clock } = this.#init;
+    if (carriesFor === "nobody") return "it has the option `relay: false`";
+    if (this.#isOperator(peer)) return undefined;
+    if (carriesFor === "operators") return "it is a relay with limits, and serves only operators";
+    const nowMs = clock.monotonic();
+    if (this.#budget.available(nowMs) < bytes)
+      return 'it has reached its limit of bytes for peers without the grant "operate:node"';
+    this.#budget.spend(nowMs, bytes);
+    return undefined;
+  }
+}
