@@ -43,8 +43,10 @@ export interface NodeDefaults {
    * - `"for-peers-and-pages"`: the same, and for the WebSockets of browsers too.
    */
   readonly listen?: Listening;
-  /** Options of the relay, if the node is one. Default: it is not. */
+  /** Options of the relay, if the node is one. Default: it relays on demand. */
   readonly relay?: Libp2pTransportOptions["relay"];
+  /** Whether the node uses multicast DNS without `--mdns`. Default: as in the library. */
+  readonly mdns?: boolean;
   /** Origins of pages that may connect. Default: those of this machine. */
   readonly origins?: readonly string[] | undefined;
   /** Log format; warnings are always logged. Default: logs only with `--verbose` or `DEBUG`. */
@@ -59,9 +61,9 @@ export interface NodeDefaults {
 export async function baseInit(
   environment: Environment,
   options: JoinFlags,
-  { listen = "nowhere", relay, logs, origins }: NodeDefaults = {},
+  { listen = "nowhere", relay, logs, origins, mdns: mdnsDefault }: NodeDefaults = {},
 ): Promise<BaseInit> {
-  const { network, announce, mdns, tag, verbose } = options;
+  const { network, announce, mdns = mdnsDefault, tag, verbose } = options;
   const own = options.seed ?? [];
   const seeds = network !== undefined && isInvite(network) ? [network, ...own] : own;
   const invites = seeds.filter(isInvite).map(parseInvite);

@@ -33,7 +33,10 @@ const tunnelMessage = v.variant("kind", [
   v.object({ kind: v.literal("connect"), to: peerId }),
   /** The first message from the carrier to the target. The handshake in the tunnel has to prove `from`. */
   v.object({ kind: v.literal("accept"), from: peerId }),
-  v.object({ kind: v.literal("data"), bytes: v.instance(Uint8Array) }),
+  v.object({
+    kind: v.literal("data"),
+    bytes: v.custom<Uint8Array>((it) => it instanceof Uint8Array),
+  }),
   /** Allows the other end to send that many more bytes. The first credit comes from the target. */
   v.object({
     kind: v.literal("credit"),

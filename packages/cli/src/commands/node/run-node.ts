@@ -123,12 +123,12 @@ async function startNode(
   options: RunFlags,
   data: NonNullable<RunFlags["data"]>,
 ): Promise<CliNode> {
-  const { dir, founders, relay, mdns = false } = options;
+  const { dir, founders, relay } = options;
   const listen = relay ? "for-peers-and-pages" : "for-peers";
   const init = await baseInit(
     environment,
-    { ...options, mdns, tag: options.tag ?? ["node"] },
-    { listen, relay, logs: options.logFormat ?? "text", origins: options.origin },
+    { ...options, tag: options.tag ?? ["node"] },
+    { listen, relay, mdns: false, logs: options.logFormat ?? "text", origins: options.origin },
   );
   const readKey = await readKeyOf(environment, options);
   const node = await createNode({
