@@ -207,6 +207,7 @@ export async function startNode(
     space: _space,
     replicas: _replicas,
     founders: _founders,
+    joinOnly: _joinOnly,
     quotaBytes: _quotaBytes,
     ...rest
   } = options;
@@ -293,6 +294,7 @@ const optionNames: OptionNames<AllOptions> = {
   space: true,
   replicas: true,
   founders: true,
+  joinOnly: "boolean",
   quotaBytes: true,
   tags: true,
   ...libp2pNames,
