@@ -149,12 +149,12 @@ async function startNode(
   options: RunFlags,
   data: NonNullable<RunFlags["data"]>,
 ): Promise<CliNode> {
-  const { dir, founders, relay = false } = options;
-  const listen = relay === false ? "for-peers" : "for-peers-and-pages";
+  const { dir, founders, relay } = options;
+  const listen = relay ? "for-peers-and-pages" : "for-peers";
   const init = await baseInit(
     environment,
     { ...options, tag: options.tag ?? ["node"] },
-    { listen, relay, logs: options.logFormat ?? "text", origins: options.origin },
+    { listen, relay, mdns: false, logs: options.logFormat ?? "text", origins: options.origin },
   );
   const readKey = await readKeyOf(environment, options);
   const node = await createNode({
