@@ -1,6 +1,12 @@
 import { isLabel, parseTicketFile } from "@mosaik/discovery/internal";
 import { MosaikError } from "@mosaik/primitives";
-import { checkType, checkVariables, isId } from "@mosaik/primitives/internal";
+import {
+  checkType,
+  checkVariables,
+  isId,
+  tryParseDuration,
+  tryParseSize,
+} from "@mosaik/primitives/internal";
 import { checkServedSpaces } from "@mosaik/store/internal";
 import { parseInvite, type TicketRule } from "@mosaik/transport";
 import { isInvite, looksLikeSecret, parseSecretKey } from "@mosaik/transport/internal";
@@ -96,7 +102,7 @@ export function optionsFromEnv(
   const replaceAfterMs = read.parsed(
     "REPLACE_AFTER",
     "a duration such as 90s or 5m",
-    parseDuration,
+    tryParseDuration,
   );
   checkVariable("REPLACE_AFTER", () => checkServedSpaces({ replaceAfterMs }));
   return {
@@ -119,7 +125,7 @@ export function optionsFromEnv(
         parseFounders,
       ),
       joinOnly: read.boolean("JOIN_ONLY"),
-      quotaBytes: read.parsed("QUOTA", "a size such as 500M or 20G", parseSize),
+      quotaBytes: read.parsed("QUOTA", "a size such as 500M or 20G", tryParseSize),
       leaveOnClose: read.boolean("LEAVE_ON_CLOSE"),
       secretKey: secretKeyOf(read),
       tickets: ticketsOf(read),
@@ -308,17 +314,6 @@ function parseFounders(text: string): number | string[] | undefined {
   if (/^[-+\d.]+$/.test(text)) return parseCount(text);
   const tags = text.split(",").map((tag) => tag.trim());
   return tags.includes("") ? undefined : tags;
-}
-
-function parseSize(text: string): number | undefined {
-  const [, number, unit = " "] = /^(\d+)(?:([kMG])i?)?$/.exec(text.replace("Ki", "k")) ?? [];
-  return number === undefined ? undefined : Number(number) * 1_024 ** " kMG".indexOf(unit);
-}
-
-function parseDuration(text: string): number | undefined {
-  const unitsMs: Record<string, number> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-  const [, number, unit = "s"] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(text) ?? [];
-  return number === undefined ? undefined : Math.round(Number(number) * (unitsMs[unit] ?? 1));
 }
 
 type Defined<Fields> = { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };

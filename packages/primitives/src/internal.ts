@@ -78,6 +78,7 @@ export {
 } from "./options.ts";
 export { type PollerHost, pollerHostKey, pollerHostOf } from "./poller-host.ts";
 export { encodeOutput, prepareValue } from "./prepare-value.ts";
+export { tryParseDuration, tryParseSize } from "./quantities.ts";
 export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
 export { jitter, randomInteger, sample } from "./random.ts";
 export { ignoreRejectionsWith } from "./rejections.ts";

@@ -4,6 +4,7 @@ import {
   InvalidArgumentError,
   Option,
 } from "@commander-js/extra-typings";
+import { tryParseDuration, tryParseSize } from "@mosaik/primitives/internal";
 import { CliError } from "../errors.ts";
 
 /** Output formats. */
@@ -146,14 +147,6 @@ export type CallFlags = ReturnType<ReturnType<typeof calling>["opts"]>;
 /** Parsed options of {@link listing}. */
 export type ListFlags = ReturnType<ReturnType<typeof listing>["opts"]>;
 
-const units: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
-
 /** Adds the options of commands that run as a service: health checks, metrics and the log format. */
 function serving(command: Command) {
   return joining(command)
@@ -235,17 +228,17 @@ export const timeoutDefaultMs = 10_000;
  * in seconds.
  */
 export function parseDuration(text: string): number {
-  const [, number, unit = "s"] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(text) ?? [];
-  if (number === undefined)
+  const ms = tryParseDuration(text);
+  if (ms === undefined)
     throw new InvalidArgumentError("expected a duration such as 250ms, 10s, 5m or 1h.");
-  return Math.round(Number(number) * (units[unit] ?? 1));
+  return ms;
 }
 
 /** Parses a size such as `64`, `1k`, `8M` or `8Mi` to bytes. */
 export function parseSize(text: string): number {
-  const [, number, unit = ""] = /^(\d+)(?:([kMG])i?)?$/.exec(text.replace("Ki", "k")) ?? [];
-  if (number === undefined) throw new InvalidArgumentError("expected a size such as 64, 8M or 4G.");
-  return Number(number) * 1024 ** " kMG".indexOf(unit || " ");
+  const bytes = tryParseSize(text);
+  if (bytes === undefined) throw new InvalidArgumentError("expected a size such as 64, 8M or 4G.");
+  return bytes;
 }
 
 /** Parses an integer of at least 1. */
