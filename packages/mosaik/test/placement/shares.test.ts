@@ -33,6 +33,7 @@ test("a space takes all but a quarter of the others' shares, and gives the room 
   const [events, jobs] = [await client.open(mapIn("events")), await client.open(mapIn("jobs"))];
   expect([await fill(events), await fill(jobs)]).toEqual([26, 2]);
   await events.clear();
+  await cluster.advance(100); // the lower share is committed first, and then the higher one
   expect([await fill(jobs), await fill(events)]).toEqual([26, 2]);
 });
 

@@ -119,6 +119,7 @@ export class LocalReplicas {
     );
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
     this.#isOpen = true;
+    this.#raiseShares();
     this.review();
     void this.change([]);
   }
@@ -392,6 +393,7 @@ export class LocalReplicas {
 
   /** Hands out the room that other spaces have given up. Until they have committed that, they could still fill it. */
   #raiseShares(): void {
+    if (!this.#isOpen) return; // the replicas that are still opening have shares too
     for (const { running, allotted } of this.#held.values()) {
       if (running.capacity.bytes >= allotted.shareBytes) continue;
       let roomBytes = this.quotaBytes;
