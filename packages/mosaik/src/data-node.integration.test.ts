@@ -205,7 +205,7 @@ describe("a new release of the application", () => {
     const nodes: Node[] = [];
     const deploy = async (at: number) => {
       await nodes[at]?.close();
-      const seeds = nodes.filter((_, other) => other !== at).map((node) => node.invite());
+      const seeds = nodes.filter((node) => !node.closing.aborted).map((node) => node.invite());
       const node = await start({ ...folder(`${at}`), secret, seeds, tuning });
       nodes[at] = node;
       const health = await serveHealth(node, { listen: "127.0.0.1:0" });
@@ -223,5 +223,8 @@ describe("a new release of the application", () => {
       expect(await stock.increment("upgrades")).toBe(3 - at);
       await expect.poll(upgraded.readiness).toMatch(/^ready/);
     }
+    await nodes[2]?.close();
+    await using successor = await deploy(3);
+    await expect.poll(successor.readiness).toContain("it is new, and waits until all holders");
   });
 });

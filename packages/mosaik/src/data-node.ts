@@ -361,6 +361,9 @@ function keepRegistered(
     get unreadySpace() {
       return node.unreadySpace;
     },
+    get awaitsHolders() {
+      return node.awaitsHolders;
+    },
     leave: (options) => node.leave(options),
     close: () => node.close().finally(() => closeAll(registrations)),
   };

@@ -54,7 +54,20 @@ describe("a data node that has never been ready", () => {
       const nodes = [...others, await cluster.restart(proven), await cluster.restart(fresh)];
       await cluster.sleep(10_000);
       expect(nodes.map(isReady)).toEqual([true, true, true, false]);
+      expect(nodes.map(({ dataNode }) => dataNode.awaitsHolders)).toEqual([
+        false,
+        false,
+        false,
+        true,
+      ]);
       await cluster.until(() => nodes.every(isReady), 60_000);
+    }));
+
+  test("does not wait for the planner's next round if it is alone", () =>
+    inCluster(async (cluster) => {
+      const { dataNode } = await cluster.dataNode({ founders: 1 });
+      await dataNode.group.when.online();
+      await cluster.within(100, Promise.resolve(dataNode.when.ready()));
     }));
 
   test("becomes ready after a restart of all machines", () =>

@@ -80,6 +80,11 @@ describe("founding", () => {
   );
 });
 
+test("a space whose holder was dismissed is not intact once a successor has started", () => {
+  const intactWith = (others = {}) => newPlanner().plan(round({ ...oneShort, ...others })).intact;
+  expect([intactWith(), intactWith({ d: node() })]).toEqual([["events"], []]);
+});
+
 describe("deleting", () => {
   test("only the replica outside a complete space is deleted, and the order names the leader's position", () => {
     const { orders } = newPlanner().plan(round({ ...complete, d: follower }));

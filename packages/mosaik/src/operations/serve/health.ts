@@ -15,7 +15,7 @@ import type { HttpResponse, HttpServer } from "./http.ts";
 export interface ProbedNode extends Pick<NodeHandle, "closing" | "status"> {
   readonly discovery: Pick<Discovery, "joined">;
   readonly groups?: Pick<Groups, "unready">;
-  readonly dataNode?: Pick<DataNode, "unreadySpace"> | undefined;
+  readonly dataNode?: Pick<DataNode, "unreadySpace" | "awaitsHolders"> | undefined;
 }
 
 /** Options of {@link serveHealth}. */
@@ -97,7 +97,10 @@ function readiness({ closing, status, discovery, groups, dataNode }: ProbedNode)
   const space = dataNode?.unreadySpace;
   if (space !== undefined) {
     const where = space === defaultSpace ? "" : ` in the space ${space}`;
-    return textResponse(503, `the data node is not ready${where}`);
+    const why = dataNode?.awaitsHolders
+      ? ": it is new, and waits until all holders of the space are present and have caught up (see `mosaik data status`)"
+      : "";
+    return textResponse(503, `the data node is not ready${where}${why}`);
   }
   if (groups?.unready.length) return textResponse(503, "a group is not ready");
   return textResponse(200, "ready");

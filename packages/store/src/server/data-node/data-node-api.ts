@@ -90,6 +90,8 @@ export interface DataNode extends Service {
    * ready also waits until all holders of those spaces are present and have caught up. `/readyz` reports this.
    */
   readonly unreadySpace: string | undefined;
+  /** True while this data node has never been ready, and waits for the holders of {@link DataNode.unreadySpace}. */
+  readonly awaitsHolders: boolean;
   /** The spaces that it holds at the moment, by name and in the order of the option `space`. */
   readonly spaces: ReadonlyMap<string, ServedSpace>;
   /** @internal The group of the first space that it holds, for tests. @throws `RangeError` if it holds none. */

@@ -180,6 +180,10 @@ export class RunningDataNode implements DataNode {
     return this.#readiness.unready;
   }
 
+  get awaitsHolders(): boolean {
+    return this.#readiness.awaitsHolders;
+  }
+
   /** True if this data node runs the planner, and that has work or waits for the time to do it. */
   get isPlanning(): boolean {
     return this.#coordinator?.running.isActive === true;

@@ -50,6 +50,12 @@ export class Readiness implements Disposable {
     return (started.length > 0 ? started : listed).find((space) => !this.#isReady(space));
   }
 
+  /** True if that space has been founded, and has not been intact since this new data node started. */
+  get awaitsHolders(): boolean {
+    const space = this.unready;
+    return space !== undefined && !this.#lacksFounders(space) && this.#awaitsHolders(space);
+  }
+
   /** Notes the spaces that the planner has found intact, in reports that are newer than this data node's start. */
   noteIntact(spaces: readonly string[]): void {
     for (const space of this.#init.spaces) if (spaces.includes(space)) this.#intact.add(space);
@@ -72,7 +78,8 @@ export class Readiness implements Disposable {
   }
 
   #awaitsHolders(space: string): boolean {
-    return this.#init.replicas.isNew && !this.#intact.has(space);
+    const { isNew, held } = this.#init.replicas;
+    return isNew && !this.#intact.has(space) && !isOnlyHolder(held.get(space));
   }
 
   #isReady(space: string): boolean {
@@ -121,6 +128,12 @@ export class Readiness implements Disposable {
     this.#reached.add(space);
     changed();
   }
+}
+
+/** The only holder of a space needs no report from the planner, which would delay its first start by a round. */
+function isOnlyHolder(replica: LocalReplica | undefined): boolean {
+  const overview = replica?.running.group.overview.value;
+  return overview?.role === "leader" && overview.members.length === 1;
 }
 
 function isArriving({ isCopy, running }: LocalReplica): boolean {
