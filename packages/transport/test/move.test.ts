@@ -122,6 +122,25 @@ describe("a link through a relay", () => {
     },
   );
 
+  it("survives simultaneous probes, whose connections the two ends may admit in different orders", async () => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const pair = new Pair(seed);
+      const { ada, ben, link } = await pair.start();
+      const back = await pair.world.settle(ben.echo.context.open(EchoProtocol, ada.peer));
+      back.listen({
+        message: (text) => pair.seen.push(text),
+        closed: (reason) => pair.reasons.push(reason),
+      });
+      pair.isRelayed = false;
+      const probe = () => ada.echo.context.probe(ben.peer, ben.addresses[0] ?? "");
+      await pair.world.settle(Promise.all([probe(), probe(), probe()]));
+      await pair.world.run(1_000);
+      for (const each of [link, back]) each.send("still here");
+      await pair.world.run(1_000);
+      expect([pair.seen, pair.reasons], `seed ${seed}`).toEqual([["still here", "still here"], []]);
+    }
+  });
+
   it("leaves the relay although its first attempts fail", async () => {
     const pair = new Pair();
     const { link } = await pair.start();

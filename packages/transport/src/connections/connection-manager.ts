@@ -434,11 +434,12 @@ export class ConnectionManager {
   }
 
   async #probe(peer: PeerId, address: string): Promise<void> {
-    const wasConnected = this.#admitted.has(peer);
+    const before = this.#direct(peer);
     const managed = this.#manage(await this.dialOnly({ peer, addresses: [address] }));
     // If the connection ended before its admission, the peer would report it as refused.
     await managed.admitted;
-    if (wasConnected && this.#admitted.get(peer)?.[0] !== managed) void managed.close("idle");
+    // Without an older direct connection, the peer may have chosen this one for its links, so it stays until it is idle.
+    if (before?.isAdmitted) void managed.close("idle");
   }
 
   #setAddresses(peer: PeerId, addresses: readonly string[]): void {
