@@ -92,13 +92,15 @@ describe("who starts the key space", () => {
     expect(await read(await start(options))).toBe(3);
   });
 
-  test("a secret, seeds or an open network make a data node wait for three founders", async () => {
+  test("a secret, admit, seeds or an open network make a data node wait for three founders", async () => {
     const tuning = { data: { timings: { bootstrapDelayMs: 100 } } };
+    const guarded = { admit: () => true, grants: { "*": ["keep:data"] } } as const;
     const client = await start({ network: "open" });
     const waiting = [
       await start({ ...folder("a"), secret, tuning }),
       await start({ network: "open", data: "memory", seeds: [client.invite()], tuning }),
       await start({ network: "public", data: "memory", openNetwork: true, tuning }),
+      await start({ network: "guarded", data: "memory", ...guarded, tuning }),
     ];
     for (const node of waiting) {
       await expect.poll(() => statusOf(node)?.reason).toBe("1 of 3 founders are present");

@@ -47,7 +47,7 @@ export interface DataOptions {
    *
    * A node whose folder holds a space that is not listed here refuses to start.
    *
-   * Default: `"default"`. A node without `space`, `founders`, `secret`, `openNetwork` and `seeds` also keeps the data
+   * Default: `"default"`. A node without `space`, `founders`, `secret`, `admit`, `openNetwork` and `seeds` also keeps the data
    * of every other space, until it first sees a data node that serves one of them.
    */
   readonly space?: string | readonly string[] | undefined;
@@ -67,7 +67,7 @@ export interface DataOptions {
    * - A list of tags, each of which belongs to exactly one data node: only those data nodes
    *   bootstrap, however many others start with them.
    *
-   * Default: 3. A node without `secret`, `openNetwork` and `seeds` instead starts the key space alone and
+   * Default: 3. A node without `secret`, `admit`, `openNetwork` and `seeds` instead starts the key space alone and
    * immediately. If another process on this machine runs the key space or has left it in its
    * folder, the node joins as a spare. In memory and with a fixed port in `listen`, it first waits
    * three seconds for running data nodes that have it as their seed.
@@ -149,7 +149,7 @@ const neighbourWaitMs = 5_000;
 /** The options of `createNode` that decide whether a node keeps data, and how it finds the other data nodes. */
 interface HostOptions
   extends DataOptions,
-    Pick<ComposeNodeOptions, "network" | "secret" | "openNetwork">,
+    Pick<ComposeNodeOptions, "network" | "secret" | "admit" | "openNetwork">,
     Omit<Libp2pTransportOptions, "tuning"> {
   readonly dir?: string | undefined;
   readonly seeds?: string | readonly string[] | undefined;
@@ -220,6 +220,7 @@ export function dataNodeOf(
     founders === undefined &&
     !hasSeeds &&
     !options.openNetwork &&
+    options.admit === undefined &&
     checkSecrets(options.secret).length === 0;
   const withFounders = (start: Pick<DataNodeWiring, keyof FoundingOptions | "foundingBySpace">) => {
     const common: DataNodeWiring = {

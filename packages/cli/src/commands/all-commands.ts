@@ -90,7 +90,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
       .option(
         "--founders <number or tags>",
-        "how many data nodes bootstrap the default space, or their tags, such as 3 or db-1,db-2,db-3; use tags with more than five data nodes (default: 3, or 1 if there is no secret, no seed and no --open-network)",
+        "how many data nodes bootstrap the default space, or their tags, such as 3 or db-1,db-2,db-3; use tags with more than five data nodes (default: 3, or 1 if there is no secret, no seed, no --admit and no --open-network)",
         parseFounders,
       )
       .option(

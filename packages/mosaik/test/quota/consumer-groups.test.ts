@@ -10,7 +10,7 @@ const Texts = defineEventLog("texts", { schema: z.string() });
 test("a worker with a ticket quota works off the backlog of one key", () => {
   const scene = new Scene();
   return scene.play(async () => {
-    const db = await scene.start({ data: "memory" });
+    const db = await scene.start({ data: "memory", founders: 1 });
     const tenant = await scene.visit([
       { class: "join", grants: ["*"], limits: { quotaBytes: 100_000 } },
     ]);
@@ -34,7 +34,7 @@ test("a worker with a ticket quota works off the backlog of one key", () => {
 test("a worker whose dead letters have used up its ticket quota does not hold up the other workers", () => {
   const scene = new Scene();
   return scene.play(async () => {
-    const db = await scene.start({ data: "memory" });
+    const db = await scene.start({ data: "memory", founders: 1 });
     const tenant = await scene.visit([
       { class: "join", grants: ["*"], limits: { quotaBytes: 100_000 } },
     ]);

@@ -9,7 +9,7 @@ const refusal = { code: "QUOTA_EXCEEDED", detail: "ticket" };
 function withTenant(run: (tenant: SceneNode, db: SceneNode, scene: Scene) => Promise<void>) {
   const scene = new Scene();
   return scene.play(async () => {
-    const db = await scene.start({ data: "memory" });
+    const db = await scene.start({ data: "memory", founders: 1 });
     const limits = { quotaBytes: 20_000 };
     await run(await scene.visit([{ class: "join", grants: ["*"], limits }]), db, scene);
   });

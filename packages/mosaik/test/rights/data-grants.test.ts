@@ -69,7 +69,7 @@ interface Stage {
 function withDataNode(run: (stage: Stage) => Promise<void>): Promise<void> {
   const scene = new Scene();
   return scene.play(async () => {
-    const db = await scene.start({ data: "memory" });
+    const db = await scene.start({ data: "memory", founders: 1 });
     await (await db.open(Prices)).set("nail", 3);
     const client = (...grants: Grant[]) =>
       scene.visit([{ class: "join", grants }, { class: "join" }]);
@@ -540,7 +540,9 @@ describe("a node without keep:data", () => {
   test("does not start as a data node", () => {
     const scene = new Scene();
     return scene.play(async () => {
-      const starting = scene.start({ data: "memory" }, [{ class: "join", grants: ["list:data"] }]);
+      const starting = scene.start({ data: "memory", founders: 1 }, [
+        { class: "join", grants: ["list:data"] },
+      ]);
       await expect(starting).rejects.toThrow(/lacks the grant "keep:data".*`data: false`/);
     });
   });

@@ -31,7 +31,7 @@ function withGrants(
 ) {
   const scene = new Scene();
   return scene.play(async () => {
-    const db = await scene.start({ data: "memory" });
+    const db = await scene.start({ data: "memory", founders: 1 });
     const orders = await db.open(Orders);
     await orders.append("lamp");
     const worker = orders.work("billing", () => Promise.reject(new PermanentError("no card")));

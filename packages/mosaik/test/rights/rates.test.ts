@@ -13,7 +13,7 @@ function withLimits(
 ): Promise<void> {
   const scene = new Scene();
   return scene.play(async () => {
-    await scene.start({ data: "memory" });
+    await scene.start({ data: "memory", founders: 1 });
     await run(
       await scene.visit(all.map((limits) => ({ class: "join", grants: ["*"], limits }))),
       scene,

@@ -17,7 +17,7 @@ type Visit = (...grants: Grant[]) => Promise<SceneNode>;
 function withSpaces(run: (client: Visit, db: SceneNode) => Promise<void>): Promise<void> {
   const scene = new Scene();
   return scene.play(async () => {
-    const db = await scene.start({ data: "memory", space: ["default", "events"] });
+    const db = await scene.start({ data: "memory", founders: 1, space: ["default", "events"] });
     await run((...grants) => scene.visit([{ class: "join", grants }]), db);
   });
 }

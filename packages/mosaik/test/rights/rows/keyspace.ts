@@ -36,7 +36,7 @@ function row(
     protocols: ["keyspace/default"],
     needs,
     async setUp(scene) {
-      const db = await scene.start({ data: "memory" });
+      const db = await scene.start({ data: "memory", founders: 1 });
       await (await db.open(Prices)).set("nail", 0);
       await db.open(Emails);
       await db.open(Orders);
