@@ -22,6 +22,8 @@ export interface InvokeOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
   readonly input?: string | AsyncIterable<string>;
+  /** Makes the input a terminal, so that a command with `columns` asks its questions. */
+  readonly isInteractive?: boolean;
   readonly signal?: AbortSignal;
   /** Interrupts the command once its output matches, with SIGINT (default) or SIGTERM. */
   readonly until?: RegExp;
@@ -66,6 +68,7 @@ export async function invoke(
     cwd: options.cwd ?? emptyFolder,
     signal,
   };
+  if (options.isInteractive) Object.assign(environment.stdin, { isTTY: true });
   const exitCode = await run(args, environment);
   return { exitCode, out: out.text(), err: err.text() };
 }
