@@ -55,7 +55,7 @@ export interface DataOptions {
    * How many data nodes hold each of the spaces that this node lists, from 1 to 7. If the data nodes
    * of a space disagree, the highest value counts. It needs `dir`.
    *
-   * Default: 3, and 5 for the default space once there are five data nodes.
+   * Default: 3, however many data nodes or founders there are.
    */
   readonly replicas?: number | undefined;
   /**
@@ -97,6 +97,15 @@ export interface DataOptions {
    * quarter of the heap limit.
    */
   readonly quotaBytes?: number | undefined;
+  /**
+   * Drains this data node whenever it closes, for a disk that dies with its machine. With
+   * `closeOnSignals`, that happens at SIGTERM. It needs `dir`.
+   *
+   * The drain may take until 80% of the shutdown's `timeoutMs`, so allow for copying the data. If it
+   * is refused or overdue, the node logs why and closes. Unlike the drain of `dataNode.leave()`, it
+   * ends with a restart. Default: false, so a restart moves no data.
+   */
+  readonly leaveOnClose?: boolean | undefined;
 }
 
 /** `tuning.data` of `createNode`: the timings of a new key space, and the limits of its group. */
@@ -108,7 +117,8 @@ export interface DataTuning {
   readonly timings?: Partial<GroupTimings> | undefined;
   /**
    * How long a data node may be away before its spaces are copied to others, in milliseconds. Make it
-   * longer than a reboot. Default: 120,000.
+   * longer than a reboot, and give all data nodes the same value. Absences add up until the data node has
+   * been present for this long without a break. Default: 120,000.
    */
   readonly replaceAfterMs?: number | undefined;
   /** Limits for experts, such as how often snapshots are taken. */
@@ -178,6 +188,8 @@ export function checkDataOptions(options: HostOptions): void {
           : 'dir or data: "memory"'),
     );
   }
+  if (options.leaveOnClose && (data !== undefined || options.dir === undefined))
+    throw new TypeError("`leaveOnClose` needs a data node on disk");
   checkServedSpaces({ ...options, replaceAfterMs: tuning?.data?.replaceAfterMs });
   if (founders === undefined) return;
   if (typeof founders === "number") return checkInteger("founders", founders, 1);
@@ -228,6 +240,7 @@ export function dataNodeOf(
       joinOnly: options.joinOnly,
       space,
       replicas: options.replicas,
+      leaveOnClose: options.leaveOnClose,
       replaceAfterMs: tuning?.data?.replaceAfterMs,
       servesEverySpace: isOnLaptop && space === undefined,
       mayBeSeed: [options.listen ?? []].flat().some(hasFixedPort),

@@ -209,6 +209,7 @@ export async function startNode(
     founders: _founders,
     joinOnly: _joinOnly,
     quotaBytes: _quotaBytes,
+    leaveOnClose: _leaveOnClose,
     ...rest
   } = options;
   const { listen, announce, origins, mdns, relay, viaRelays, webrtc, ...common } = rest;
@@ -296,6 +297,7 @@ const optionNames: OptionNames<AllOptions> = {
   founders: true,
   joinOnly: "boolean",
   quotaBytes: true,
+  leaveOnClose: "boolean",
   tags: true,
   ...libp2pNames,
   admit: true,

@@ -79,14 +79,28 @@ export function createCommands(environment: Environment): AnyCommand[] {
         ).choices(["disk", "memory", "none"] as const),
       )
       .option(
+        "--leave-on-close",
+        "drain this data node at SIGTERM, for a disk that dies with its machine; a restart ends that drain",
+      )
+      .option(
+        "--close-timeout <duration>",
+        "how long the shutdown may take; the drain of --leave-on-close gets 80% of it (default: 25s)",
+        parseDuration,
+      )
+      .option(
         "--space <names>",
         "the key spaces that this data node may hold, with commas between them; give all machines the same list (default: default)",
         parseSpaces,
       )
       .option(
         "--replicas <number>",
-        "how many data nodes hold each of those spaces, from 1 to 7 (default: 3, and 5 for the default space once there are five data nodes)",
+        "how many data nodes hold each of those spaces, from 1 to 7 (default: 3)",
         parseCount,
+      )
+      .option(
+        "--replace-after <duration>",
+        "how long a data node may be away before its spaces are copied to others; give all machines the same value (default: 2m)",
+        parseDuration,
       )
       .option(
         "--founders <number or tags>",

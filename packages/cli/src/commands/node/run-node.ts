@@ -20,9 +20,12 @@ type RelaySetting = NonNullable<Libp2pTransportOptions["relay"]>;
 /** Options of `node`. */
 type RunFlags = NodeFlags & {
   readonly relay?: RelaySetting | undefined;
+  readonly leaveOnClose?: boolean | undefined;
+  readonly closeTimeout?: number | undefined;
   readonly data?: "disk" | "memory" | "none" | undefined;
   readonly space?: readonly string[] | undefined;
   readonly replicas?: number | undefined;
+  readonly replaceAfter?: number | undefined;
   readonly founders?: number | readonly string[] | undefined;
   readonly joinOnly?: boolean | undefined;
   readonly quota?: number | undefined;
@@ -73,16 +76,19 @@ export async function runNode(
       data: data === "none" ? undefined : data,
       spaces: options.space,
     });
-    await whenTerminated(environment.signal);
+    // The probes and metrics are served until the node has closed, because a drain can take minutes.
+    await whenTerminated(environment.signal).finally(() => {
+      notice(environment, options, "leaving the network");
+      return node.close({ timeoutMs: options.closeTimeout });
+    });
   } finally {
-    notice(environment, options, "leaving the network");
     await node.close();
   }
 }
 
 /** Where the node keeps the shared data. @throws `USAGE` if the options contradict each other. */
 function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
-  const { dir, data, space, replicas, quota } = flags;
+  const { dir, data, space, replicas, replaceAfter, quota } = flags;
   const place = data ?? (dir === undefined ? "none" : "disk");
   if (place === "disk" && dir === undefined)
     throw new CliError("USAGE", "--data disk needs a folder", { hint: "add --dir FOLDER" });
@@ -102,6 +108,20 @@ function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
       hint: "keep the data on disk, or leave --replicas out",
     });
   }
+  if (place !== "disk" && flags.leaveOnClose) {
+    throw new CliError("USAGE", "--leave-on-close needs a data node on disk", {
+      hint: "keep the data on disk with --dir FOLDER, or leave --leave-on-close out",
+    });
+  }
+  if (place !== "disk" && replaceAfter !== undefined) {
+    throw new CliError(
+      "USAGE",
+      "--replace-after has no effect on a node that keeps no data on disk",
+      {
+        hint: "keep the data on disk, or leave --replace-after out",
+      },
+    );
+  }
   if (flags.joinOnly && place !== "disk") {
     throw new CliError("USAGE", "--join-only needs a data node on disk", {
       hint: "keep the data on disk with --dir FOLDER, or leave --join-only out",
@@ -117,7 +137,7 @@ function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
     );
   }
   try {
-    checkServedSpaces({ space, replicas, quotaBytes: quota });
+    checkServedSpaces({ space, replicas, quotaBytes: quota, replaceAfterMs: replaceAfter });
   } catch (error) {
     throw new CliError("USAGE", (error as RangeError).message); // the options have the right types
   }
@@ -129,12 +149,12 @@ async function startNode(
   options: RunFlags,
   data: NonNullable<RunFlags["data"]>,
 ): Promise<CliNode> {
-  const { dir, founders, relay = false } = options;
-  const listen = relay === false ? "for-peers" : "for-peers-and-pages";
+  const { dir, founders, relay } = options;
+  const listen = relay ? "for-peers-and-pages" : "for-peers";
   const init = await baseInit(
     environment,
     { ...options, tag: options.tag ?? ["node"] },
-    { listen, relay, logs: options.logFormat ?? "text", origins: options.origin },
+    { listen, relay, mdns: false, logs: options.logFormat ?? "text", origins: options.origin },
   );
   const readKey = await readKeyOf(environment, options);
   const node = await createNode({
@@ -142,10 +162,12 @@ async function startNode(
     ...(dir !== undefined && { dir: resolve(environment.cwd, dir) }),
     ...(data !== "disk" && { data: data === "memory" ? data : false }),
     ...(founders !== undefined && { founders }),
+    leaveOnClose: options.leaveOnClose,
     joinOnly: options.joinOnly,
     space: options.space,
     replicas: options.replicas,
     quotaBytes: options.quota,
+    tuning: { data: { replaceAfterMs: options.replaceAfter } },
     diagnostics: {
       loopback: options.behindProxy === undefined,
       ...(readKey !== undefined && { readKey }),

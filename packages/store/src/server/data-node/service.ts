@@ -21,6 +21,7 @@ const optionNames: OptionNames<DataNodeOptions> = {
   space: true,
   replicas: true,
   replaceAfterMs: true,
+  leaveOnClose: "boolean",
   storage: true,
   quotaBytes: true,
   engine: true,
@@ -77,6 +78,8 @@ export function wiredDataNode(
       const { startDataNode } = await context.clock.load(import("./start.ts"));
       const storage = options.storage ?? groups.storage;
       if (options.replicas !== undefined && !storage.durable) throw replicasInMemory();
+      if (options.leaveOnClose && !storage.durable)
+        throw new TypeError("`leaveOnClose` needs a data node on disk");
       if (options.joinOnly && !storage.durable) throw joinOnlyInMemory();
       const key = keyspaceGroupKey(context.network, storage.durable);
       const readers = new Map();

@@ -1,12 +1,20 @@
 import { failureDomainOf } from "@mosaik/groups/internal";
 import { type Condition, condition, MosaikError, WatchSource } from "@mosaik/primitives";
-import { abortable, checkOptions, Deadline, every, waitOptions } from "@mosaik/primitives/internal";
+import {
+  abortable,
+  checkOptions,
+  Deadline,
+  every,
+  waitAtMost,
+  waitOptions,
+} from "@mosaik/primitives/internal";
 import type { ProblemReporter } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placement, requestTimeoutMs } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
+import { AttendanceKeeper } from "../placement/attendance-keeper.ts";
 import { Coordinator, notThePlanner, stillHasData } from "../placement/coordinator.ts";
 import {
   blankFile,
@@ -63,6 +71,8 @@ export class RunningDataNode implements DataNode {
   readonly #replicas: LocalReplicas;
   readonly #readiness: Readiness;
   readonly #isReady = new WatchSource(false);
+  /** Only data nodes on disk are placed, so only they have it. */
+  readonly #attendance: AttendanceKeeper | undefined;
   readonly #links = new Set<PlacementLink>();
   readonly #resources: Disposable[];
   #coordinator: { readonly running: Coordinator; readonly term: number } | undefined;
@@ -72,6 +82,8 @@ export class RunningDataNode implements DataNode {
   readonly #asked = new Set<string>();
   #founded: Disposable | undefined;
   #leaving: PromiseWithResolvers<void> | undefined;
+  /** True if `leaveOnClose` has asked for the drain, and not `leave()`. */
+  #isDrainTemporary = false;
   /** When the planner was last heard, on the monotonic clock. */
   #polledAtMs: number;
   readonly #problems: ProblemReporter;
@@ -86,9 +98,7 @@ export class RunningDataNode implements DataNode {
     const changed = (): void => this.#review();
     const replicas = new LocalReplicas(init, spaces, file, changed);
     this.#replicas = replicas;
-    const mayBeNeeded = (space: string): boolean =>
-      file.records.length === 0 && !this.#settled.includes(space);
-    this.#readiness = new Readiness({ context, discovery, spaces, replicas, mayBeNeeded, changed });
+    this.#readiness = new Readiness({ context, discovery, spaces, replicas, changed });
     this.when = {
       ready: (wait): Condition => condition(this.#isReady, (isReady) => isReady, wait),
     };
@@ -99,6 +109,11 @@ export class RunningDataNode implements DataNode {
       ),
       discovery.catalog.subscribe(() => void this.#lookForDefaultSpace()),
     ];
+    if (init.storage.durable) {
+      const hasRestarted = file.records.length > 0;
+      this.#attendance = new AttendanceKeeper(context.clock, { hasRestarted });
+      this.#resources.push(this.#attendance);
+    }
     // A client that sees the default space must also see that it stands in, so this offer comes first.
     if (options.servesEverySpace && !file.hasMetOtherSpace)
       this.#resources.push(new FallbackOffer(context, discovery, () => replicas.metOtherSpace()));
@@ -129,6 +144,8 @@ export class RunningDataNode implements DataNode {
       this.#resources.push({
         [Symbol.dispose]: every(context.clock, placement.idleRoundMs, () => this.#checkPolls()),
       });
+    if (this.#init.options.leaveOnClose)
+      this.#resources.push(context.lifecycle.addWork((withinMs) => this.#leaveOnClose(withinMs)));
     this.#state = "open";
     void this.#lookForDefaultSpace();
     this.#review();
@@ -198,7 +215,9 @@ export class RunningDataNode implements DataNode {
     if (this.#state === "closed") return;
     this.#replicas.review();
     this.#readiness.review();
-    this.#isReady.set(this.#readiness.unready === undefined);
+    const isReady = this.#readiness.unready === undefined;
+    if (isReady) this.#replicas.becameReady();
+    this.#isReady.set(isReady);
     if (this.#replicas.stateOf(defaultSpace) === "founded") {
       this.#founded ??= this.#init.discovery.offer(foundedOffer.kind, foundedOffer.id);
     } else {
@@ -217,9 +236,16 @@ export class RunningDataNode implements DataNode {
     this.#coordinator?.running[Symbol.dispose]();
     this.#coordinator = undefined;
     if (term === undefined || member === undefined) return;
-    const { replaceAfterMs = placement.replaceAfterMs } = options;
+    const { replaceAfterMs = placement.replaceAfterMs, probationMs } = options;
     const answer = (poll: Poll): Promise<PlacementNodeReport> => this.#answer(poll);
-    const running = new Coordinator({ context, discovery, member, replaceAfterMs, answer });
+    const running = new Coordinator({
+      context,
+      discovery,
+      member,
+      replaceAfterMs,
+      probationMs,
+      answer,
+    });
     this.#coordinator = { running, term };
   }
 
@@ -294,7 +320,14 @@ export class RunningDataNode implements DataNode {
     if (this.#state === "closed") link.close();
   }
 
-  async #answer({ records, orders, settled, drain }: Poll): Promise<PlacementNodeReport> {
+  async #answer({
+    records,
+    orders,
+    settled,
+    intact = [],
+    drain,
+    attendance,
+  }: Poll): Promise<PlacementNodeReport> {
     this.#settled = settled;
     this.#polledAtMs = this.#init.context.clock.monotonic();
     this.#problems.clear(PlacementBlocked);
@@ -302,13 +335,16 @@ export class RunningDataNode implements DataNode {
     else if (drain !== undefined)
       this.#endLeaving(new MosaikError("REJECTED", `this data node cannot leave: ${drain.reason}`));
     this.#replicas.learn(records);
+    // The records come first, because a space that this data node has not heard of would count as unfounded.
+    this.#readiness.noteIntact(intact);
     for (const [space, { running }] of this.#replicas.held)
       this.#lead(
         running,
         orders.filter((order) => order.space === space),
       );
+    const remembered = this.#attendance?.exchange(attendance);
     await this.#replicas.change(orders);
-    return this.#report();
+    return { ...this.#report(), ...remembered };
   }
 
   /** Passes orders to the group of a space, if this data node leads it. */
@@ -364,6 +400,8 @@ export class RunningDataNode implements DataNode {
       ...(failureDomain !== undefined && { failureDomain }),
       health: isSick ? "sick" : isStrained ? "strained" : "ok",
       wantsToLeave: this.#leaving !== undefined,
+      ...(this.#isDrainTemporary && { isDrainTemporary: true }),
+      ...(context.lifecycle.isClosing && { isClosing: true }),
       records: this.#replicas.records,
       holds,
     };
@@ -393,6 +431,23 @@ export class RunningDataNode implements DataNode {
     if (space === undefined) return;
     const message = `the space "${space}" has not started here, because ${silence}, and its founders are recorded there: start the data nodes of the default space, or add "default" to \`space\``;
     this.#problems.set(PlacementBlocked, { space }, message);
+  }
+
+  /** Drains this data node while its node closes. The shutdown goes on whatever the outcome is. */
+  async #leaveOnClose(withinMs: number): Promise<void> {
+    const { clock, log } = this.#init.context;
+    if (this.#replicas.held.size === 0) return;
+    this.#isDrainTemporary = this.#leaving === undefined;
+    const failure = "this data node closes although its replicas have not all moved to others";
+    try {
+      if (await waitAtMost(clock, withinMs, this.#askToLeave())) return;
+      log.warn(
+        `${failure}: the drain has not finished within ${withinMs} ms. See \`mosaik data status\`, and give the shutdown a longer timeoutMs (--close-timeout)`,
+        { spaces: [...this.spaces.keys()] },
+      );
+    } catch (error) {
+      log.warn(`${failure}: the drain has failed`, { spaces: [...this.spaces.keys()], error });
+    }
   }
 
   #askToLeave(): Promise<void> {

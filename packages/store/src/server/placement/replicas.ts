@@ -55,6 +55,7 @@ export class LocalReplicas {
   readonly #held = new Map<string, LocalReplica>();
   #records: readonly SpaceRecord[];
   #hasMetOtherSpace: boolean;
+  #hasBeenReady: boolean;
   /** The content of the file on disk. */
   #saved: DataNodeFile;
   #change: Promise<void> | undefined;
@@ -77,6 +78,7 @@ export class LocalReplicas {
     this.#changed = changed;
     this.#records = file.records;
     this.#hasMetOtherSpace = file.hasMetOtherSpace;
+    this.#hasBeenReady = file.hasBeenReady;
     this.#saved = file;
     const place = storage.durable && options.engine ? "disk" : "memory";
     this.quotaBytes = options.quotaBytes ?? quotaBytesDefault[place];
@@ -88,6 +90,11 @@ export class LocalReplicas {
 
   get records(): readonly SpaceRecord[] {
     return this.#records;
+  }
+
+  /** True for a data node on disk that has never been ready, in this run or an earlier run. */
+  get isNew(): boolean {
+    return this.#init.storage.durable && !this.#hasBeenReady;
   }
 
   /** True if a change has failed lately, as on a full disk. */
@@ -120,6 +127,11 @@ export class LocalReplicas {
   metOtherSpace(): void {
     this.#hasMetOtherSpace = true;
     void this.change([]);
+  }
+
+  /** Notes that this data node is ready. The next poll saves that. If it stops before then, it merely waits once more. */
+  becameReady(): void {
+    this.#hasBeenReady = true;
   }
 
   /** Merges records into this data node's own. The next change acts on them, and saves them. */
@@ -398,7 +410,12 @@ export class LocalReplicas {
         isBlank: isBlank(running),
       }))
       .sort((a, b) => (a.space < b.space ? -1 : 1));
-    const file = { held, records: this.#records, hasMetOtherSpace: this.#hasMetOtherSpace };
+    const file = {
+      held,
+      records: this.#records,
+      hasMetOtherSpace: this.#hasMetOtherSpace,
+      hasBeenReady: this.#hasBeenReady,
+    };
     if (isSameValue(file, this.#saved)) return;
     await writeNodeFile(this.#init.storage, file);
     this.#saved = file;

@@ -3,6 +3,7 @@ import { defineProtocol, type Link } from "@mosaik/transport";
 import * as v from "valibot";
 import { messageBytesMax } from "../../config.ts";
 import {
+  attendanceSchema,
   drainSchema,
   nodeReportSchema,
   orderSchema,
@@ -22,8 +23,12 @@ const poll = v.object({
   orders: v.array(orderSchema),
   /** The spaces that have a leader and all their holders, and stay where they are. It is empty until the planner has had this data node's report. */
   settled: v.array(spaceSchema),
+  /** The spaces whose holders are all present and have caught up. Absent until the planner has reports that are newer than this data node's start. */
+  intact: v.optional(v.array(spaceSchema)),
   /** Present if this data node is drained, or wants to leave. */
   drain: v.optional(drainSchema),
+  /** Which data nodes were absent or sick. A new planner sends none, and gets the last record back. */
+  attendance: v.optional(attendanceSchema),
 });
 
 /** What the planner sends to a data node in each round. The data node carries it out, and answers with its report. */
