@@ -37,12 +37,12 @@ async function startDataNode(name: string, grants: "keep:data"[]) {
 }
 
 /** Returns a path for a backup, and a function that runs a command as the issuer. */
-function setUpOperator(options: InvokeOptions = {}) {
+function setUpOperator(options: InvokeOptions = {}, admit = ["--admit", issuer]) {
   const folder = mkdtempSync(join(tmpdir(), "mosaik-impostor-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const [keyFile, backup] = [join(folder, "issuer"), join(folder, "backup")];
   writeFileSync(keyFile, issuerKey.toString("hex"), { mode: 0o600 });
-  const flags = ["--network", network, "--admit", issuer, "--authority-key", keyFile];
+  const flags = ["--network", network, ...admit, "--authority-key", keyFile];
   const run = ({ addresses }: { addresses: readonly string[] }, ...command: string[]) =>
     invoke([...command, ...flags, "--authority", issuer, "--seed", addresses[0] ?? ""], options);
   return { backup, run };
@@ -62,6 +62,16 @@ test("a backup is sent only to a peer that may keep data", async () => {
   expect(asGroup.err).toContain("no group 'mosaik/keyspace'");
   expect(await stolen.get("ann")).toBeUndefined();
   expect(await run(db, "data", "restore", backup, "--yes")).toMatchObject({ exitCode: 0 });
+});
+
+test("a restore without --admit warns that it has not checked the receiver's tickets", async () => {
+  const { backup, run } = setUpOperator({}, []);
+  await using db = await startDataNode("db", ["keep:data"]);
+  await db.open(Salaries);
+  await run(db, "data", "backup", backup);
+  expect((await run(db, "data", "restore", backup)).err).toContain(
+    `will be sent to db (${db.peer}), whose tickets are checked only with --admit`,
+  );
 });
 
 test("a backup is not sent to a peer that lost its grant while the question was open", async () => {

@@ -328,8 +328,11 @@ export async function restoreSnapshots(
   const saving = begun.length === 0 ? "" : `, and save the current state to ${file}`;
   for (const { group, peer } of targets) {
     // Any peer can claim to be in a group of the application, and can choose its own name.
-    if (spaceOfMachine(group.name) === undefined)
-      notice(environment, {}, `the snapshot will be sent to ${peerLabel(peer)} (${peer})`);
+    const sending = `the snapshot will be sent to ${peerLabel(peer)} (${peer})`;
+    const hasTickets = (session.node.discovery.info(peer)?.tickets.length ?? 0) > 0;
+    if (spaceOfMachine(group.name) === undefined) notice(environment, {}, sending);
+    else if (hasTickets && options.admit === undefined)
+      notice(environment, {}, `warning: ${sending}, whose tickets are checked only with --admit`);
   }
   await confirm(environment, options, `replace ${titlesOf(targets)} with ${path}${saving}?`);
 
