@@ -18,6 +18,8 @@ export const tunnelLimits = {
   perPeerMax: 256,
   /** How many it carries for all peers together that are not operators, so that they leave room at the targets. */
   ofMembersMax: 192,
+  /** How many bytes may wait in all those tunnels together, because their ends may ignore the window. */
+  unreadBytesMax: 32 * 1024 * 1024,
   /** How long a request may take to arrive and be passed on, in milliseconds. It is longer than a dial takes. */
   setUpMs: 10_000,
   /** How long a direct dial may take before a tunnel is tried beside it, in milliseconds. */
@@ -63,7 +65,10 @@ export const TunnelProtocol = defineProtocol("tunnel", {
 export type TunnelLink = Link<TunnelMessage, typeof reasons>;
 
 /** Receives what arrives on a {@link TunnelLink} after the first message. */
-export type TunnelListener = Pick<Parameters<TunnelLink["listen"]>[0], "message" | "closed">;
+export type TunnelListener = Pick<
+  Parameters<TunnelLink["listen"]>[0],
+  "message" | "drained" | "closed"
+>;
 
 /** Options of {@link TunnelServer}. */
 export interface TunnelServerInit extends Pick<ReachabilityPorts, "connections" | "clock" | "log"> {
@@ -71,8 +76,8 @@ export interface TunnelServerInit extends Pick<ReachabilityPorts, "connections" 
   readonly carriesFor: "nobody" | "operators" | "members";
   /** How many bytes per hour it carries for all peers together that are not operators. */
   readonly bytesPerHourMax: number;
-  /** Takes a tunnel that ends at this node. */
-  readonly accept: (link: TunnelLink, from: PeerId) => TunnelListener;
+  /** Takes a tunnel that ends at this node, or closes it. */
+  readonly accept: (link: TunnelLink, from: PeerId) => TunnelListener | undefined;
 }
 
 /** What any message counts for in addition to its payload, so that empty messages are not free. */
@@ -88,6 +93,8 @@ export class TunnelServer {
   readonly #counts = new Map<PeerId, number>();
   /** The tunnels that this node carries for peers that are not operators. */
   readonly #ofMembers = new Set<TunnelLink>();
+  /** For each full link of those tunnels, how many bytes it was given since it last had room. */
+  readonly #unread = new Map<TunnelLink, number>();
 
   constructor(init: TunnelServerInit) {
     this.#init = init;
@@ -110,6 +117,7 @@ export class TunnelServer {
         else if (message.kind === "accept") listener = accept(link, message.from);
         else link.close("protocol-violation");
       },
+      drained: () => listener?.drained?.(),
       closed: (reason) => {
         silence.cancel();
         this.#count(link.peer, -1);
@@ -136,19 +144,12 @@ export class TunnelServer {
     if (!this.#isOperator(peer) && this.#ofMembers.add(near).size > tunnelLimits.ofMembersMax)
       return void near.close("not-carried", "too many tunnels are open");
 
-    const pass = (message: TunnelMessage, to: TunnelLink): void => {
-      const bytes = message.kind === "data" ? message.bytes.byteLength : 0;
-      if (bytes > tunnelLimits.chunkBytesMax) return near.close("protocol-violation");
-      const reason = this.#charge(peer, bytes + overheadBytes);
-      if (reason === undefined) return void to.send(message);
-      log.warn("closed the tunnel of a peer to another node", { peer, target, reason });
-      near.close("not-carried", reason);
-    };
-    let far: TunnelLink | undefined;
+    let passing: TunnelListener | undefined;
     const open = async (): Promise<void> => {
       using deadline = new Deadline(clock, tunnelLimits.setUpMs);
-      far = await connections.open(TunnelProtocol, target, { signal: deadline.signal });
-      far.listen({ message: (message) => pass(message, near), closed: () => near.close() });
+      const far = await connections.open(TunnelProtocol, target, { signal: deadline.signal });
+      far.listen(this.#pass(far, near, peer));
+      passing = this.#pass(near, far, peer);
       if (near.closed) far.close();
       else far.send({ kind: "accept", from: peer });
     };
@@ -157,9 +158,50 @@ export class TunnelServer {
       near.close("not-reached");
     });
     return {
-      message: (message) => (far ? pass(message, far) : near.close("protocol-violation")),
-      closed: () => far?.close(),
+      message: (message) => (passing ? passing.message(message) : near.close("protocol-violation")),
+      drained: () => passing?.drained?.(),
+      closed: (reason) => passing?.closed(reason),
     };
+  }
+
+  /**
+   * Passes the messages of one half of a tunnel on to the other half. The credit of an end is held back while its link
+   * is full, so an honest sender stops after one window, however slow the reader is.
+   */
+  #pass(from: TunnelLink, to: TunnelLink, peer: PeerId): TunnelListener {
+    let heldCredit = 0;
+    return {
+      message: (message) => {
+        const payload = message.kind === "data" ? message.bytes.byteLength : 0;
+        if (payload > tunnelLimits.chunkBytesMax) return from.close("protocol-violation");
+        const bytes = payload + overheadBytes;
+        const reason = this.#charge(peer, bytes) ?? this.#countUnread(peer, to, bytes);
+        if (reason !== undefined) {
+          this.#init.log.warn("closed the tunnel of a peer to another node", { peer, reason });
+          from.close("not-carried", reason);
+        } else if (message.kind === "credit" && from.full) heldCredit += message.count;
+        else to.send(message);
+      },
+      drained: () => {
+        this.#unread.delete(from);
+        const count = Math.min(heldCredit, Number.MAX_SAFE_INTEGER);
+        heldCredit = 0;
+        if (count > 0) to.send({ kind: "credit", count });
+      },
+      closed: ({ name, text }) => {
+        this.#unread.delete(from);
+        if (name === "not-carried") to.close(name, text);
+        else to.close();
+      },
+    };
+  }
+
+  /** Counts bytes that have to wait for a link, or returns why they must not. */
+  #countUnread(peer: PeerId, to: TunnelLink, bytes: number): string | undefined {
+    if (to.closed || !to.full || this.#isOperator(peer)) return undefined;
+    this.#unread.set(to, (this.#unread.get(to) ?? 0) + bytes);
+    const total = [...this.#unread.values()].reduce((sum, each) => sum + each);
+    return total > tunnelLimits.unreadBytesMax ? "too many bytes wait to be read" : undefined;
   }
 
   #isOperator(peer: PeerId): boolean {
