@@ -34,7 +34,9 @@ async function startProxy(port?: () => number) {
   };
   onTestFinished(close);
   const { port: own } = server.address() as AddressInfo; // it listens on TCP
-  return { port: own, address: `127.0.0.1:${own}`, reset, close };
+  // With an IP address of this machine, commands would wait for the firewall until their dial has timed out.
+  const host = port ? "127.0.0.1" : "localhost";
+  return { port: own, address: `${host}:${own}`, reset, close };
 }
 
 test("a client and the status command work through a port that leads to one of three data nodes", async () => {

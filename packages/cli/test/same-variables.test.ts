@@ -43,6 +43,7 @@ test.each([
   ["MOSAIK_REPLICAS", "replicas", ["3", "5", "0", "1.5", "three"]],
   ["MOSAIK_MDNS", "mdns", ["true", "1", "false", "0", "off", "5354", "yes"]],
   ["MOSAIK_OPEN_NETWORK", "openNetwork", ["true", "1", "false", "0", "yes"]],
+  ["MOSAIK_RELAY", "relay", ["true", "false", "0", "", "off"]],
   ["MOSAIK_ADMIT", "admit", [",", " "]],
   ["MOSAIK_SEED", "seeds", ["a:1", "a:1,b:2", "a:1, b:2,", ",", ""]],
 ] as const)("both read the same values from %s", (variable, name, texts) => {

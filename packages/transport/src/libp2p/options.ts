@@ -45,7 +45,8 @@ export interface Libp2pTransportOptions {
   /**
    * Makes this node reachable through the first two relays that it connects to. Default: `true` in
    * a browser. Elsewhere, relays are used once a peer has found that it cannot dial this node, and
-   * only by a node with a `secret`, an `admit` rule or `openNetwork`.
+   * only by a node with a `secret`, an `admit` rule or `openNetwork`. `false` also refuses commands
+   * that come through another node.
    */
   readonly viaRelays?: boolean;
   /**

@@ -166,6 +166,7 @@ class Libp2pTransport implements Transport {
       components: this.#node.components,
       settings: this.#settings,
       context: this.#context,
+      hosts: () => this.#platform.hosts(),
     });
     const relays: RelayControl = {
       isAutomatic: this.#settings.viaRelays === undefined && this.#settings.listen.length > 0,
@@ -233,7 +234,7 @@ class Libp2pTransport implements Transport {
     signal.throwIfAborted();
     this.#throwIfFull();
     const direct = (given: AbortSignal) => this.#dialAddresses(target, given);
-    const dialling = this.#tunnelling?.dial(target.peer, direct, signal) ?? direct(signal);
+    const dialling = this.#tunnelling?.dial(target, direct, signal) ?? direct(signal);
     return this.#handOver(await dialling);
   }
 

@@ -9,7 +9,13 @@ import {
   type TunnelServerInit,
   tunnelLimits,
 } from "../connections/tunnels.ts";
-import { pathOf, type ReachabilityPorts, type TransportContext } from "../transport.ts";
+import {
+  type DialTarget,
+  pathOf,
+  type ReachabilityPorts,
+  type TransportContext,
+} from "../transport.ts";
+import { isSameHost } from "./addresses.ts";
 import type { LibComponents } from "./components.ts";
 import { type Libp2pSettings, relayOnDemand } from "./options.ts";
 import { toLibPeer } from "./peers.ts";
@@ -20,6 +26,8 @@ export interface TunnellingInit extends ReachabilityPorts {
   readonly components: LibComponents;
   readonly settings: Libp2pSettings;
   readonly context: Pick<TransportContext, "opensTunnels">;
+  /** Returns the IP addresses of this machine. */
+  readonly hosts: () => readonly string[];
 }
 
 /** Makes libp2p connections out of tunnels. The rest of the node treats them as relayed connections. */
@@ -42,7 +50,7 @@ export class Tunnelling {
    * @throws the error of `direct`, with the reason if a peer has refused to carry the tunnel.
    */
   async dial(
-    peer: PeerId | undefined,
+    { peer, addresses }: DialTarget,
     direct: (signal: AbortSignal) => Promise<LibConnection>,
     signal: AbortSignal,
   ): Promise<LibConnection> {
@@ -57,11 +65,12 @@ export class Tunnelling {
     const dialled = direct(racing);
     const failed = new Promise((resolve) => dialled.catch(resolve));
     const decided = new Promise((resolve) => racing.addEventListener("abort", resolve));
-    const tunnelled = waitAtMost(
-      clock,
-      tunnelLimits.directMs,
-      Promise.race([failed, decided]),
-    ).then(() => this.#open(peer, refusals, racing));
+    const ended = Promise.race([failed, decided]);
+    // A tunnel has none of the rights of the same machine, so it must not overtake a dial that would have them.
+    const hosts = this.#init.hosts();
+    const isHere = addresses.every((address) => isSameHost(address, hosts));
+    const due: Promise<unknown> = isHere ? ended : waitAtMost(clock, tunnelLimits.directMs, ended);
+    const tunnelled = due.then(() => this.#open(peer, refusals, racing));
     try {
       const first = await Promise.any([dialled, tunnelled]);
       for (const attempt of [dialled, tunnelled])
@@ -116,8 +125,13 @@ export class Tunnelling {
     }
   }
 
-  #accept(link: TunnelLink, from: PeerId): TunnelSocket {
-    const { components, log } = this.#init;
+  #accept(link: TunnelLink, from: PeerId): TunnelSocket | undefined {
+    const { components, log, settings } = this.#init;
+    if (settings.viaRelays === false) {
+      const text =
+        "the target has `viaRelays: false`, or no secret and so serves only its own machine";
+      return void link.close("not-carried", text);
+    }
     const socket = this.#socket(link, from);
     // libp2p adds the timeout of a handshake to this signal.
     const { signal } = new AbortController();

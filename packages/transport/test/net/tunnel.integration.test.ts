@@ -6,9 +6,9 @@ import { EchoProtocol, echo } from "./echo.ts";
 
 const listen = ["127.0.0.1:0"];
 
-async function start(transport: TransportFactory) {
+async function start(transport: TransportFactory, openNetwork = true) {
   const services = { echo: echo(), diagnostics: diagnostics({ loopback: true }) };
-  const node = await composeNode({ network: "tunnelled", transport, services });
+  const node = await composeNode({ network: "tunnelled", openNetwork, transport, services });
   onTestFinished(() => node.close());
   return node;
 }
@@ -69,3 +69,13 @@ test.each<[NonNullable<Libp2pTransportOptions["relay"]>, string]>([
     await expect(open()).rejects.toThrow(reason);
   },
 );
+
+test("a node that is confined to its machine accepts no tunnel, and says why", async () => {
+  const { carrier, tool } = await startThree();
+  const confined = await start(libp2pTransport({ listen }), false);
+  carrier.echo.context.setAddresses(confined.peer, confined.addresses);
+  tool.echo.context.setAddresses(confined.peer, ["127.0.0.1:1"]);
+  await expect(tool.echo.context.open(EchoProtocol, confined.peer)).rejects.toThrow(
+    "only its own machine",
+  );
+});
