@@ -83,6 +83,8 @@ describe("founding", () => {
 test("a space whose holder was dismissed is not intact once a successor has started", () => {
   const intactWith = (others = {}) => newPlanner().plan(round({ ...oneShort, ...others })).intact;
   expect([intactWith(), intactWith({ d: node() })]).toEqual([["events"], []]);
+  expect(intactWith({ d: node([], { health: "sick" }) })).toEqual([]);
+  expect(intactWith({ d: node([], { quotaBytes: 1 }) })).toEqual([]);
 });
 
 describe("deleting", () => {

@@ -168,8 +168,14 @@ export function isIntact(space: ActiveSpace, cluster: ClusterState): boolean {
   const { name, holders, replicas, isComplete } = space;
   const isSound = (peer: string): boolean =>
     cluster.replicaOf(peer, name)?.isOnline === true && !cluster.nodes.get(peer)?.isClosing;
-  // A network with fewer machines than `replicas` is never complete.
-  return holders.every(isSound) && (isComplete || holders.length < replicas);
+  // A network with fewer machines than `replicas` is never complete. A machine that is too small or sick is no excuse.
+  const lacksMachines =
+    holders.length < replicas &&
+    [...cluster.nodes].every(
+      ([peer, { spaces }]) =>
+        !spaces.includes(name) || holders.includes(peer) || cluster.isDrained(peer),
+    );
+  return holders.every(isSound) && (isComplete || lacksMachines);
 }
 
 /** True if a data node is a learner that is still receiving its copy of a space. */
