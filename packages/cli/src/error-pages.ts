@@ -84,7 +84,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   QUOTA_EXCEEDED: {
     meaning:
       "The key space or a ticket has reached its quota, or a collection its limit, so nothing was written.",
-    hint: "find the large collections with mosaik collections ls and delete data, or restart the data nodes with a higher --quota",
+    hint: "find the large collections with mosaik collections ls and delete data, or run mosaik doctor, which says whether to start a data node or to raise --quota",
   },
   TOO_LARGE: {
     meaning: "A value exceeds a size limit, so it was not sent.",

@@ -494,8 +494,13 @@ export const placement = {
 export const sharing = {
   /** The part of an equal share that a space keeps however little it uses, so that it can start to grow. */
   keptPart: 1 / 4,
-  /** The share that a space asks for, as a multiple of its data. Writes use the difference while a new share is committed. */
-  growth: 2,
+  /**
+   * The least room that a space asks for beyond its data, as a part of that data. It keeps a space whose share can still
+   * grow below {@link quotaCalmShare}, so that it does not count as nearly full.
+   */
+  headroomMin: 0.35,
+  /** A voter holds the quota down if another offers this multiple of its share. Equal voters differ by less. */
+  heldDownRatio: 1.1,
   /** The quota is divided again when a space has grown or shrunk by this part of its free room. */
   stepOfRoom: 1 / 8,
   /** The smallest such step, as a part of its share, because each new share costs an entry in the log. */

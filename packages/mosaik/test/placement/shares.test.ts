@@ -2,8 +2,9 @@
 
 import { moveData } from "@mosaik/store/internal";
 import { defineMap, type SharedMap, silentLogger } from "mosaik";
+import { watchNetwork } from "mosaik/operations";
 import { createTestCluster } from "mosaik/testing";
-import { expect, test } from "vitest";
+import { assert, expect, test } from "vitest";
 import { z } from "zod";
 
 const mapIn = (space: string) => defineMap(`in-${space}`, { schema: z.string(), space });
@@ -35,6 +36,27 @@ test("a space takes all but a quarter of the others' shares, and gives the room 
   await events.clear();
   await cluster.advance(100); // the lower share is committed first, and then the higher one
   expect([await fill(jobs), await fill(events)]).toEqual([26, 2]);
+});
+
+test("a voter that is down leaves a space its part of the free room, and is named when that is used up", async () => {
+  await using cluster = await start(600_000);
+  const client = await cluster.addNode();
+  const [events, jobs] = [await client.open(mapIn("events")), await client.open(mapIn("jobs"))];
+  for (let at = 0; at < 15; at++) await events.set(`${at}`, "x".repeat(19_000));
+  await cluster.advance(100);
+  const [, , voter] = cluster.dataNodes;
+  assert(voter);
+  cluster.crash(voter);
+  await cluster.advance(5_000);
+  expect(await fill(jobs)).toBe(5);
+  await expect(jobs.set("more", "x".repeat(19_000))).rejects.toThrow(
+    new RegExp(`${voter.peer} holds the quota down.* start or replace it`),
+  );
+  await using network = watchNetwork(client);
+  const { problems } = await cluster.advanceUntil(network.settle());
+  expect(problems.filter(({ title }) => title.endsWith("full"))).toMatchObject([
+    { title: "The space jobs is nearly full", remedy: expect.stringMatching(/^start or replace /) },
+  ]);
 });
 
 test("a collection moves to a space whose share has to grow for it, unless the machines lack the room", async () => {

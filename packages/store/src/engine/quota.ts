@@ -5,6 +5,7 @@ import {
   quotaReserveBytesMin,
   quotaReserveShare,
   quotaWarningShare,
+  sharing,
 } from "../config.ts";
 import type { Capacity, QuotaState } from "./head.ts";
 import { holdersCollection, leasesCollection, noticesCollection } from "./lock/lease-operations.ts";
@@ -19,10 +20,6 @@ export const noQuota: QuotaState = { capacities: [], overheadBytes: 0, inherited
 
 /** `nearly-full`: writes still work. `full`: writes that grow the data are refused, or soon will be. */
 export type QuotaLevel = "ok" | "nearly-full" | "full";
-
-/** Explains why a message names a quota that nobody has set. */
-export const howQuotaIsShared =
-  "That quota is its share of a data node's quotaBytes, of which any other spaces there keep their data and some room to grow";
 
 const coordinationCollections = [
   leasesCollection,
@@ -155,6 +152,26 @@ export class Quota {
     this.#head.quota = { ...state, inheritedBytes: bytes > this.limitBytes ? bytes : 0 };
   }
 
+  /**
+   * Explains where the quota comes from, and how to get room. The replicated state does not tell a voter that is down
+   * from one that is smaller, so the advice covers both.
+   */
+  get advice(): string {
+    const { capacities } = this.#head.quota;
+    const [smallest, largest] = [capacities[0], capacities.at(-1)];
+    const shared =
+      "That quota is its share of a data node's quotaBytes, of which any other spaces there keep their data and some room to grow";
+    const deletion = "data that you no longer need (mosaik collections ls shows the sizes)";
+    const higher = "with a higher quotaBytes (mosaik node --quota)";
+    if (!smallest || !largest || largest.bytes < sharing.heldDownRatio * smallest.bytes)
+      return `${shared}. Delete ${deletion}, or, while all data nodes are up, restart them one by one ${higher}`;
+    return (
+      `${shared}. The voter ${smallest.peer} holds the quota down: it has not raised its share, while another offers ` +
+      `${formatBytes(largest.bytes)}. If it is down, start or replace it, and restart no other data node until then. ` +
+      `Otherwise delete ${deletion}, or restart it ${higher}`
+    );
+  }
+
   /** The error of a write that would grow the data by `bytes` beyond what is allowed. */
   refusal(bytes: number): MosaikError {
     const quotaBytes = this.limitBytes;
@@ -162,8 +179,7 @@ export class Quota {
     const peer = this.#head.quota.capacities[0]?.peer;
     const message =
       `the key space is full, so nothing was written: it uses ${formatBytes(usedBytes)} of its quota of ` +
-      `${formatBytes(quotaBytes)}, and the write needs ${formatBytes(bytes)} more. ${howQuotaIsShared}. Delete data that you no longer ` +
-      "need (mosaik collections ls shows the sizes), or restart the data nodes with a higher quotaBytes (mosaik node --quota)";
+      `${formatBytes(quotaBytes)}, and the write needs ${formatBytes(bytes)} more. ${this.advice}`;
     const data = { usedBytes, quotaBytes, peer };
     return new MosaikError("QUOTA_EXCEEDED", message, { detail: "key-space", data });
   }

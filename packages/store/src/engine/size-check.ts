@@ -170,10 +170,10 @@ function checkLimit(collection: StoredCollection, before: Size): void {
   }
 }
 
-function tooManyLeases({ limitBytes, reserveBytes, usedBytes }: Quota): MosaikError {
+function tooManyLeases({ advice, limitBytes, reserveBytes, usedBytes }: Quota): MosaikError {
   const message =
     `the key space is full, and locks, elections and workers have used up their reserve of ${formatBytes(reserveBytes)}. ` +
-    "Release locks, delete data, or restart the data nodes with a higher quotaBytes (mosaik node --quota)";
+    `Release locks, or make room within the quota. ${advice}`;
   const data = { usedBytes, quotaBytes: limitBytes };
   return new MosaikError("QUOTA_EXCEEDED", message, { detail: "key-space", data });
 }

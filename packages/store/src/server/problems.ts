@@ -23,14 +23,16 @@ export const SpaceSplit = defineProblem<{ space: string }>("data.split", {
 export const SpaceFull = defineProblem<{ space: string }>("data.full", {
   severity: "error",
   title: ({ space }) => `${spaceInTitle(space)} is full`,
-  remedy: "delete data, or restart the data nodes one by one with a higher --quota or quotaBytes",
+  remedy:
+    "start or replace any data node that is down; otherwise delete data, or restart the data nodes one by one with a higher --quota or quotaBytes",
 });
 
 /** The space is close to its quota. */
 export const SpaceNearlyFull = defineProblem<{ space: string }>("data.nearly-full", {
   severity: "warning",
   title: ({ space }) => `${spaceInTitle(space)} is nearly full`,
-  remedy: "delete data, or restart the data nodes one by one with a higher --quota or quotaBytes",
+  remedy:
+    "start or replace any data node that is down; otherwise delete data, or restart the data nodes one by one with a higher --quota or quotaBytes",
 });
 
 /** A space cannot be founded, or cannot get one of its replicas. */

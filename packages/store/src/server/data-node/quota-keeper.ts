@@ -3,7 +3,7 @@ import { backoffMs, formatBytes } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { quotaCalmShare, retryBackoff } from "../../config.ts";
 import type { Capacity } from "../../engine/head.ts";
-import { howQuotaIsShared, type QuotaLevel } from "../../engine/quota.ts";
+import type { QuotaLevel } from "../../engine/quota.ts";
 import { SpaceFull, SpaceNearlyFull } from "../problems.ts";
 import type { KeyspaceMember } from "./member.ts";
 
@@ -117,7 +117,7 @@ export class QuotaKeeper {
         : "is nearly full, and will refuse writes that grow the data";
     const message =
       `the key space ${state}: it uses ${formatBytes(usedBytes)} of its quota of ${formatBytes(quotaBytes)}. ` +
-      `${howQuotaIsShared}. Delete data, or restart the data nodes with a higher quotaBytes (mosaik node --quota)`;
+      quota.advice;
     const problem = level === "full" ? SpaceFull : SpaceNearlyFull;
     const details = { usedBytes, quotaBytes, setBy: head.quota.capacities[0]?.peer };
     this.#problems.set(problem, { space: this.#member.space }, message, details);

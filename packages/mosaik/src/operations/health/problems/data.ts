@@ -177,6 +177,8 @@ function full(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): Fo
   if (latest?.quota === undefined || latest.quota.level === "ok") return [];
   const { level, usedBytes, limitBytes, setBy, areJobsHeld } = latest.quota;
   const isFull = level === "full";
+  const voter = snapshot.nameOf(setBy);
+  const isVoterAbsent = !dataNodes.some(({ peer }) => peer === setBy);
   return [
     found({
       id: `data ${level} ${name}`,
@@ -186,12 +188,14 @@ function full(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): Fo
       subject: dataOf(name),
       title: `The ${snapshot.namesSpaces ? `space ${name}` : "key space"} is ${isFull ? "full" : "nearly full"}`,
       evidence:
-        `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, its share of the quota of ${snapshot.nameOf(setBy)}` +
+        `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, its share of the quota of ${voter}` +
+        (isVoterAbsent ? ", which is absent and cannot raise that share" : "") +
         (isFull ? "; writes that add data are refused" : "") +
         (areJobsHeld ? ", and no job starts, because results have used up the reserve" : ""),
-      remedy:
-        "restart the data nodes one by one with a higher --quota or quotaBytes, or delete data from the largest collections",
-      command: "mosaik collections ls",
+      remedy: isVoterAbsent
+        ? `start or replace ${voter}, and restart no other data node until then`
+        : "while all data nodes are up, restart them one by one with a higher --quota or quotaBytes, or delete data from the largest collections",
+      command: isVoterAbsent ? "mosaik data status" : "mosaik collections ls",
     }),
   ];
 }

@@ -7,9 +7,10 @@ const using = (...sizes: number[]) =>
 
 test("shares are equal until a space uses half of its share, and then follow its data", () => {
   expect(shareQuota(900, using(150, 10, 20))).toEqual([300, 300, 300]);
-  expect(shareQuota(900, using(250, 10, 20))).toEqual([500, 200, 200]);
-  expect(shareQuota(900, using(500, 10, 20))).toEqual([750, 75, 75]);
-  expect(shareQuota(900, using(450, 150))).toEqual([675, 225]);
+  expect(shareQuota(900, using(250, 10, 20))).toEqual([456, 222, 222]);
+  expect(shareQuota(900, using(500, 10, 20))).toEqual([675, 112, 112]);
+  expect(shareQuota(900, using(600, 10, 20))).toEqual([750, 75, 75]);
+  expect(shareQuota(900, using(450, 150))).toEqual([603, 297]);
 });
 
 test("a quota that is lowered below the data is divided in proportion to the data", () => {

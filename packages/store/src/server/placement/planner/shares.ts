@@ -19,6 +19,11 @@ export interface StorageDemand {
  * except that a space which needs more gets what the others do not need (max-min fairness with floors).
  */
 export function shareQuota(quotaBytes: number, demands: readonly StorageDemand[]): number[] {
+  // Writes use the headroom while a new share is committed. It is modest, because the other spaces cannot get it back
+  // while a voter is down.
+  const evenBytes = (quotaBytes - sum(demands.map((one) => one.usedBytes))) / demands.length;
+  const headroomOf = (usedBytes: number): number =>
+    Math.floor(Math.max(sharing.headroomMin * usedBytes, Math.min(usedBytes, evenBytes)));
   // The needs of a space, the most urgent first. The first need that does not fit is met in proportion.
   const needs: readonly ((demand: StorageDemand) => number)[] = [
     ({ usedBytes, limitBytes }) => Math.min(usedBytes, limitBytes),
@@ -26,7 +31,7 @@ export function shareQuota(quotaBytes: number, demands: readonly StorageDemand[]
     () => keptBytes(quotaBytes, demands.length),
     // Data beyond the quota comes only now, or a full space could take the room of the others reserve by reserve.
     ({ usedBytes }) => usedBytes,
-    ({ usedBytes }) => sharing.growth * usedBytes,
+    ({ usedBytes }) => usedBytes + headroomOf(usedBytes),
   ];
   let floors = demands.map(() => 0);
   for (const need of needs) {
