@@ -12,7 +12,7 @@ export { type ClientFlow, type ClientReport, ClientSection } from "./client/clie
 export { dataNodesOffering, servedSpaces } from "./client/data-nodes.ts";
 export type { TransactionExecutor } from "./client/definition.ts";
 export { inventoryPages } from "./client/keyspace.ts";
-export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./client/offers.ts";
+export { dataNodeOffer, offeredSpaces, placementOffer, spaceOfferKind } from "./client/offers.ts";
 export { DataLost } from "./client/problems.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
 export { defineAttachedMap } from "./collections/map/map.ts";
@@ -75,7 +75,6 @@ export {
   RecreateAction,
   RetireAction,
 } from "./server/placement/sections.ts";
-export { placementOffer } from "./server/placement/wire.ts";
 export { PlacementBlocked, SpaceFull, SpaceNearlyFull, SpaceSplit } from "./server/problems.ts";
 export {
   describeCollection,

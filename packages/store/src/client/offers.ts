@@ -16,7 +16,10 @@ export interface Offer {
   readonly id: Digest;
 }
 
-/** The offer of every data node. */
+/** The offer of every data node, whether it holds anything or not. */
+export const placementOffer: Offer = { kind: "keyspace", id: digest("mosaik/placement") };
+
+/** The offer of every data node that holds a space. */
 export const dataNodeOffer: Offer = { kind: "keyspace", id: digest("mosaik/keyspace") };
 
 /** The offer of a data node whose default space stands in for every other, as on a laptop. */

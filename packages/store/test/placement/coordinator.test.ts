@@ -2,6 +2,7 @@
 
 import { createLogger, InvariantError } from "@mosaik/primitives";
 import { expect, test, vi } from "vitest";
+import { placementOffer } from "../../src/client/offers.ts";
 import {
   changeRecords,
   type NetworkRecords,
@@ -9,7 +10,7 @@ import {
 } from "../../src/engine/spaces/records.ts";
 import { Coordinator, type CoordinatorInit } from "../../src/server/placement/coordinator.ts";
 import type { PlacementNodeReport } from "../../src/server/placement/planner/reports.ts";
-import { type Poll, placementOffer, placementProtocol } from "../../src/server/placement/wire.ts";
+import { type Poll, placementProtocol } from "../../src/server/placement/wire.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
 import { leader, node, record, replica } from "./reports.ts";
 

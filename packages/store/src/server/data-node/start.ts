@@ -10,6 +10,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { ProblemReporter } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
+import { placementOffer } from "../../client/offers.ts";
 import { placement, requestTimeoutMs } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
@@ -35,7 +36,6 @@ import {
   foundedOffer,
   type PlacementLink,
   type Poll,
-  placementOffer,
   placementProtocol,
 } from "../placement/wire.ts";
 import { PlacementBlocked } from "../problems.ts";

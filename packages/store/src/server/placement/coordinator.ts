@@ -3,6 +3,7 @@ import { InvariantError, MosaikError, type PeerId, type Timer } from "@mosaik/pr
 import { abortable, Deadline, isSameValue, sleep } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
+import { placementOffer } from "../../client/offers.ts";
 import { placement } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
@@ -12,7 +13,7 @@ import { PlacementBlocked } from "../problems.ts";
 import { type PlacementPlan, Planner, type PollRound } from "./planner/planner.ts";
 import type { Drain, PlacementNodeReport } from "./planner/reports.ts";
 import type { PlacementReport } from "./sections.ts";
-import { type PlacementLink, type Poll, placementOffer, placementProtocol } from "./wire.ts";
+import { type PlacementLink, type Poll, placementProtocol } from "./wire.ts";
 
 /** What a {@link Coordinator} needs of its data node. */
 export interface CoordinatorInit {

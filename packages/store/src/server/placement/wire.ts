@@ -11,9 +11,6 @@ import {
   spaceSchema,
 } from "./planner/reports.ts";
 
-/** The offer of every data node, whether it holds anything or not. */
-export const placementOffer = { kind: "keyspace", id: digest("mosaik/placement") } as const;
-
 /** The offer of a data node that knows that the default space has been founded on disk. */
 export const foundedOffer = { kind: "keyspace", id: digest("mosaik/placement/founded") } as const;
 
