@@ -18,7 +18,7 @@ import {
   keyspaceProtocol,
 } from "../engine/wire.ts";
 import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
-import { nodesOffering, spaceOffer } from "./offers.ts";
+import { nodesOffering, placementOffer, spaceOffer } from "./offers.ts";
 
 /** A data node that the client has a link to, or is dialling. */
 interface DataNodeCandidate {
@@ -327,6 +327,8 @@ export class DataNodeConnection {
       const cause = whyAlone ?? "it has not received the catalog of its seeds: read its warnings";
       return `this node knows no data node, because ${cause}`;
     }
+    if (dataNodesOffering(this.#context, this.#discovery, placementOffer).length > 0)
+      return "data nodes run, but none holds the data; `mosaik status` says what to do";
     const start =
       'pass `dir` or `data: "memory"` to createNode in at least one process, or run `mosaik node --dir`';
     if (whyAlone === undefined) return `the network has no data node: ${start}`;

@@ -142,11 +142,14 @@ test("new machines found no second default space while one machine without a cop
 test("an empty founder with `joinOnly` starts no default space and says why, but still starts named spaces", () =>
   inCluster(async (cluster) => {
     const { log, lines } = recordingLogger();
-    await cluster.client(); // A data node that reaches none of its seeds founds nothing anyway.
+    const client = await cluster.client(); // A data node that reaches none of its seeds founds nothing anyway.
     const empty = await cluster.dataNode({ founders: 1, joinOnly: true }, { log });
     await cluster.sleep(30_000);
     expect([empty.dataNode.spaces.size, empty.dataNode.unreadySpace]).toEqual([0, "default"]);
     expect(lines.join()).toContain("start it without `joinOnly`");
+    const write = async () =>
+      (await client.open(defineMap("a", { schema: z.string() }))).set("a", "1");
+    await expect(write()).rejects.toThrow("data nodes run, but none holds the data");
     await empty.close();
     const founder = await cluster.restart(empty, {}, { joinOnly: false });
     await settle(cluster, [founder]);

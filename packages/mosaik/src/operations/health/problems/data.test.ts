@@ -35,6 +35,38 @@ test("a network without data nodes has a problem only if a client waits for one"
   ]);
 });
 
+test("data nodes that all hold nothing are one error, whether or not a client waits", () => {
+  const empty = (space: string) =>
+    node("db-1", {
+      placement: {
+        node: {
+          spaces: [space],
+          isDurable: true,
+          quotaBytes: 1e9,
+          founders: 3,
+          health: "ok",
+          wantsToLeave: false,
+          records: [],
+          holds: [],
+        },
+      },
+    });
+  const outage = (remedy: string) => ({
+    state: "failing",
+    problems: [
+      {
+        title: "No running data node has the shared data",
+        remedy: expect.stringContaining(remedy),
+      },
+    ],
+  });
+  expect(assess(empty("default"))).toMatchObject(outage("without --join-only"));
+  expect(assess(empty("default"), waiting)).toMatchObject(outage("without --join-only"));
+  expect(assess(empty("events"))).toMatchObject(outage('with "default" in --space'));
+  const holder = node("db-2", { access: "opening", offers });
+  expect(assess(empty("default"), holder).problems).toEqual([]);
+});
+
 test("a data node that cannot be inspected still counts", () => {
   const closed = node("db-1", { access: "opening", offers });
   expect(assess(waiting, closed).problems).toEqual([]);

@@ -28,6 +28,7 @@ export const disagreeMs = 1_000;
 export function dataProblems(snapshot: NetworkSnapshot): FoundProblem[] {
   return [
     ...snapshot.missingSpaces.map((space) => missing(snapshot, space)),
+    ...(isDefaultUnheld(snapshot) ? [unheld(snapshot)] : []),
     ...withoutDataNode(snapshot),
     ...lost(snapshot),
     ...snapshot.spaces.flatMap((space) => [
@@ -105,10 +106,33 @@ function missing(snapshot: NetworkSnapshot, space: string): FoundProblem {
   });
 }
 
+/** True if data nodes run on disk, but none of them holds the default space, is founding it, or remembers it. */
+function isDefaultUnheld({ placement, spaces, missingSpaces }: NetworkSnapshot): boolean {
+  return (
+    placement.machines.some(({ isDurable }) => isDurable) &&
+    !spaces.some(({ name }) => name === defaultSpace) &&
+    !missingSpaces.includes(defaultSpace)
+  );
+}
+
+/** Nobody can tell whether such a network is new, cut off from its data, or has lost it. */
+function unheld(snapshot: NetworkSnapshot): FoundProblem {
+  const { machines } = snapshot.placement;
+  const change = machines.some(({ spaces }) => spaces.includes(defaultSpace))
+    ? "without --join-only (`joinOnly`)"
+    : 'with "default" in --space (`space`)';
+  return {
+    ...missing(snapshot, defaultSpace),
+    evidence: `no data node that answers (${namesOf(snapshot, machines)}) has a copy of it or is founding it`,
+    remedy: `start the data nodes that held it, and check the seeds; only if the network is new or all their disks are lost: start the founders ${change}, and restore a backup if you have one`,
+  };
+}
+
 function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
   const served = snapshot.spaces.map(({ name }) => name);
   return clientsIn(snapshot, "waiting").flatMap(([space, waiting]) => {
     if (served.includes(space) || snapshot.missingSpaces.includes(space)) return [];
+    if (space === defaultSpace && isDefaultUnheld(snapshot)) return [];
     const gone = snapshot.gone.filter((node) => spacesOffered(node).includes(space));
     const isNamed = snapshot.namesSpaces;
     const others = served.length > 0 ? `; data nodes serve only ${listOf(served)}` : "";
