@@ -59,8 +59,15 @@ function exposureOf({ listen, announce, viaRelays, origins }: Libp2pSettings): s
   const listened = listen.find((address) => !isLocalAddress(address));
   if (listened !== undefined) return `listen on ${formatAddress(listened)}`;
   // A proxy at that address passes connections on to the loopback interface.
-  const announced = announce.find((address) => !isLocalAddress(address));
+  const announced = announce.find(
+    (address) => !isLocalAddress(address) && !isUnderLocalhost(address),
+  );
   if (announced !== undefined) return `announce ${formatAddress(announced)}`;
   if (viaRelays) return "be reachable through relays";
   return origins?.includes("*") ? "accept web pages from every origin" : undefined;
+}
+
+/** True for a multiaddr with a name such as `app.localhost`, which RFC 6761 reserves for loopback. */
+function isUnderLocalhost(address: string): boolean {
+  return /^\/dns[46]?\/[^/]+\.localhost\.?\//i.test(address);
 }
