@@ -21,7 +21,7 @@ beforeEach(resetDatabase);
 it("a relay needs the documented grants and a writer none, and a row beyond them is held and counted", () => {
   const scene = new Scene();
   return scene.play(async () => {
-    const dataNode = await scene.start({ data: "memory" });
+    const dataNode = await scene.start({ data: "memory", founders: 1 });
     const writer = await scene.visit([{ class: "join", grants: [] }]);
     const outbox = createOutbox(writer);
     await db.transaction(async (tx) => {
@@ -55,7 +55,7 @@ it("a relay needs the documented grants and a writer none, and a row beyond them
 it("the grant for the receipts opens nothing else, and no grant on a target opens its receipts", () => {
   const scene = new Scene();
   return scene.play(async () => {
-    await scene.start({ data: "memory" });
+    await scene.start({ data: "memory", founders: 1 });
     async function tryToClear(grants: Grants, name: string, kind = "map"): Promise<unknown> {
       const node = await scene.visit([{ class: "join", grants }]);
       const collection = { ...receiptMapOf(Mails), name, kind };
@@ -98,7 +98,7 @@ it("a job continues the trace of the call that has added it", () => {
     },
   };
   return scene.play(async () => {
-    const node = await scene.start({ data: "memory", telemetry: () => ({ tracer }) });
+    const node = await scene.start({ data: "memory", founders: 1, telemetry: () => ({ tracer }) });
     const outbox = createOutbox(node);
     await db.transaction((tx) => outbox.add(tx, Mails, "ann"));
     outbox.relay(db);
