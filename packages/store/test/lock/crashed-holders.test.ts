@@ -49,7 +49,14 @@ function watchWorker(dial: Dial, { address = own, from = proxy, answers = true }
   } as unknown as ServiceContext; // it has the parts that the class uses
   const lease = space.grant({ isExclusive: false, leaseMs: 600_000 });
   const peers = catalog as unknown as Discovery["catalog"]; // likewise
-  const leader = new CrashedHolders(context, peers, "default", space.timers, () => space.expire());
+  const leader = new CrashedHolders(
+    context,
+    peers,
+    "default",
+    space.timers,
+    () => space.expire(),
+    async () => {},
+  );
   catalog.set({ peers: new Map([[ann, { addresses: [address] }]]) });
   leader.setLeading(true);
   const isHeldAfter = (ms: number) => space.world.run(ms).then(() => space.has(lease));
@@ -112,6 +119,13 @@ describe("a worker without a connection to the leader", () => {
     }
     network.disconnect("lost");
     expect([await isHeldAfter(1_000), network.probes]).toEqual([false, 2]);
+  });
+
+  test("counts as crashed although its last renewal is applied after its connection has closed", async () => {
+    const { space, network, isHeldAfter } = watchWorker("refused");
+    network.disconnect("lost");
+    space.renew();
+    expect(await isHeldAfter(1_000)).toBe(false);
   });
 
   test.each(["renews", "reconnects"])("keeps its lease if it %s in time", async (sign) => {

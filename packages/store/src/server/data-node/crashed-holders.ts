@@ -48,13 +48,17 @@ export class CrashedHolders implements Disposable {
   #stopChecking: (() => void) | undefined;
   #isLeading = false;
 
-  /** @param found - called after the timer of a lease was cut short. */
+  /**
+   * @param found - called after the timer of a lease was cut short.
+   * @param flushLog - resolves once everything that this data node has proposed so far is applied.
+   */
   constructor(
     context: ServiceContext,
     catalog: Discovery["catalog"],
     space: string,
     leases: LeaseTimers,
     found: () => void,
+    flushLog: () => Promise<unknown>,
   ) {
     this.#space = space;
     this.#context = context;
@@ -64,7 +68,13 @@ export class CrashedHolders implements Disposable {
     this.#disconnects = context.onDisconnect((peer, { name }) => {
       if (!this.#isLeading) return;
       if (name === "timeout") this.#suspect(peer, "silent");
-      else if (name === "lost" || name === "going-away") this.#suspect(peer, "closed");
+      if (name !== "lost" && name !== "going-away") return;
+      if (leases.nonExclusiveOf(peer).length === 0) return;
+      // A renewal that came over the closed connection may still be on its way through the log, and is no sign of life.
+      flushLog().then(
+        () => this.#isLeading && this.#suspect(peer, "closed"),
+        () => {}, // the next leader suspects the worker
+      );
     });
   }
 

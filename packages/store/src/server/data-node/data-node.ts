@@ -309,7 +309,18 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
       changed,
     });
     this.audits = new LeaseAudits(context, this, this.registry);
-    this.#crashes = new CrashedHolders(context, discovery.catalog, space, this.leases, changed);
+    const flushLog = async (): Promise<void> => {
+      const stamp = this.clock.stamp();
+      if (stamp !== undefined) await this.group.propose({ kind: "tick", ...stamp, writes: [] });
+    };
+    this.#crashes = new CrashedHolders(
+      context,
+      discovery.catalog,
+      space,
+      this.leases,
+      changed,
+      flushLog,
+    );
     const loads = new PeerLoads(context.clock);
     const ownRights = new ClientRights(context.gate, this.registry, context.peer);
     readers.set(space, {
