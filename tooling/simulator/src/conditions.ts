@@ -22,6 +22,8 @@ export interface Conditions {
   readonly seeds: "addresses" | "name" | "balancer";
   /** The length of the log after which a data node takes a checkpoint, or in memory a snapshot. Default: as in production. */
   readonly snapshotEntries: number | undefined;
+  /** Whether each data node draws small limits for its log whenever it starts. Default: as in production. */
+  readonly hasSmallLimits?: boolean | undefined;
   /** A message takes between one and this many milliseconds. */
   readonly latencyMsMax: number;
   /** The bandwidth of each connection in each direction. `sim.degradeNetwork` can change it. Default: no limit. */
@@ -70,6 +72,8 @@ export function combineConditions(
     seedsPointOneWay: all.some((one) => one.seedsPointOneWay),
     seeds: wishes.find((one) => one.seeds)?.seeds ?? defaults.seeds,
     snapshotEntries: snapshots.length === 0 ? undefined : Math.min(...snapshots),
+    // Some workloads measure speed, so all must agree.
+    hasSmallLimits: all.every((one) => one.hasSmallLimits),
     latencyMsMax: Math.max(...all.map((one) => one.latencyMsMax)),
     bytesPerSecond: all.find((one) => one.bytesPerSecond)?.bytesPerSecond,
     faults: faults.filter((fault) => !excludedFaults.includes(fault)),

@@ -1,10 +1,11 @@
 // What a simulated node has in place of the real world.
-import { groups, type LogStorage } from "@mosaik/groups";
+import { type GroupTuning, groups, type LogStorage } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
 import { type Ed25519, peerId } from "@mosaik/primitives";
 import { wiredDataNode } from "@mosaik/store/internal";
 import { modelEngine } from "@mosaik/store/internal/memory";
 import { diagnostics, type ServiceFactories } from "@mosaik/transport";
+import { Dice } from "./dice.ts";
 import type { Machine } from "./machine.ts";
 import type { Simulation } from "./simulation.ts";
 
@@ -47,8 +48,23 @@ export function simulatedServices(machine: Machine, sim: Simulation): ServiceFac
       probationMs: conditions.probationMs,
       quotaBytes: machine.quotaBytes,
       leaveOnClose: machine.leaveOnClose,
-      tuning: snapshotEntries === undefined ? {} : { snapshotEntries, snapshotTrailing: 10 },
+      tuning: {
+        ...(snapshotEntries !== undefined && { snapshotEntries, snapshotTrailing: 10 }),
+        ...(conditions.hasSmallLimits && drawSmallLimits(new Dice(sim.world.random("limits")))),
+      },
       timings: { bootstrapDelayMs: 500 },
     }),
+  };
+}
+
+/** Limits that a short run crosses. That may cost time, but must not change any answer. */
+function drawSmallLimits(dice: Dice): GroupTuning {
+  return {
+    appendEntriesMax: dice.pick([8, 64]),
+    inflightMessagesMax: dice.pick([2, 8]),
+    logMemoryBytes: dice.pick([0, 2_048]),
+    heldLogBytes: dice.pick([16_384, 262_144]),
+    applyBacklogBytes: dice.pick([16_384, 262_144]),
+    peerFetchEntries: dice.pick([5, 50]),
   };
 }

@@ -14,7 +14,7 @@ export interface Plan {
 
 const mainRoles = roles.filter((role) => !sideRoles.includes(role));
 
-export function drawPlan(dice: Dice): Plan {
+export function drawPlan(dice: Dice, seed: number): Plan {
   const played = new Set(dice.sample(mainRoles, dice.between(2, 3)));
   if (played.has("worker")) played.add("transfers");
   if (played.has("watch") || played.has("replica")) played.add("registers");
@@ -27,6 +27,7 @@ export function drawPlan(dice: Dice): Plan {
       dataNodes,
       isDurable: dice.chance(0.85),
       snapshotEntries: dice.pick([10, 40, 40, 10_000]),
+      hasSmallLimits: seed % 4 === 3,
       latencyMsMax: dice.pick([3, 30]),
       faults: dice.chance(0.05) ? [] : dice.sample(faultNames, dice.between(1, 5)),
       faultEveryMs: dice.between(500, 2_000),
