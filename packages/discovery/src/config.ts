@@ -95,7 +95,8 @@ export const offerQueryLimits = {
   /** The number of ids in one question. */
   idsMax: 1_000,
   /**
-   * How many ids of one kind a node looks for at one peer. The peer is not asked about further ids.
+   * How many ids of one kind a node looks for at one peer. The peer is not asked about further ids,
+   * and the node reports a problem.
    */
   wantedMax: 65_536,
   /** The timeout of a question, and the delay before it is repeated, in milliseconds. */

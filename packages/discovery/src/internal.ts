@@ -19,5 +19,5 @@ export { medianOf } from "./median.ts";
 export { parseTicketFile } from "./own-tickets/ticket-file.ts";
 export { allRules, checkPolicy, checkRule, safePredicate } from "./peer-decisions.ts";
 export { PreferredPeers } from "./preferred-peers.ts";
-export { ClockDiffers, NodeDuplicated } from "./problems.ts";
+export { ClockDiffers, LimitReached, NodeDuplicated } from "./problems.ts";
 export { isLabel } from "./wire.ts";

@@ -7,12 +7,13 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import { concatBytes, Deadline } from "@mosaik/primitives/internal";
-import { defineProtocol, type ServiceContext } from "@mosaik/transport";
+import { defineProtocol, type ProblemReporter, type ServiceContext } from "@mosaik/transport";
 import { replyOf } from "@mosaik/transport/internal";
 import * as v from "valibot";
 import { splitIds } from "./catalog/entry.ts";
 import { offerQueryLimits } from "./config.ts";
 import type { CatalogChange, PeerEntry } from "./discovery.ts";
+import { LimitReached } from "./problems.ts";
 import { isLabel } from "./wire.ts";
 
 const idsSchema = v.pipe(
@@ -75,6 +76,7 @@ export class OfferQueries {
   readonly #peers = new Map<PeerId, LargePeer>();
   readonly #timers = new Set<Timer>();
   readonly #served: Disposable;
+  readonly #problems: ProblemReporter;
   #closed = false;
 
   constructor(
@@ -86,6 +88,7 @@ export class OfferQueries {
     },
   ) {
     this.#context = context;
+    this.#problems = context.diagnostics.problems();
     this.#answered = init.answered;
     this.#served = context.serve(OffersProtocol, (link) => {
       link.listen({
@@ -105,7 +108,12 @@ export class OfferQueries {
   look(kind: string, id: Digest): void {
     for (const [peer, known] of this.#peers) {
       if (known.entry.more?.has(kind) !== true || known.wanted.get(kind)?.has(id)) continue;
-      if ((known.wanted.get(kind)?.size ?? 0) >= offerQueryLimits.wantedMax) continue;
+      if ((known.wanted.get(kind)?.size ?? 0) >= offerQueryLimits.wantedMax) {
+        const limit = `${offerQueryLimits.wantedMax} names looked up at one peer`;
+        const message = `after ${limit}, further offers of that peer are not found: restart this node`;
+        this.#problems.set(LimitReached, { limit, of: `${kind} ${peer}` }, message);
+        continue;
+      }
       add(known.wanted, kind, id);
       add(known.due, kind, id);
       add(known.unanswered, kind, id);
@@ -144,6 +152,7 @@ export class OfferQueries {
     this.#served[Symbol.dispose]();
     for (const timer of this.#timers) timer.cancel();
     this.#peers.clear();
+    this.#problems[Symbol.dispose]();
   }
 
   /**
@@ -159,6 +168,7 @@ export class OfferQueries {
       const now = more?.get(kind);
       if (now === undefined) {
         for (const sets of [known.wanted, known.due, known.unanswered]) sets.delete(kind);
+        this.#problems.clear(LimitReached, { of: `${kind} ${entry.peer}` });
         this.#answered(entry.peer, { kind, asked: [...ids], offered: new Set() });
       } else if (!isSameRun || before.more?.get(kind)?.revision !== now.revision) {
         known.due.set(kind, new Set(ids));

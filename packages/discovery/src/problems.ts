@@ -58,3 +58,17 @@ export const NodeDuplicated = defineProblem("node.duplicate", {
   title: (_, node) => `Two nodes run with the key of ${node}`,
   remedy: "stop the copy, and start it with an empty folder and a new key",
 });
+
+/** A fixed limit keeps something from working. `limit` has the number and the unit, and `of` says what has reached it. */
+export const LimitReached = defineProblem<{ limit: string; of: string }>("limit.reached", {
+  severity: "warning",
+  title: ({ limit }, node) => `${node} has reached the limit of ${limit}`,
+  remedy: "stay below it, since no option raises it",
+});
+
+/** Only a notice, because a machine with many interfaces is usually reached at its first addresses. */
+export const AddressesOmitted = defineProblem("addresses.omitted", {
+  severity: "notice",
+  title: (_, node) => `${node} cannot announce all its addresses`,
+  remedy: "choose some with `announce`",
+});

@@ -435,6 +435,7 @@ class RunningDiscovery implements Discovery {
   #sweep(): void {
     this.#checkClock();
     this.#store.sweep();
+    this.#store.reviewAddresses();
     this.#store.reviewCoordinate();
     this.#sweepDisappeared();
     this.#replication.sweep();

@@ -22,6 +22,7 @@ it("a member that had no room for a bond makes it once there is room", () => {
     const full = await cluster.join(dialler, { founders: 3 });
     await cluster.sleep(5_000);
     expect(full.status.value.bonds).toHaveLength(1);
+    expect(dialler.status.value.problems.map(({ name }) => name)).toContain("limit.reached");
     const isBonded = ({ me }: CounterGroup): boolean =>
       full.status.value.bonds.some((peer) => peer === peerOf(me));
     const refused = others.filter((other) => !isBonded(other));

@@ -172,8 +172,8 @@ export const stateErrorIntervalMs = 10_000;
 export const latestBytesMaxDefault = 64 * 1024 * 1024;
 
 /**
- * The maximum encoded size of an object that is used as a `latestBy` key, in bytes. Keys take
- * memory in addition to their items.
+ * An object that is used as a `latestBy` key is hashed if its encoding has more bytes than this,
+ * because keys take memory in addition to their items.
  */
 export const keyBytesMax = 256;
 
@@ -324,20 +324,14 @@ export const refusedMax = 64;
 export const attemptsMax = 16;
 
 /**
- * For how many producers a consumer measures the round-trip time when it chooses the best
- * producers.
- */
-export const measuredProducersMax = 32;
-
-/**
  * The time between two measurements of the producers' load, in milliseconds. It varies by half at
  * random.
  */
 export const loadIntervalMs = 20_000;
 
 /**
- * The maximum number of producers that one consumer subscribes to. The others wait with the reason
- * `no-capacity`.
+ * The maximum number of producers that one consumer subscribes to. The others wait, and the node
+ * reports a problem.
  */
 export const producersMax = 1_024;
 

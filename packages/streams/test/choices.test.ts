@@ -179,14 +179,20 @@ describe("latestBy", () => {
       expect(logged().map((lines) => lines.length)).toEqual([1, 1]);
     }));
 
-  it("compares keys by their content", () =>
+  it("compares keys of any size by their content", () =>
     inCluster(async (cluster) => {
       const { producer, consumer } = await pair(cluster, State, latestBy);
       await producer.send({ device: "first", round: 0 });
       await cluster.sleep(100);
       const reused = { id: 0 };
       for (const round of [1, 2]) {
-        for (const device of [Uint8Array.of(1), new Date(5), 5])
+        for (const device of [
+          Uint8Array.of(1),
+          new Date(5),
+          5,
+          ["x".repeat(300)],
+          ["x".repeat(301)],
+        ])
           await producer.send({ device, round });
         for (const id of [1, 2])
           await producer.send({ device: Object.assign(reused, { id }), round });
@@ -194,6 +200,6 @@ describe("latestBy", () => {
       await cluster.sleep(100);
       const { items } = read(consumer);
       await cluster.sleep(100);
-      expect(items.map(({ round }) => round)).toEqual([0, 2, 2, 2, 2, 2]);
+      expect(items.map(({ round }) => round)).toEqual([0, 2, 2, 2, 2, 2, 2, 2]);
     }));
 });

@@ -6,6 +6,7 @@ import {
   coordinateWaits,
   type DiscoveryTuning,
   duplicateForgottenMs,
+  entryLimits,
   smallNetworkPeers,
 } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";
@@ -17,7 +18,7 @@ import type {
   PeerEntry,
 } from "../discovery.ts";
 import type { OfferAnswer } from "../offer-queries.ts";
-import { NodeDuplicated } from "../problems.ts";
+import { AddressesOmitted, NodeDuplicated } from "../problems.ts";
 import { CatalogState, type MergeOutcome, type Moment } from "./catalog.ts";
 import { DuplicateOffers } from "./duplicate-offers.ts";
 import {
@@ -277,6 +278,16 @@ export class CatalogStore implements ReplicatedCatalog {
   estimatedRttMs(peer: PeerId): number | undefined {
     const [own, other] = [this.#context.coordinates.settled, this.#state.coordinateOf(peer)];
     return own && other && estimateRoundTripMs(own, other);
+  }
+
+  /** Reports the addresses of this node that do not fit into its entry. */
+  reviewAddresses(): void {
+    const { addresses } = this.#own.entry;
+    const omitted = this.#context.addresses.value.filter((one) => !addresses.includes(one));
+    if (omitted.length === 0) return this.#problems.clear(AddressesOmitted);
+    const { addressesMax, addressBytesMax, bytesMax } = entryLimits;
+    const message = `a catalog entry holds ${addressesMax} addresses of ${addressBytesMax} bytes, and ${bytesMax} bytes in all, so peers do not learn of ${omitted.join(", ")}`;
+    this.#problems.set(AddressesOmitted, {}, message);
   }
 
   /**

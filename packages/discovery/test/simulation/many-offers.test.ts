@@ -1,7 +1,8 @@
 /** @module-tag slow */
 
 import { type Digest, digest } from "@mosaik/primitives";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { entryLimits, offerQueryLimits } from "../../src/config.ts";
 import { Cluster, type ClusterNode, entryOf } from "../cluster.ts";
 
 const kind = "stream.producer";
@@ -83,5 +84,30 @@ test("what was announced before the 65th offer of a kind still stands in the ent
   expect(before?.size).toBe(64);
   expect(entryOf(b, a)?.offers.get(kind)).toEqual(before);
   expect(entryOf(b, a)?.more?.get(kind)?.count).toBe(65);
+  await cluster.close();
+});
+
+test("a node reports that it looks for too many ids at a peer, until that peer leaves", async () => {
+  const { wantedMax } = offerQueryLimits;
+  Object.assign(offerQueryLimits, { wantedMax: 2 });
+  onTestFinished(() => void Object.assign(offerQueryLimits, { wantedMax }));
+  const cluster = new Cluster({ seed: 73 });
+  const [a, b] = [await cluster.start("a"), await cluster.start("b")];
+  await cluster.converge({ withinMs: 2_000 });
+  for (let at = 0; at < 70; at++) b.discovery.offer(kind, stream(at));
+  await cluster.world.run(1_000);
+  for (const at of [65, 66, 67]) offerers(a, stream(at));
+  expect(a.network.status.value.problems).toMatchObject([{ name: "limit.reached" }]);
+  await cluster.stop(b);
+  expect(a.network.status.value.problems).toEqual([]);
+  await cluster.close();
+});
+
+test("a node reports an address that does not fit into its entry", async () => {
+  const cluster = new Cluster({ seed: 74 });
+  const address = `/memory/${"a".repeat(entryLimits.addressBytesMax)}`;
+  const a = await cluster.start("a", { address });
+  await cluster.world.run(2_000);
+  expect(a.network.status.value.problems).toMatchObject([{ name: "addresses.omitted" }]);
   await cluster.close();
 });

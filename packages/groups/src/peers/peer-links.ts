@@ -1,8 +1,15 @@
 import type { Discovery, PeerInfo } from "@mosaik/discovery";
-import type { PreferredPeers } from "@mosaik/discovery/internal";
+import { LimitReached, type PreferredPeers } from "@mosaik/discovery/internal";
 import { decodeId, encodeId, isMosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { Deadline, every } from "@mosaik/primitives/internal";
-import type { CloseReason, Grant, LinkListener, Right, ServiceContext } from "@mosaik/transport";
+import type {
+  CloseReason,
+  Grant,
+  LinkListener,
+  ProblemReporter,
+  Right,
+  ServiceContext,
+} from "@mosaik/transport";
 import { bondLimits } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupPolicy } from "../machine-definition.ts";
@@ -59,6 +66,7 @@ export class PeerLinks {
   readonly #init: PeerLinksInit;
   readonly #plan: BondDialer;
   readonly #signatures: SignatureCheck;
+  readonly #problems: ProblemReporter;
   /**
    * The rights that a peer needs for any bond, and the rights that it needs to write or to be a
    * member.
@@ -102,6 +110,7 @@ export class PeerLinks {
     const isObserver = memberKind === "observer";
     this.#init = init;
     this.#plan = new BondDialer(context.peer, context.random, isObserver);
+    this.#problems = context.diagnostics.problems();
     this.#signatures = new SignatureCheck(context, identity.id, init.machine);
     const { clock, gate } = context;
     if (isObserver && init.preferred) {
@@ -339,6 +348,7 @@ export class PeerLinks {
     this.#watching[Symbol.dispose]();
     this.#stopComparing?.();
     this.#signatures.close();
+    this.#problems[Symbol.dispose]();
     for (const { link } of [...this.#pending, ...this.#bonds.values()]) link.close(reason);
   }
 
@@ -573,12 +583,21 @@ export class PeerLinks {
   #changed({ memberKind, link }: PeerLink, by: 1 | -1): void {
     if (memberKind === "observer") {
       this.#observers += by;
+      this.#reportIfFull(this.#observers, bondLimits.observersMax, "observers of one member");
       return;
     }
     this.#revision++;
     const others = this.#peers.filter((peer) => peer !== link.peer);
     this.#peers = by > 0 ? [...others, link.peer].sort() : others;
     this.#announce();
+    this.#reportIfFull(this.#peers.length, bondLimits.bondsMax, "members of a group");
+  }
+
+  #reportIfFull(count: number, countMax: number, unit: string): void {
+    const facts = { limit: `${countMax} ${unit}`, of: this.#init.identity.announced };
+    if (count < countMax) return this.#problems.clear(LimitReached, facts);
+    const message = `beyond ${facts.limit}, further nodes cannot join here: let fewer nodes join the group`;
+    this.#problems.set(LimitReached, facts, message);
   }
 
   /** Announces the list of bonds to bonded peers, after a short delay that collects several changes. */

@@ -96,3 +96,8 @@ it("the producers with the fewest consumers are chosen, and replaced if another 
   expect(chosen(best, [a, b])).toEqual(["a", "b"]);
   expect(() => new BestProducers(1, "cpu" as "least-busy")).toThrow(/expected "nearest"/);
 });
+
+it("a new producer is measured however many others have been", () => {
+  const known = Array.from({ length: 100 }, (_, at) => candidate(`p${at}`, 10 + at));
+  expect(chosen(new BestProducers(1), [...known, candidate("new")])).toEqual(["p0", "new"]);
+});

@@ -2,7 +2,6 @@ import type { PeerInfo, PeerPreference } from "@mosaik/discovery";
 import { PreferredPeers } from "@mosaik/discovery/internal";
 import type { PeerId } from "@mosaik/primitives";
 import { checkInteger } from "@mosaik/primitives/internal";
-import { measuredProducersMax } from "../config.ts";
 
 /** A producer that a consumer may choose. */
 export interface ProducerCandidate {
@@ -83,8 +82,7 @@ export class BestProducers {
     const isNew = !this.#rttMs.has(info.peer);
     this.#measure(info);
     if (isNew && info.rttMs !== undefined) this.#rank();
-    const measured = this.needsLoads ? this.#loads : this.#rttMs;
-    if (this.#scoreOf(info) === undefined) return measured.size < measuredProducersMax;
+    if (this.#scoreOf(info) === undefined) return true;
     if (this.#chosen.includes(info.peer)) return true;
     return isSubscribed && !this.#counted.every((peer) => this.#active.has(peer));
   }

@@ -3,6 +3,7 @@ import { concatBytes } from "@mosaik/primitives/internal";
 import { frame, frameKinds } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { rememberedMax } from "../config.ts";
 import { defineStream } from "../define-stream.ts";
 import { emptyInbox, Inbox, type InboxSelection } from "./inbox.ts";
 import type { RawSource } from "./raw-source.ts";
@@ -70,6 +71,18 @@ function drain(box: Inbox<number>): string[] {
 }
 
 describe("an inbox", () => {
+  it("keeps the position of a steady producer while thousands of others come and go", () => {
+    const steady = new NotedSource("steady");
+    const box = inbox();
+    for (let at = 0; at < rememberedMax; at++) {
+      box.onBatch(steady, frames(1), 1, at);
+      box.onBatch(new NotedSource(`brief ${at}`), frames(1), 1, 0);
+    }
+    drain(box);
+    expect(box.position.size).toBe(rememberedMax);
+    expect(box.position.get(steady.peer)?.sequence).toBe(rememberedMax);
+  });
+
   it("keeps the order of arrival over its producers, and counts each one's items", () => {
     const [a, b] = [new NotedSource("a"), new NotedSource("b")];
     const box = inbox();

@@ -347,6 +347,7 @@ export class Inbox<Item> implements RawListener {
   }
 
   #moveTo({ source: { peer, incarnation }, sequence }: InboxEntry): void {
+    this.#position.delete(peer); // moves it to the end, so that a producer in use is not forgotten
     this.#position.set(peer, { incarnation, sequence });
     if (this.#position.size <= rememberedMax) return;
     const [oldest = peer] = this.#position.keys();

@@ -1,5 +1,5 @@
 import type { PeerEntry, PeerInfo, PeerPreference, PeerRule } from "@mosaik/discovery";
-import { checkRule } from "@mosaik/discovery/internal";
+import { checkRule, LimitReached } from "@mosaik/discovery/internal";
 import { encodeId, type PeerId, type Timer, WatchSource } from "@mosaik/primitives";
 import { checkInteger, checkOptions, jitter, type OptionNames } from "@mosaik/primitives/internal";
 import type { ProblemReporter } from "@mosaik/transport";
@@ -352,6 +352,7 @@ export class RawConsumer {
       else subscription?.withdraw();
       this.#problems.clear(StreamIncompatible, { producer: peer });
     }
+    if (!this.#isSlotNeeded) this.#problems.clear(LimitReached);
     this.#forgetOldest();
     this.#updateConnected();
   }
@@ -392,6 +393,12 @@ export class RawConsumer {
   }
 
   #acquireSlot(): boolean {
+    if (this.#links >= producersMax) {
+      const limit = `${producersMax} producers for one consumer`;
+      const { name } = this.definition;
+      const message = `beyond ${limit}, the items of "${name}" do not arrive: divide the producers with \`peers\``;
+      this.#problems.set(LimitReached, { limit, of: name }, message);
+    }
     if (this.#attempts >= attemptsMax || this.#links >= producersMax) {
       this.#isSlotNeeded = true;
       return false;

@@ -1,5 +1,5 @@
 import { type Clock, type PeerId, superjsonCodec, type Timer } from "@mosaik/primitives";
-import { encodeHex } from "@mosaik/primitives/internal";
+import { encodeHex, sha256 } from "@mosaik/primitives/internal";
 import { frameHeaderBytes } from "@mosaik/transport/internal";
 import { filterLimits, keyBytesMax, lostFilters, selectionCosts } from "../config.ts";
 import { readField } from "../field-path.ts";
@@ -323,7 +323,7 @@ function asMapKey(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   try {
     const encoded = superjsonCodec.encode(value);
-    if (encoded.byteLength <= keyBytesMax) return `\0${encodeHex(encoded)}`;
+    return `\0${encodeHex(encoded.byteLength <= keyBytesMax ? encoded : sha256(encoded))}`;
   } catch {
     // Only the codec of the stream knows this kind of object.
   }

@@ -144,5 +144,8 @@ export const presenceLimits = { keyLengthMax: 1_024, metadataBytesMax: 16_384 } 
  */
 export const transferBytes: number = 64 * kib;
 
-/** How many subjects of discarded presence entries are remembered for each owner, to notice that it gains a right. */
+/**
+ * How many subjects of discarded presence entries are remembered for each owner, to notice that it gains a right.
+ * Beyond that, the node reports a problem.
+ */
 export const deniedSubjectsMax = 64;

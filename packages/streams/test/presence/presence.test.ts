@@ -361,3 +361,13 @@ test("a list that is aborted before its refusal arrives takes no entries from a 
 
   expect(lines).toEqual(["join ann idle"]);
 });
+
+test("a node reports that it refuses more subjects of a peer than it can remember", async (network) => {
+  const a = await network.node();
+  const b = await network.node({ grants: { "*": ["publish:presence:online/lobby"] } });
+  for (let room = 0; room <= 64; room++)
+    await a.presence.track(Online, `room.${room}`, "ann", idle);
+  await b.presence.watch(Online, ">");
+  await network.sleep(50);
+  expect(b.status.value.problems).toMatchObject([{ name: "limit.reached" }]);
+});

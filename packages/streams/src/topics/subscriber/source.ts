@@ -1,8 +1,8 @@
 import type { PeerEntry, PeerInfo } from "@mosaik/discovery";
-import { LinkSupervisor } from "@mosaik/discovery/internal";
+import { LimitReached, LinkSupervisor } from "@mosaik/discovery/internal";
 import { encodeId, type PeerId, type Timer } from "@mosaik/primitives";
 import { inBatches } from "@mosaik/primitives/internal";
-import type { CloseReason, LinkListener } from "@mosaik/transport";
+import type { CloseReason, LinkListener, ProblemReporter } from "@mosaik/transport";
 import { framesCost, ReceiveCredit } from "@mosaik/transport/internal";
 import { deniedSubjectsMax, relinkBackoff, transferBytes, windowBytes } from "../config.ts";
 import type { SubscribedTopic } from "../diagnostics.ts";
@@ -90,10 +90,12 @@ export class Source implements LinkListener<LinkMessage> {
   #hasDiscarded = false;
   /** For presence: some of the subjects to which the publisher had no right on this link. */
   readonly #denied = new Set<string>();
+  readonly #problems: ProblemReporter;
 
   constructor(subscriber: SourceOwner, peer: PeerId) {
     this.#subscriber = subscriber;
     this.#peer = peer;
+    this.#problems = subscriber.environment.context.diagnostics.problems();
     this.#supervisor = new LinkSupervisor(subscriber.environment.context, {
       protocol: TopicProtocol,
       peer,
@@ -173,8 +175,7 @@ export class Source implements LinkListener<LinkMessage> {
     if (this.#info === undefined) return false;
     if (environment.context.gate.stillAllows(this.#info, rightTo(topic, "publish", subject)))
       return true;
-    if (topic.kind === "presence" && this.#denied.size < deniedSubjectsMax)
-      this.#denied.add(subject);
+    if (topic.kind === "presence") this.#rememberDenied(subject);
     return false;
   }
 
@@ -200,6 +201,7 @@ export class Source implements LinkListener<LinkMessage> {
   close(): void {
     this.#endSilence();
     this.#supervisor.close("going-away");
+    this.#problems[Symbol.dispose]();
   }
 
   data(frames: Uint8Array, count: number): void {
@@ -252,6 +254,7 @@ export class Source implements LinkListener<LinkMessage> {
     this.#unanswered = [];
     this.#refused.clear();
     this.#denied.clear();
+    this.#problems.clear(LimitReached);
     if (this.#supervisor.state === "closed") return;
     subscriber.listener?.detached(this.#peer, reason);
     if (reason.name === "incompatible") {
@@ -276,6 +279,15 @@ export class Source implements LinkListener<LinkMessage> {
     if (!this.#hasDiscarded) this.#link?.send({ kind: "discarded", subject });
     this.#hasDiscarded = true;
   };
+
+  #rememberDenied(subject: string): void {
+    if (this.#denied.size < deniedSubjectsMax) this.#denied.add(subject);
+    if (this.#denied.has(subject) || this.#problems.has(LimitReached)) return;
+    const limit = `${deniedSubjectsMax} refused presence subjects of one peer`;
+    const of = `${this.#subscriber.topic.name} ${this.#peer}`;
+    const message = `beyond ${limit}, its entries may stay hidden after it gains the right: correct its grants, and restart it`;
+    this.#problems.set(LimitReached, { limit, of }, message);
+  }
 
   #countTransfer(bytes: number): void {
     this.#transfer.bytes += bytes;
