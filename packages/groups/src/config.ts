@@ -341,7 +341,7 @@ export const orphanElections = 8;
  * then needs other evidence that such a voter has stopped (R22).
  */
 export const departedNodesMax = 1_024;
-/** Alarms kept in the status: the latest ones. */
+/** Alarms kept in the status. The oldest alarm about a peer is dropped first. */
 export const alarmsMax = 16;
 
 /** Upper limit for one frame between members, bytes. Commands may take half of an append. */

@@ -30,3 +30,18 @@ it("a member that had no room for a bond makes it once there is room", () => {
     await cluster.within(30_000, full.when.bonded({ peers: peersOf(refused) }));
   });
 });
+
+it("a member reports that it has no room for another observer, until one leaves", () => {
+  const { observersMax } = bondLimits;
+  Object.assign(bondLimits, { observersMax: 1 });
+  onTestFinished(() => void Object.assign(bondLimits, { observersMax }));
+  return inCluster(async (cluster) => {
+    const node = await cluster.node();
+    await cluster.join(node);
+    const observer = await cluster.join(await cluster.node(), { preference: "observer" });
+    await cluster.within(30_000, observer.when.online());
+    expect(node.status.value.problems).toMatchObject([{ name: "limit.reached" }]);
+    await observer.close();
+    await cluster.until(() => node.status.value.problems.length === 0, 1_000);
+  });
+});

@@ -3,6 +3,7 @@ import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { notBegunReportMs, offlineReportMs } from "../config.ts";
 import type { GroupMember, GroupStatus } from "../groups.ts";
 import { GroupAlarmRaised, GroupHalted, GroupOffline, GroupSplit } from "../problems.ts";
+import { ancestorsMax, areTooFarApart } from "../raft/membership.ts";
 
 /** The problems of a group in the status of its node, for all members that it has here one after the other. */
 export class GroupProblems {
@@ -30,12 +31,7 @@ export class GroupProblems {
     if (state !== "halted") problems.clear(GroupHalted);
     else problems.set(GroupHalted, facts, `the member of a group has stopped: ${reason}`);
     if (conflicts.length === 0) problems.clear(GroupSplit);
-    else
-      problems.set(
-        GroupSplit,
-        facts,
-        `a group has split in two (split brain): ${GroupSplit.remedy}`,
-      );
+    else problems.set(GroupSplit, facts, splitText(status.value));
     if (own === undefined) problems.clear(GroupAlarmRaised);
     else problems.set(GroupAlarmRaised, facts, own.reason);
     if (online || state !== "running") {
@@ -60,6 +56,13 @@ export class GroupProblems {
   #reportOffline(status: GroupStatus): void {
     this.#problems.set(GroupOffline, this.#facts, this.#context.names.inText(offlineText(status)));
   }
+}
+
+function splitText({ instance, conflicts }: GroupStatus): string {
+  const cause = conflicts.some((other) => areTooFarApart(instance, other))
+    ? `, and a member follows at most ${ancestorsMax} restores or recoveries that it has missed`
+    : "";
+  return `a group has split in two (split brain)${cause}: ${GroupSplit.remedy}`;
 }
 
 /** The cause and the remedy for a member that stays offline. */

@@ -3,7 +3,13 @@ import { type Clock, condition, type Digest, MosaikError, type PeerId } from "@m
 import { departedNodesMax } from "../config.ts";
 import type { GroupMember, GroupStatus } from "../groups.ts";
 import type { Company } from "../raft/bootstrap.ts";
-import { hasReplaced, isMemoryInstance, isSuccessor, type MemberId } from "../raft/membership.ts";
+import {
+  areTooFarApart,
+  hasReplaced,
+  isMemoryInstance,
+  isSuccessor,
+  type MemberId,
+} from "../raft/membership.ts";
 import type { RaftEvent } from "../raft/node.ts";
 
 /*
@@ -57,6 +63,8 @@ export function decideMove({ instance, isLed }: Conflict, mover: SwitchingMember
     return isMemoryInstance(own) && !mover.givesWay ? move : "move-empty";
   }
   if (!isMemoryInstance(own)) return "stay";
+  // Nobody knows which of the two is the later one, so a move could undo a restore.
+  if (areTooFarApart(own, instance)) return "stay";
   // An instance is always younger than the instance that it continues, however their ids sort.
   const isOlder = instance < own || isSuccessor(own, instance);
   const votes = members.some(({ id, voting }) => voting && id === me);

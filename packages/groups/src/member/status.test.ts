@@ -5,8 +5,9 @@ import type { ServiceContext } from "@mosaik/transport";
 import { ProblemRegistry } from "@mosaik/transport/internal";
 import { expect, it } from "vitest";
 import { instance, logOf, me, NodeFixture, one } from "../../test/raft/node-fixture.ts";
+import { alarmsMax } from "../config.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
-import type { InstanceId } from "../raft/membership.ts";
+import { type InstanceId, instanceName, successorName } from "../raft/membership.ts";
 import { GroupProblems } from "./group-problems.ts";
 import { groupsMetrics } from "./metrics.ts";
 import { GroupStatusSource, reportChanges } from "./status.ts";
@@ -37,7 +38,7 @@ it("a member that continues the group is online, although it had not all that it
   expect(source.watch.value).toMatchObject({ role: "leader", instance: successor });
 });
 
-it("the end of an alarm is not counted as another alarm", () => {
+function setUp() {
   const clock = new World({ seed: 1 }).clock();
   const source = new GroupStatusSource({
     me,
@@ -46,7 +47,8 @@ it("the end of an alarm is not counted as another alarm", () => {
     snapshotProgress: () => undefined,
   });
   const meter = new InMemoryMeter();
-  const problems = () => new ProblemRegistry(clock).createReporter(silentLogger);
+  const registry = new ProblemRegistry(clock);
+  const problems = () => registry.createReporter(silentLogger);
   const context = {
     clock,
     meter,
@@ -54,9 +56,34 @@ it("the end of an alarm is not counted as another alarm", () => {
   } as unknown as ServiceContext; // no more is used
   const group = "group" as GroupId;
   const member = { id: me, overview: source.overview };
-  reportChanges(context, group, member, new GroupProblems(context, group, "ledger"));
+  const groupProblems = new GroupProblems(context, group, "ledger");
+  reportChanges(context, group, member, groupProblems);
+  return { source, meter, group, registry, groupProblems };
+}
+
+it("the end of an alarm is not counted as another alarm", () => {
+  const { source, meter, group } = setUp();
   source.raiseAlarm("peer" as PeerId, "slow-disk", "the disk is slow");
   source.clearAlarm("slow-disk");
   const alarms = meter.snapshots.find(({ metric }) => metric === groupsMetrics.alarms);
   expect(alarms?.numbers.get(group)).toBe(1);
+});
+
+it("alarms about peers do not displace the alarm of a hung disk", () => {
+  const { source } = setUp();
+  source.raiseAlarm("me" as PeerId, "hung-disk", "the disk hangs");
+  for (let at = 0; at < alarmsMax; at++)
+    source.raiseAlarm(`${at}` as PeerId, "peer", "a bad frame");
+  expect(source.watch.value.alarms).toHaveLength(alarmsMax);
+  expect(source.watch.value.alarms[0]?.kind).toBe("hung-disk");
+});
+
+it("a split names the limit if a member has missed too many restores", () => {
+  const { source, registry, groupProblems } = setUp();
+  const first = instanceName(1, "ffffffff", false);
+  let last = first;
+  for (const digit of "1234567") last = successorName(last, 2, digit.repeat(8), "restored");
+  source.watch.set({ ...source.watch.value, instance: first, conflicts: [last] });
+  groupProblems.update(source.watch);
+  expect(registry.status.value.problems[0]?.message).toContain("at most 6 restores");
 });

@@ -194,6 +194,9 @@ export class GroupStatusSource {
     const isIt = (alarm: GroupAlarm): boolean => alarm.peer === peer && alarm.reason === reason;
     const count = (this.#alarms.find(isIt)?.count ?? 0) + 1;
     const others = this.#alarms.filter((alarm) => !isIt(alarm));
+    // Readiness rests on the member's own alarms, so those about peers make room first.
+    const oldest = others.findIndex((alarm) => alarm.kind === "peer");
+    if (others.length >= alarmsMax && oldest >= 0) others.splice(oldest, 1);
     this.#showAlarms([...others, { peer, kind, reason, count }].slice(-alarmsMax));
   }
 

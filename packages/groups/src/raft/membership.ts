@@ -24,7 +24,7 @@ export function instanceName(bornMs: number, drawn: string, isVolatile: boolean)
 }
 
 /** Earlier instances that a name lists, and the digits by which it lists each. */
-const ancestorsMax = 6;
+export const ancestorsMax = 6;
 const ancestorDigits = 8;
 
 /** Precedes an earlier instance in a name if an operator has replaced the state since then. */
@@ -56,6 +56,20 @@ export function isSuccessor(instance: string, other: string): boolean {
 /** True if an instance succeeds another instance, and a state was restored in between. */
 export function hasReplaced(instance: string, other: string): boolean {
   return ancestorsOf(instance).includes(replacedMark + digitsOf(other));
+}
+
+/** True if one of two instances may succeed the other by more steps than its name lists. */
+export function areTooFarApart(one: string, other: string): boolean {
+  const [ours, theirs] = [lineOf(one), lineOf(other)];
+  return (
+    one.split("-")[0] === other.split("-")[0] &&
+    Math.max(ours.length, theirs.length) > ancestorsMax &&
+    !ours.some((digits) => theirs.includes(digits))
+  );
+}
+
+function lineOf(instance: string): string[] {
+  return [digitsOf(instance), ...ancestorsOf(instance).map((one) => one.slice(-ancestorDigits))];
 }
 
 function digitsOf(instance: string): string {
