@@ -329,11 +329,13 @@ export const attemptsMax = 16;
  */
 export const loadIntervalMs = 20_000;
 
-/**
- * The maximum number of producers that one consumer subscribes to. The others wait, and the node
- * reports a problem.
- */
-export const producersMax = 1_024;
+/** How many producers one consumer deals with. */
+export const consumerLimits = {
+  /** The most that it subscribes to. The others wait, and the node reports a problem. */
+  producersMax: 1_024,
+  /** With more producers, {@link loadIntervalMs} grows in proportion, so that measuring costs no more. */
+  loadsPerInterval: 32,
+} as const;
 
 /**
  * How many producers a consumer remembers, including former producers. If a producer comes back,

@@ -1,7 +1,8 @@
 import type { PeerInfo, PeerPredicate } from "@mosaik/discovery";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { z } from "zod";
 import { warnings } from "../../discovery/test/cluster.ts";
+import { consumerLimits } from "../src/config.ts";
 import { type Consumer, defineStream } from "../src/index.ts";
 import { inCluster } from "./cluster.ts";
 
@@ -12,6 +13,24 @@ const tagged =
     tags.every((tag) => peer.tags.has(tag));
 
 describe("a consumer", () => {
+  it("reports that it has no room for a producer, until another producer closes", () => {
+    const { producersMax } = consumerLimits;
+    Object.assign(consumerLimits, { producersMax: 1 });
+    onTestFinished(() => void Object.assign(consumerLimits, { producersMax }));
+    return inCluster(async (cluster) => {
+      const [home, other] = await Promise.all([cluster.node(), cluster.node()]);
+      const first = home.streams.produce(Text);
+      const consumer = home.streams.consume(Text);
+      await cluster.within(3_000, consumer.when.subscribed());
+      expect(home.status.value.problems).toEqual([]);
+      other.streams.produce(Text);
+      await cluster.until(() => home.status.value.problems[0]?.name === "limit.reached", 3_000);
+      await first.close();
+      await cluster.until(() => consumer.producers[0]?.peer === other.peer, 3_000);
+      expect(home.status.value.problems).toEqual([]);
+    });
+  });
+
   it("subscribes only to producers that match its predicate", () =>
     inCluster(async (cluster) => {
       const [n0, both, one, other] = await Promise.all([

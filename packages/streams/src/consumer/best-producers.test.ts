@@ -101,3 +101,10 @@ it("a new producer is measured however many others have been", () => {
   const known = Array.from({ length: 100 }, (_, at) => candidate(`p${at}`, 10 + at));
   expect(chosen(new BestProducers(1), [...known, candidate("new")])).toEqual(["p0", "new"]);
 });
+
+it("the loads of many producers are measured less often", () => {
+  const best = new BestProducers(1, "least-busy");
+  expect(best.loadIntervalMs).toBe(20_000);
+  best.choose(Array.from({ length: 320 }, (_, at) => candidate(`p${at}`)));
+  expect(best.loadIntervalMs).toBe(200_000);
+});

@@ -2,6 +2,7 @@ import type { PeerInfo, PeerPreference } from "@mosaik/discovery";
 import { PreferredPeers } from "@mosaik/discovery/internal";
 import type { PeerId } from "@mosaik/primitives";
 import { checkInteger } from "@mosaik/primitives/internal";
+import { consumerLimits, loadIntervalMs } from "../config.ts";
 
 /** A producer that a consumer may choose. */
 export interface ProducerCandidate {
@@ -50,6 +51,11 @@ export class BestProducers {
   /** True while as many producers are active as the consumer wants. */
   get hasEnoughActive(): boolean {
     return this.#active.size >= this.#count;
+  }
+
+  /** The time until the loads are measured again, in milliseconds. */
+  get loadIntervalMs(): number {
+    return loadIntervalMs * Math.max(1, this.#candidates.length / consumerLimits.loadsPerInterval);
   }
 
   /** Updates the choice of producers. */

@@ -5,8 +5,7 @@ import { checkInteger, checkOptions, jitter, type OptionNames } from "@mosaik/pr
 import type { ProblemReporter } from "@mosaik/transport";
 import {
   attemptsMax,
-  loadIntervalMs,
-  producersMax,
+  consumerLimits,
   rememberedMax,
   type StreamsEnvironment,
   windowBytesDefault,
@@ -84,8 +83,9 @@ export interface ConsumeOptions<Item = unknown, Start extends StreamStart = "lat
   readonly best?: number;
   /**
    * Ranks the producers for `best`, which it requires. `"nearest"` prefers the shortest round-trip
-   * time, `"least-busy"` the fewest consumers, and a function the lowest score. Default:
-   * `"nearest"`.
+   * time, `"least-busy"` the fewest consumers, and a function the lowest score. The consumer
+   * connects to each producer whose score it cannot estimate, which for `"least-busy"` is all of
+   * them. Default: `"nearest"`.
    */
   readonly prefer?: PeerPreference;
   /** Advanced settings. */
@@ -384,7 +384,7 @@ export class RawConsumer {
   /** Measures the load of the producers from time to time. */
   #measureLater(best: BestProducers): void {
     const { clock, random } = this.#consumer.environment.context;
-    this.#measuring = clock.after(jitter(random, loadIntervalMs, 0.5), () => {
+    this.#measuring = clock.after(jitter(random, best.loadIntervalMs, 0.5), () => {
       for (const stream of this.#established()) stream.askLoad();
       best.forgetLoads();
       this.review();
@@ -393,6 +393,7 @@ export class RawConsumer {
   }
 
   #acquireSlot(): boolean {
+    const { producersMax } = consumerLimits;
     if (this.#links >= producersMax) {
       const limit = `${producersMax} producers for one consumer`;
       const { name } = this.definition;
