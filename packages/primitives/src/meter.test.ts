@@ -66,11 +66,13 @@ describe("a meter", () => {
     ]);
   });
 
-  it("tells so many labels apart, and the rest as others", () => {
-    const meter = new InMemoryMeter();
+  it("tells so many labels apart, and the rest as others, with one warning", () => {
+    const warnings: string[] = [];
+    const meter = new InMemoryMeter((message) => warnings.push(message));
     for (let count = 0; count < 1_100; count++) meter.counter(items, `stream ${count}`).add();
     const [tally] = meter.snapshots;
     expect(tally?.numbers.size).toBe(1_025);
     expect(tally?.numbers.get("other")).toBe(1_100 - 1_024);
+    expect(warnings).toEqual([expect.stringContaining(`${items.name} has 1024 label values`)]);
   });
 });

@@ -172,6 +172,12 @@ const labelsMax = 1_024;
 /** A meter that keeps its numbers in memory. */
 export class InMemoryMeter implements Meter {
   readonly #kept = new Map<string, MetricValues>();
+  readonly #warn: ((message: string) => void) | undefined;
+
+  /** `warn` is called once for each metric whose label has too many values. */
+  constructor(warn?: (message: string) => void) {
+    this.#warn = warn;
+  }
 
   /** The numbers of all metrics so far. */
   get snapshots(): readonly MetricSnapshot[] {
@@ -203,7 +209,7 @@ export class InMemoryMeter implements Meter {
   histogram(metric: Metric, label = ""): Histogram {
     const kept = this.#keep(metric);
     const { buckets = [] } = metric;
-    const known = room(kept.histograms, label);
+    const known = this.#room(metric, kept.histograms, label);
     const made = kept.histograms.get(known) ?? { count: 0, sum: 0, atMost: buckets.map(() => 0) };
     kept.histograms.set(known, made);
     return {
@@ -219,10 +225,22 @@ export class InMemoryMeter implements Meter {
 
   #cell(metric: Metric, label: string): { value: number } {
     const { cells } = this.#keep(metric);
-    const known = room(cells, label);
+    const known = this.#room(metric, cells, label);
     const cell = cells.get(known) ?? { value: 0 };
     cells.set(known, cell);
     return cell;
+  }
+
+  #room(metric: Metric, known: ReadonlyMap<string, unknown>, label: string): string {
+    if (known.size < labelsMax || known.has(label)) return label;
+    const kept = this.#keep(metric);
+    if (!kept.isFull) {
+      kept.isFull = true;
+      this.#warn?.(
+        `${metric.name} has ${labelsMax} label values, so further ones count as "other"`,
+      );
+    }
+    return "other";
   }
 
   #keep(metric: Metric): MetricValues {
@@ -235,11 +253,8 @@ export class InMemoryMeter implements Meter {
 }
 
 interface MetricValues {
+  isFull?: boolean;
   readonly metric: Metric;
   readonly cells: Map<string, { value: number }>;
   readonly histograms: Map<string, { count: number; sum: number; atMost: number[] }>;
-}
-
-function room(known: ReadonlyMap<string, unknown>, label: string): string {
-  return known.size < labelsMax || known.has(label) ? label : "other";
 }

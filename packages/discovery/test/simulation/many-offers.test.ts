@@ -105,8 +105,10 @@ test("a node reports that it looks for too many ids at a peer, until that peer l
 
 test("a node reports an address that does not fit into its entry", async () => {
   const cluster = new Cluster({ seed: 74 });
-  const address = `/memory/${"a".repeat(entryLimits.addressBytesMax)}`;
-  const a = await cluster.start("a", { address });
+  const { addressesMax } = entryLimits;
+  Object.assign(entryLimits, { addressesMax: 0 });
+  onTestFinished(() => void Object.assign(entryLimits, { addressesMax }));
+  const a = await cluster.start("a");
   await cluster.world.run(2_000);
   expect(a.network.status.value.problems).toMatchObject([{ name: "addresses.omitted" }]);
   await cluster.close();

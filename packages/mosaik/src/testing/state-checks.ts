@@ -10,6 +10,7 @@ import {
 } from "@mosaik/groups/internal";
 import { isPromise } from "@mosaik/primitives/internal";
 import { stateChecking } from "./config.ts";
+import { tellAuthor } from "./real-work.ts";
 
 interface StateChecksListener {
   /** Called for each command on each member. */
@@ -23,7 +24,7 @@ export class StateChecks {
   readonly #host: CheckHost;
 
   constructor(listener: StateChecksListener) {
-    this.#host = { ...listener, unchecked: new Set() };
+    this.#host = { ...listener, unchecked: new Set(), sampled: new Set() };
   }
 
   /** Returns a definition whose machines give the same results, and are checked. */
@@ -41,6 +42,8 @@ export class StateChecks {
 interface CheckHost extends StateChecksListener {
   /** The machines that have skipped the check of their last command. */
   readonly unchecked: Set<CheckedMachine>;
+  /** The names of the machines whose author has been told that checks are skipped. */
+  readonly sampled: Set<string>;
 }
 
 class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown> {
@@ -62,7 +65,7 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
     if (command instanceof VersionCommand) return this.#applyVersion(command, context);
     const state = this.plainState;
     if (state === undefined) return super.apply(command, context);
-    const before = this.#commands.admit() ? this.checkedCopy() : undefined;
+    const before = this.#admit(this.#commands) ? this.checkedCopy() : undefined;
     this.#lastCommand = command;
     if (before === undefined) {
       this.#host.unchecked.add(this);
@@ -91,7 +94,7 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
 
   override query(query: unknown): unknown {
     const state = this.plainState;
-    const before = state && this.#queries.admit() ? this.checkedCopy() : undefined;
+    const before = state && this.#admit(this.#queries) ? this.checkedCopy() : undefined;
     if (state === undefined || before === undefined) return super.query(query);
     try {
       return super.query(query);
@@ -128,6 +131,17 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
       () => `the command ${show(this.#lastCommand)} or an earlier command`,
       () => copyPlain(this.plainState, "state"),
     );
+  }
+
+  #admit(budget: CheckBudget): boolean {
+    if (budget.admit()) return true;
+    const { name } = this.#definition;
+    if (this.#host.sampled.has(name)) return false;
+    this.#host.sampled.add(name);
+    tellAuthor(
+      `the state of the machine "${name}" is too large to check at every call, so a change by a query or a rejected command can go unnoticed. Test those with at most about 30 small records.`,
+    );
+    return false;
   }
 
   /** A switch of versions counts as rejected, although it replaces the state. */

@@ -1,4 +1,4 @@
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   createGroupKey,
   defineMachine,
@@ -226,7 +226,9 @@ describe("the checks of a plain state", () => {
   ] as const)("find %s(%j) after %i,000 commands", async (method, given, thousands, message) => {
     const failure = nextUnhandled();
     const { node, group } = await startAlone(Shop);
+    using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
     await fill(group, thousands);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('"shop" is too large to check')]]);
     await group[method](given);
     await expect(node.close()).rejects.toThrow(message);
     await failure;

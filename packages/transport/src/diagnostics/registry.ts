@@ -28,7 +28,7 @@ export class DiagnosticsRegistry implements Diagnostics {
   readonly events = new EventRing(diagnosticsLimits.eventsMax);
   readonly problemRegistry: ProblemRegistry;
   /** The node's metrics, as its section shows them. */
-  readonly meter: InMemoryMeter = new InMemoryMeter();
+  readonly meter: InMemoryMeter = new InMemoryMeter((message) => this.#log.warn(message));
   /** The logger that the program gave to the node, whose namespaces an operator may switch. */
   readonly givenLog: Logger | undefined;
   readonly #clock: Clock;

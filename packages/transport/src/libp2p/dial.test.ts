@@ -1,6 +1,6 @@
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
-import { dialFirst } from "./dial.ts";
+import { dialFirst, routesTo } from "./dial.ts";
 import { dialAddressTimeoutMs, dialStaggerMs } from "./options.ts";
 
 /** How an address behaves: after so many milliseconds it answers, or fails with an error. */
@@ -39,6 +39,11 @@ const refused = new Error("connect ECONNREFUSED");
 const never = 3_600_000;
 
 describe("dialling", () => {
+  it("leaves out none of the addresses that it is given", () => {
+    const addresses = Array.from({ length: 20 }, (_, at) => `/ip4/10.0.0.${at}/tcp/4180`);
+    expect([...routesTo({ addresses }).keys()]).toEqual(addresses);
+  });
+
   it("tries one address only where that answers soon", async () => {
     const { world, won, tried } = dialling({ a: { afterMs: 10 }, b: { afterMs: 10 } });
     expect(await world.settle(won)).toBe("a");

@@ -3,7 +3,7 @@ import { Deadline } from "@mosaik/primitives/internal";
 import { type FailedDial, formatAddress, unreachable } from "../failed-dials.ts";
 import type { DialTarget } from "../transport.ts";
 import { circuitOf, parseAddress, withoutPeer } from "./addresses.ts";
-import { dialAddressesMax, dialAddressTimeoutMs, dialStaggerMs } from "./options.ts";
+import { dialAddressTimeoutMs, dialStaggerMs } from "./options.ts";
 import { toLibPeer } from "./peers.ts";
 
 /** Options of {@link dialFirst}. */
@@ -259,5 +259,5 @@ function dialable(target: DialTarget): string[] {
     }
   }
   if (addresses.size === 0 && bad !== undefined) throw bad;
-  return [...addresses].slice(0, dialAddressesMax);
+  return [...addresses];
 }

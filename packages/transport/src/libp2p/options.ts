@@ -292,9 +292,6 @@ export const dialAddressTimeoutMs = 5_000;
 /** The delay before the next address is dialled as well, in milliseconds (RFC 8305, section 8). */
 export const dialStaggerMs = 250;
 
-/** The number of addresses of a peer that are dialled. */
-export const dialAddressesMax = 16;
-
 /**
  * How long the other end has to confirm the end of a channel before the channel is aborted, in
  * milliseconds.
