@@ -1,3 +1,4 @@
+import { isMosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { queueLimits } from "../../../src/internal.ts";
@@ -17,7 +18,7 @@ import {
   recordingLogger,
   withQueue,
 } from "../setup.ts";
-import { Approval, refuse, timeline, untilState } from "./handlers.ts";
+import { Approval, failOnce, refuse, timeline, untilState } from "./handlers.ts";
 
 const Deposit = defineSignal("deposit", { schema: z.number() });
 const Stop = defineSignal("stop", { schema: z.number() });
@@ -73,6 +74,74 @@ describe("a wait for a signal", () => {
     withQueue({}, async (queue) => {
       queue.work((_, run) => handler(run));
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/"other".*stand alone/);
+    }),
+  );
+
+  /** Catches the failure of a step that runs beside something else. */
+  const failBeside = (run: JobRun, other: Begin) =>
+    Promise.all([other(run), run.step("address", refuse)]).catch((error: unknown) => {
+      if (!isMosaikError(error, "STEP_FAILED")) throw error;
+    });
+
+  it.each(["quick", "slow", "retried", "nested", "failing"])(
+    "lets a %s step end that was open when another step failed, also in a replay",
+    (kind) =>
+      withQueue({ retry: { attempts: 2, backoffMs: 500 } }, async (queue, cluster) => {
+        const job = await queue.add(1);
+        await queue.signal(job.id, Deposit, 7);
+        const seen: string[][] = [];
+        queue.work(async (_, run) => {
+          await failBeside(run, () =>
+            run.step("invoice", async (step) => {
+              if (kind !== "quick") await cluster.sleep(300);
+              if (kind === "retried") failOnce(step);
+              if (kind === "nested") await run.step("print", () => {});
+              if (kind === "failing") refuse();
+            }),
+          );
+          const outcome = await wait(run);
+          seen.push(await timeline(queue, run.id));
+          if (run.attempt === 1) throw new Error("replay it");
+          return outcome;
+        });
+        expect(await queue.waitFor(job)).toEqual({ timedOut: false, value: 7 });
+        expect(seen[0]).toContain(kind === "failing" ? "invoice failed" : "invoice completed");
+      }),
+  );
+
+  it.each(others)("is refused beside %s while it lets a step end", (_, other) =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (isFirst, run) => {
+        await failBeside(run, () => run.step("invoice", () => cluster.sleep(1_000)));
+        await Promise.all((isFirst ? [wait, other] : [other, wait]).map((begin) => begin(run)));
+      });
+      for (const isFirst of [0, 1]) {
+        const job = await queue.add(isFirst);
+        await expect(queue.waitFor(job)).rejects.toThrow(/"other".*stand alone/);
+      }
+    }),
+  );
+
+  it.each<[string, Begin]>([
+    ["beside a sleep", (run) => Promise.race([wait(run), run.sleep("limit", 1_000)])],
+    ["because the handler returns", (run) => Promise.race([wait(run), Promise.resolve()])],
+  ])("that is refused %s undoes nothing, and gets its signal after a retry", (_, mistake) =>
+    withQueue({}, async (queue) => {
+      let waiting = mistake;
+      const effects: string[] = [];
+      const job = await queue.add(1);
+      await queue.signal(job.id, Deposit, 7);
+      queue.work(async (_, run) => {
+        await run.step("charge", () => effects.push("charged"), {
+          compensate: () => effects.push("refunded"),
+        });
+        return waiting(run);
+      });
+      await expect(queue.waitFor(job)).rejects.toThrow("stand alone");
+      waiting = wait;
+      await queue.retry(job.id);
+      expect(await queue.waitFor(job.id)).toEqual({ timedOut: false, value: 7 });
+      expect(effects).toEqual(["charged"]);
     }),
   );
 

@@ -59,6 +59,9 @@ interface Workflow {
   readonly children: Children;
 }
 
+/** A `final` failure gets no further attempt. Neither does a `shelved` failure, which also undoes no steps. */
+type Severity = "transient" | "final" | "shelved";
+
 /** How the runs of a worker read their jobs, and encode what they report. */
 export interface RunFormat<Value>
   extends Pick<JobFormat<Value, unknown>, "encodeResult" | "encodeProgress"> {
@@ -213,7 +216,7 @@ export class Run<Value> {
         if (isFinal || this.#assignment.failures + 1 >= attempts) await steps.storeThrown(thrown);
       }
       if (this.#writes !== undefined) await this.#writes.settled();
-      this.#fail(thrown, isFinal);
+      this.#fail(thrown, isFinal ? "final" : "transient");
     }
     this.#release();
   }
@@ -308,7 +311,8 @@ export class Run<Value> {
       suspend: (pause) => this.#suspend(pause),
       // Like a step in its backoff, the handler has something to do, and has to continue here.
       wake: () => this.#reportPause("backoff", 0),
-      fail: (error) => this.#failAndAbort(error, true),
+      fail: (error) => this.#failAndAbort(error, "final"),
+      shelve: (error) => this.#failAndAbort(error, "shelved"),
       decline: (reason) => this.#decline(reason),
     });
     const steps = new Steps({
@@ -551,7 +555,7 @@ export class Run<Value> {
     } catch (cause) {
       // The work has been done, so another attempt would repeat it and then fail in the same way.
       const message = "the handler has succeeded, but its result cannot be stored";
-      return this.#fail(new Error(message, { cause }), true);
+      return this.#fail(new Error(message, { cause }), "final");
     }
     if (this.#workflow !== undefined) this.#warnOfLeftovers(this.#workflow);
     this.#end();
@@ -586,17 +590,19 @@ export class Run<Value> {
       "TIMEOUT",
       `the job ran for longer than its timeoutMs of ${timeoutMs} ms`,
     );
-    this.#failAndAbort(error, false);
+    this.#failAndAbort(error, "transient");
   }
 
-  #failAndAbort(error: Error, isFinal: boolean): void {
+  #failAndAbort(error: Error, severity: Severity): void {
     if (this.#hasEnded) return;
-    this.#fail(error, isFinal);
+    this.#fail(error, severity);
     this.#abortHandler(error);
   }
 
-  #fail(thrown: unknown, isFinal: boolean): void {
+  #fail(thrown: unknown, severity: Severity): void {
     if (!this.#end({ error: thrown })) return;
+    const isFinal = severity !== "transient";
+    const isShelved = severity === "shelved";
     const { client, queue } = this.#init;
     const { log, meter, random } = client.context;
     const { attempt, failures, postponements } = this.#assignment;
@@ -629,6 +635,7 @@ export class Run<Value> {
       progress: this.#progress?.latest,
       retryInMs: retryInMs ?? null,
       pauseMs: later?.pausesQueue ? later.delayMs : undefined,
+      isShelved,
     });
     this.#listener.emit({ kind: "failed", id: this.#id, attempt, error: thrown, retryInMs });
     meter.counter(queueMetrics.failures, queue.name).add();
@@ -640,7 +647,7 @@ export class Run<Value> {
       error: inspectable(thrown),
       ...(traceId !== undefined && { traceId }),
     };
-    if (retryInMs === undefined && this.#hasStepsToUndo())
+    if (retryInMs === undefined && !isShelved && this.#hasStepsToUndo())
       log.warn("a job has failed for good, and will undo its steps", facts);
     else if (retryInMs === undefined) log.warn("a job has failed, and is a dead letter now", facts);
     else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });

@@ -229,8 +229,11 @@ export interface JobSteps {
    *
    * **The wait must stand alone.** If a step, a sleep or another wait is open beside it, as in
    * `Promise.race` or `Promise.all`, the job fails at once, and so it does if the handler returns
-   * while the wait is open. If another worker has recorded steps of the job, it is declined instead.
-   * Use {@link race}, or await one after the other.
+   * while the wait is open. No step is undone. If another worker has recorded steps of the job, it is
+   * declined instead. Use {@link race}, or await one after the other.
+   *
+   * Steps that were open when another step failed, as after a caught `Promise.all`, are allowed. The
+   * wait and its `timeoutMs` start when they have ended.
    *
    * @throws The reason of `run.signal` if the run has lost its job.
    * @example

@@ -53,6 +53,8 @@ export interface StepLogInit {
   wake(): void;
   /** Makes the job a dead letter. The handler cannot prevent that by catching the error. */
   fail(error: PermanentError): void;
+  /** Like `fail`, but undoes no steps and cancels no children. */
+  shelve(error: PermanentError): void;
   /** Leaves the job to a worker of another release. */
   decline(reason: Error): void;
 }
@@ -449,6 +451,15 @@ export class StepLog {
   fail(message: string, cause?: unknown): never {
     const error = new PermanentError(message, cause === undefined ? undefined : { cause });
     this.#init.fail(error);
+    throw error;
+  }
+
+  /** Makes the job a dead letter without undoing its steps, so that a retry can continue it. */
+  shelve(message: string): never {
+    const error = new PermanentError(
+      `${message}. No step was undone, so retry the job once its handler is fixed`,
+    );
+    this.#init.shelve(error);
     throw error;
   }
 

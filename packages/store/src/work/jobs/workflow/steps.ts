@@ -76,6 +76,8 @@ interface HandlerCall {
   readonly name: string;
   /** `child` starts a child, and `result` waits for it. */
   readonly kind: StepKind | "result";
+  /** For a step inside another step, the attempt of that step. */
+  readonly outer?: StepAttempt | undefined;
   /** Is called whenever the handler listens to it. */
   readonly onListen?: () => void;
   /** Resolves once the enclosing step no longer has to wait for this call. */
@@ -143,6 +145,13 @@ export class Steps {
   readonly #results: StepValues<unknown>;
   /** The handler's calls that have not settled yet. */
   readonly #openCalls = new Set<HandlerCall>();
+  /**
+   * The open steps that were open when another step failed, and the calls inside them. A `Promise.all` rejects without
+   * waiting for them, so a wait for a signal lets them end before it starts.
+   */
+  readonly #draining = new Set<HandlerCall>();
+  /** Starts the wait for a signal that those steps have held back. */
+  #onDrained: (() => void) | undefined;
   /** The steps whose outcomes the handler has not got. */
   readonly #open = new Set<OpenStep>();
   /** The steps that were open when the handler ended. */
@@ -208,6 +217,11 @@ export class Steps {
     return [...this.#running].find(({ step }) => step.name === name);
   }
 
+  get #isInDrainingStep(): boolean {
+    const step = this.callingStep;
+    return step !== undefined && [...this.#draining].some(({ name }) => name === step);
+  }
+
   /** `run.step()`. */
   step<Value>(
     name: string,
@@ -249,7 +263,7 @@ export class Steps {
       step.isListenedTo = true;
       this.#unhandled.delete(step);
     };
-    return this.begin({ name, kind, onListen, released: released?.promise }, (key) =>
+    return this.begin({ name, kind, outer, onListen, released: released?.promise }, (key) =>
       this.#runStep(step, key),
     );
   }
@@ -271,7 +285,12 @@ export class Steps {
   ): Promise<Value> {
     return this.follow(handlerCall, (listening) => {
       const start = () => this.#start(handlerCall, (key) => work(key, listening));
-      return this.#stepLog.awake()?.then(start) ?? start();
+      const startAwake = () => this.#stepLog.awake()?.then(start) ?? start();
+      if (handlerCall.kind !== "signal" || this.#draining.size === 0 || !this.#deliversSignals)
+        return startAwake();
+      const drained = Promise.withResolvers<void>();
+      this.#onDrained = drained.resolve;
+      return drained.promise.then(startAwake);
     });
   }
 
@@ -284,8 +303,12 @@ export class Steps {
     const { kind, onListen } = handlerCall;
     const listening = Promise.withResolvers<void>();
     stepLog.noteActivity();
+    if (this.#isInDrainingStep) this.#draining.add(handlerCall);
     const conflict = this.#findConflict(handlerCall);
-    const close = (): void => void this.#openCalls.delete(handlerCall);
+    const close = (): void => {
+      this.#openCalls.delete(handlerCall);
+      if (this.#draining.delete(handlerCall) && this.#draining.size === 0) this.#onDrained?.();
+    };
     // Register the call first, because a step's function starts synchronously and may make further calls.
     this.#openCalls.add(handlerCall);
     let outcome: Promise<Value>;
@@ -342,11 +365,22 @@ export class Steps {
   }
 
   /** Returns an open call that conflicts with a new call, because one of the two is a wait for a signal. */
-  #findConflict({ kind }: HandlerCall): HandlerCall | undefined {
-    if (!this.#deliversSignals) return undefined;
-    // If a wait for a signal is open, nothing else is.
-    const [open] = this.#openCalls;
-    return kind === "signal" || open?.kind === "signal" ? open : undefined;
+  #findConflict(later: HandlerCall): HandlerCall | undefined {
+    if (!this.#deliversSignals || this.#draining.has(later)) return undefined;
+    for (const open of this.#openCalls) {
+      if (this.#draining.has(open)) continue;
+      // If a wait for a signal is open, all other calls are draining, so the search can end here.
+      return later.kind === "signal" || open.kind === "signal" ? open : undefined;
+    }
+    return undefined;
+  }
+
+  #drainStepsBeside({ outer }: OpenStep): void {
+    for (const open of this.#openCalls) {
+      // A replay skips the inside of a recorded step, so a failure in there must not affect the steps outside.
+      if (open.kind === "step" && (outer === undefined || open.outer === outer))
+        this.#draining.add(open);
+    }
   }
 
   /**
@@ -366,9 +400,8 @@ export class Steps {
       `${event} while ${nouns[open.kind]} "${open.name}" was open, but a wait for a signal must stand alone; use ` +
       "run.race() to wait for the first of several signals, children and a timeout, or await one after the other, " +
       "since signals are kept until a wait takes them";
-    // If another worker has recorded steps, the mistake may be new in this release. Failing would undo those steps, so
-    // decline instead.
-    return stepLog.hasForeignRecords ? stepLog.decline(message) : stepLog.fail(message);
+    // If another worker has recorded steps, the mistake may be new in this release, and a rollback heals the job.
+    return stepLog.hasForeignRecords ? stepLog.decline(message) : stepLog.shelve(message);
   }
 
   /**
@@ -580,6 +613,7 @@ export class Steps {
       },
     );
     this.noteFailure(failure, key);
+    this.#drainStepsBeside(step);
     if (!step.isListenedTo) this.#unhandled.set(step, failure);
     // In a function that nobody awaits any more, this error would be an unhandled rejection and crash the process.
     if (this.#handlerEnd !== undefined || step.outer?.hasReturned) ignoreRejectionsWith(failure);

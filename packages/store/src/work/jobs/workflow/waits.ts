@@ -149,8 +149,8 @@ export class Waits {
       ]),
     );
     const stepLog = this.#stepLog;
-    const after = stepLog.deliveredSequence;
     return this.#steps.begin({ name, kind: "signal" }, async (key, listening) => {
+      const after = stepLog.deliveredSequence;
       const signals = [...readers.keys()];
       const wait = { name: key, readers, children: [...members.children.keys()], after };
       this.#open({ name: key, kind: "signal", state: "waiting", signals, dueInMs });

@@ -190,6 +190,7 @@ export class Handler {
     const { journal, reach } = this.#host;
     const { serial } = this.#workflow;
     const signals = Object.fromEntries(loop.signals.map((name) => [name, signalNamed(name)]));
+    if (loop.followsFailure) await this.#failBesideSlowStep(loop);
     for (let round = 0, idleRounds = 0; ; round++) {
       const name = roundName(loop, round);
       if (loop.work !== undefined) await this.#step({ kind: "step", name, work: loop.work });
@@ -204,6 +205,17 @@ export class Handler {
       if (loop.busyMs > 0) await sleep(this.#host.clock, loop.busyMs);
       if (winner === loop.sends.at(-1)?.signal) return;
       if (winner === "timeout") idleRounds++;
+    }
+  }
+
+  async #failBesideSlowStep({ name }: Loop): Promise<void> {
+    try {
+      await Promise.all([
+        this.#step({ kind: "step", name: `${name} slow`, work: "slow" }),
+        this.#step({ kind: "step", name: `${name} fails`, work: "fails" }),
+      ]);
+    } catch (error) {
+      if (!isMosaikError(error, "STEP_FAILED")) throw error;
     }
   }
 

@@ -211,6 +211,10 @@ function* checkLoops({ serial, instructions }: Workflow, journal: Journal): Gene
     const isOwn = (sent: SentSignal): boolean =>
       sent.serial === serial && loop.signals.includes(sent.signal);
     const received = new Set<number>();
+    const hasWaited = journal.observationsOf(serial, roundName(loop, 0)).length > 0;
+    const isKnown = loop.followsFailure && hasWaited && journal.timelines.has(serial);
+    if (isKnown && recordedOf(serial, `${loop.name} slow`, journal) === undefined)
+      yield `has waited in ${loop.name} without letting the slow step before it end`;
     for (let round = 0; ; round++) {
       const name = roundName(loop, round);
       const outcomes = new Set(journal.observationsOf(serial, name).map(({ outcome }) => outcome));
@@ -262,7 +266,7 @@ function* checkCrowding(workflow: Workflow, journal: Journal): Generator<string>
   const recorded = stepsOf(workflow).flatMap(({ name }) => recordedOf(serial, name, journal) ?? []);
   const calls = journal.waits.filter((wait) => wait.serial === serial && wait.name === "crowd");
   if (!calls.some(({ process }) => recorded.every((step) => step.process === process)))
-    yield "was undone instead of declined, although another process had recorded a step";
+    yield "has failed instead of being declined, although another process had recorded a step";
 }
 
 /** A parent learns of the child that was started, and of the way in which that child has ended. */
@@ -298,6 +302,10 @@ function* checkCompensations(workflow: Workflow, journal: Journal): Generator<st
   const state = end?.job?.state;
   if (state === "completed" && undoings.length > 0)
     yield "is completed, although it has undone a step";
+  if (state === "failed" && end?.job?.error?.includes("must stand alone")) {
+    if (undoings.length > 0) yield "has undone a step because its wait was refused";
+    return;
+  }
   const [first] = undoings;
   const forward = own.find(
     ({ undoes, token, number }) =>

@@ -51,6 +51,8 @@ export interface Loop {
   readonly name: string;
   readonly signals: readonly string[];
   readonly timeoutMs: number | undefined;
+  /** Whether it begins with a caught `Promise.all` of a slow step and a step that fails. */
+  readonly followsFailure?: boolean;
   /** The work of the step before each race, if there is such a step. */
   readonly work: Work | undefined;
   /** How long the handler is busy after each race with work that is not a step. */
@@ -334,7 +336,8 @@ class Author {
   /** Adds a workflow with a loop. If it throws, the run that looks for its compensation replays the loop too. */
   writeLoop(): void {
     const serial = this.#serials++;
-    const instructions: Instruction[] = [this.#loop(), this.#plainStep("quick", "quick")];
+    const loop = { ...this.#loop(), followsFailure: serial % 2 === 0 };
+    const instructions: Instruction[] = [loop, this.#plainStep("quick", "quick")];
     if (this.#chance(0.3)) {
       const fallback = this.#plainStep("quick");
       instructions.push({ kind: "squatted", name: this.#name(), until: fallback.name }, fallback);

@@ -40,6 +40,8 @@ export type Report = {
       readonly retryInMs: number | null;
       /** How long the whole queue has to wait. */
       readonly pauseMs?: number | undefined;
+      /** Whether a dead letter keeps its steps in effect and its children running. */
+      readonly isShelved?: boolean | undefined;
     }
   /** The handler was told to wait. It does not count as an attempt. */
   | {
@@ -72,6 +74,7 @@ export const reportLayout: Layout<Report> = layout.variant("kind", {
     error: errorTextLayout,
     retryInMs: layout.nullable(durationLayout),
     pauseMs: layout.optional(durationLayout),
+    isShelved: layout.optional(layout.flag),
   },
   postponed: {
     ...reportFields,
@@ -221,7 +224,9 @@ function changeJob(queue: QueueWrite, stored: JobRecord, report: Report): void {
         retryInMs === null ? ({ state: "failed", atMs } as const) : queue.dueIn(retryInMs);
       if (retryInMs !== null) noteRetry(queue.head, job, atMs);
       const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: atMs });
-      return queue.move(id, job, { ...failed, failures: job.failures + 1, ...withoutRun, ...next });
+      const after: JobRecord = { ...failed, failures: job.failures + 1, ...withoutRun, ...next };
+      if (retryInMs === null && report.isShelved) return queue.shelve(id, job, after);
+      return queue.move(id, job, after);
     }
   }
 }
