@@ -105,7 +105,8 @@ describe("code around a step", () => {
       const job = await queue.add(1);
       await queue.signal(job.id, Approval, "ann");
       const node = await cluster.client();
-      (await node.open(numbers())).work(async (_, run) => {
+      (await node.open(numbers())).work(async (isParent, run) => {
+        if (!isParent) return;
         await using _lock = await node.lock("account");
         await wait(run);
       });

@@ -122,28 +122,106 @@ describe("a wait for a signal", () => {
     }),
   );
 
-  it.each<[string, Begin]>([
-    ["beside a sleep", (run) => Promise.race([wait(run), run.sleep("limit", 1_000)])],
+  const crowd: Begin = (run) => Promise.race([wait(run), run.sleep("limit", 1_000)]);
+  const charge = (run: JobRun, effects: string[]) =>
+    run.step("charge", () => effects.push("charged"), {
+      compensate: () => effects.push("refunded"),
+    });
+
+  it.each<[string, (run: JobRun, locked: Begin) => Promise<unknown>]>([
+    ["beside a sleep", crowd],
     ["because the handler returns", (run) => Promise.race([wait(run), Promise.resolve()])],
+    ["inside a step", (run) => run.step("outer", () => wait(run))],
+    [
+      "because a branch begins a step after the failure of another",
+      async (run) => {
+        await failBeside(run, async () => {
+          await run.step("invoice", failOnce);
+          await run.step("mail", () => {});
+        });
+        return wait(run);
+      },
+    ],
+    [
+      "because another branch holds a lock",
+      (run, locked) => failBeside(run, locked).then(() => wait(run)),
+    ],
   ])("that is refused %s undoes nothing, and gets its signal after a retry", (_, mistake) =>
-    withQueue({}, async (queue) => {
+    withQueue({}, async (queue, cluster) => {
       let waiting = mistake;
       const effects: string[] = [];
-      const job = await queue.add(1);
+      const job = await queue.add(1, { deadlineMs: 20_000 });
       await queue.signal(job.id, Deposit, 7);
-      queue.work(async (_, run) => {
-        await run.step("charge", () => effects.push("charged"), {
-          compensate: () => effects.push("refunded"),
+      const node = await cluster.client();
+      (await node.open(numbers())).work(async (_, run) => {
+        await charge(run, effects);
+        return waiting(run, async () => {
+          await using _lock = await node.lock("account");
+          await run.step("invoice", () => cluster.sleep(300));
+          await cluster.sleep(100);
         });
-        return waiting(run);
       });
-      await expect(queue.waitFor(job)).rejects.toThrow("stand alone");
+      await expect(queue.waitFor(job)).rejects.toThrow("No step was undone");
+      await cluster.sleep(21_000);
       waiting = wait;
       await queue.retry(job.id);
       expect(await queue.waitFor(job.id)).toEqual({ timedOut: false, value: 7 });
       expect(effects).toEqual(["charged"]);
     }),
   );
+
+  it("that is refused in a child undoes nothing in its ancestors, whose retry continues it", () =>
+    withQueue({}, async (queue) => {
+      let waiting = crowd;
+      const effects: string[] = [];
+      queue.work(async (depth, run) => {
+        await charge(run, effects);
+        if (depth === 0) return waiting(run);
+        const child = await run.startChild("child", numbers(), depth - 1);
+        return run.waitForChild(child).catch((cause: unknown) => {
+          throw depth === 1 ? cause : new Error("wrapped", { cause });
+        });
+      });
+      const job = await queue.add(2);
+      await expect(queue.waitFor(job)).rejects.toThrow("wrapped");
+      waiting = async () => "done";
+      await queue.retry(job.id);
+      expect(await queue.waitFor(job.id)).toBe("done");
+      expect(effects).toEqual(["charged", "charged", "charged"]);
+    }));
+
+  it("that is refused leaves a dead letter that frees its key, cannot restart, and is undone on request", () =>
+    withQueue({}, async (queue, cluster) => {
+      const effects: string[] = [];
+      queue.work((isWrong, run) => isWrong && charge(run, effects).then(() => crowd(run)));
+      const { id } = await queue.add(1, { key: "ann" });
+      await queue.waitFor(await queue.add(0, { key: "ann" }));
+      expect(await queue.signal(id, Deposit, 7)).toBe(false);
+      expect(await queue.cancel(id)).toBe(false);
+      await expect(queue.restart(id)).rejects.toThrow("call retry()");
+      await queue.pause();
+      await queue.retry(id);
+      await queue.cancel(id);
+      await queue.resume();
+      await untilState(queue, cluster, id, "cancelled");
+      expect(effects).toEqual(["charged", "refunded"]);
+    }));
+
+  it("that is refused leaves a dead letter whose expiry is logged", () =>
+    inCluster(async (cluster) => {
+      const { log, lines } = recordingLogger();
+      await cluster.dataNode({ founders: "this-node" }, { log });
+      const queue = await (await cluster.client()).open(
+        numbers({ retainFailed: { forMs: 1_000 } }),
+      );
+      queue.work((_, run) => charge(run, []).then(() => crowd(run)));
+      const { id } = await queue.add(1);
+      await cluster.sleep(5_000);
+      expect(lines).toContainEqual([
+        expect.stringContaining("never undone"),
+        expect.objectContaining({ id }),
+      ]);
+    }));
 
   it("fails its job if a step begins while the job sleeps in it", () =>
     withQueue({}, async (queue, cluster) => {

@@ -208,15 +208,17 @@ export class Run<Value> {
       if (this.#writes !== undefined) await this.#writes.finish();
       this.#complete(result);
     } catch (thrown) {
-      const { steps } = this.#workflow ?? {};
-      const isFinal = isPermanent(thrown) || steps?.isStepFailure(thrown) === true;
+      const { steps, children } = this.#workflow ?? {};
+      const isShelved = children?.isShelvedFailure(thrown) === true;
+      const isFinal = isShelved || isPermanent(thrown) || steps?.isStepFailure(thrown) === true;
       if (steps !== undefined) {
         await steps.finish("threw");
         const attempts = this.#settings.attempts ?? retryDefaults.attempts;
         if (isFinal || this.#assignment.failures + 1 >= attempts) await steps.storeThrown(thrown);
       }
       if (this.#writes !== undefined) await this.#writes.settled();
-      this.#fail(thrown, isFinal ? "final" : "transient");
+      if (isShelved) this.#fail(thrown, "shelved");
+      else this.#fail(thrown, isFinal ? "final" : "transient");
     }
     this.#release();
   }

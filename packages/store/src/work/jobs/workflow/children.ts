@@ -19,7 +19,7 @@ import { type ChildStart, startChild } from "./operations/family-operations.ts";
 import type { SeenRecord } from "./outcomes.ts";
 import type { ChildJob, ChildOptions } from "./step-api.ts";
 import type { StepLog } from "./step-log.ts";
-import type { Steps } from "./steps.ts";
+import { errorsBehind, type Steps } from "./steps.ts";
 
 /** What {@link Children} need to know of their run. */
 export interface ChildrenInit {
@@ -48,6 +48,7 @@ const childOptions = { id: true, ...commonJobOptions };
 
 const failureCodes: Record<ChildFailure, ErrorCode> = {
   failed: "JOB_FAILED",
+  shelved: "JOB_FAILED",
   cancelled: "JOB_CANCELLED",
   replaced: "JOB_CANCELLED",
   removed: "NOT_FOUND",
@@ -59,6 +60,8 @@ export class Children {
   readonly #init: ChildrenInit;
   readonly #started = new Map<string, Started>();
   readonly #refusals: StepValues<ChildRefusal>;
+  /** The errors that this run has made for its shelved children. */
+  readonly #shelved = new Set<unknown>();
 
   constructor(init: ChildrenInit) {
     this.#init = init;
@@ -170,10 +173,17 @@ export class Children {
     const failure = target && decodeChild(target).failure;
     invariant(failure != null, "the record of a child that has no result says why");
     const message = `the child "${name}" (job "${id}" in "${queue}") has no result: ${firstLine(error)}`;
-    const data = { queue, id, ...(failure === "failed" && { error }) };
-    const thrown = new MosaikError(failureCodes[failure], message, { data });
+    const code = failureCodes[failure];
+    const data = { queue, id, ...(code === "JOB_FAILED" && { error }) };
+    const thrown = new MosaikError(code, message, { data });
+    if (failure === "shelved") this.#shelved.add(thrown);
     this.#init.steps.noteFailure(thrown, key);
     throw thrown;
+  }
+
+  /** Whether an error was caused by a child that has failed without undoing its steps. Its parent then keeps its steps too. */
+  isShelvedFailure(thrown: unknown): boolean {
+    return [...errorsBehind(thrown)].some((error) => this.#shelved.has(error));
   }
 
   /**

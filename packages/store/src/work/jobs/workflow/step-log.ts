@@ -313,7 +313,8 @@ export class StepLog {
     this.#hasAwaitedEvents ||= kind !== "sleep";
     const { lock } = this.#init.scope;
     if (lock !== undefined && !this.get(name)?.sequence) {
-      this.fail(
+      // The lock may belong to another branch of the handler, so timing can decide whether it is still held.
+      this.shelve(
         `the handler waits for a time, a signal or a child while it holds the lock "${lock}", but a job that sleeps ` +
           "cannot keep a lock; release the lock first, or give the jobs a key, which a job keeps while it sleeps",
       );

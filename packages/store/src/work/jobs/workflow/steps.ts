@@ -272,7 +272,7 @@ export class Steps {
   refuseInStep(wait: string): void {
     const step = this.callingStep;
     if (step === undefined) return;
-    this.#stepLog.fail(
+    this.#stepLog.shelve(
       `${wait} was called inside the step "${step}", but a job cannot sleep while a step is running; call it ` +
         "in the handler, between two steps, and do the same with run.startChild()",
     );
@@ -399,7 +399,7 @@ export class Steps {
     const message =
       `${event} while ${nouns[open.kind]} "${open.name}" was open, but a wait for a signal must stand alone; use ` +
       "run.race() to wait for the first of several signals, children and a timeout, or await one after the other, " +
-      "since signals are kept until a wait takes them";
+      "since signals are kept until a wait takes them; to let parallel branches end first, use Promise.allSettled()";
     // If another worker has recorded steps, the mistake may be new in this release, and a rollback heals the job.
     return stepLog.hasForeignRecords ? stepLog.decline(message) : stepLog.shelve(message);
   }
@@ -966,7 +966,7 @@ function unstorableResult(step: string): string {
 }
 
 /** An error, its chain of causes, and the errors of each `AggregateError` among them. */
-function errorsBehind(thrown: unknown): Set<unknown> {
+export function errorsBehind(thrown: unknown): Set<unknown> {
   const found = new Set([thrown]);
   // The loop also visits what it adds. The limit stops a getter that makes up a new cause every time.
   for (const error of found) {

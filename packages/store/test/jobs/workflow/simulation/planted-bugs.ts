@@ -10,4 +10,12 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     violation: /has accepted the signals .* but has booked/,
     seed: 1,
   },
+  {
+    name: "refused-wait-undoes",
+    bug: "a job whose wait is refused undoes its steps",
+    patches: [{ from: "stepLog.shelve(message)", to: "stepLog.fail(message)" }],
+    violation: /has undone a step because its wait was refused/,
+    needs: ({ workflows }) => workflows.some(({ ending }) => ending === "crowds"),
+    seed: 3,
+  },
 ];

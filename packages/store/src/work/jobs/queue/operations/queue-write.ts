@@ -199,8 +199,9 @@ export class QueueWrite {
     this.#leave(id, before);
     indexDeadline(this, id, before, after);
     indexByKey(this.table, id, before, after);
-    this.#enter(id, { ...after, flow: after.flow && { ...after.flow, isShelved: true } });
-    for (const extension of this.extensions) extension.moved(before, after, "shelved", id);
+    const job = { ...after, flow: after.flow && { ...after.flow, isShelved: true } };
+    this.#enter(id, job);
+    for (const extension of this.extensions) extension.moved(before, job, "shelved", id);
   }
 
   /** Cancels a job, and returns false if there is none, or it has ended or is undoing its steps. */

@@ -1,7 +1,8 @@
+import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import { type Key, prefixRange } from "../../../../engine/table.ts";
 import { noteEndInWindow } from "./duplicates.ts";
 import { idInIndex, indexPrefixes } from "./job-index.ts";
-import { endStates } from "./job-record.ts";
+import { endStates, hasStepsInEffect } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import type { QueueWrite } from "./queue-write.ts";
 
@@ -26,6 +27,10 @@ export function trimEndedJobs(queue: QueueWrite): void {
 
 function expire(queue: QueueWrite, id: Key): void {
   const job = queue.indexedJob(id);
+  if (hasStepsInEffect(job)) {
+    const message = "a dead letter has expired with steps that were never undone";
+    queue.context.warn(queue.table, { message, facts: { id: decodeKey(id) } });
+  }
   if (job.successorIn === 0) {
     noteEndInWindow(queue.table, id, job);
     queue.remove(id, job);

@@ -30,8 +30,17 @@ export interface Relative {
   readonly links: number;
 }
 
-/** Why a child has no result for its parent. `too-large`: it has completed, but the parent's step log is full. */
-export type ChildFailure = "failed" | "cancelled" | "replaced" | "removed" | "too-large";
+/**
+ * Why a child has no result for its parent. `shelved`: it has failed without undoing its steps. `too-large`: it has
+ * completed, but the parent's step log is full.
+ */
+export type ChildFailure =
+  | "failed"
+  | "cancelled"
+  | "replaced"
+  | "removed"
+  | "too-large"
+  | "shelved";
 
 /** The `target` of a record of the kind `child`. */
 export interface ChildTarget extends JobRef {
@@ -57,7 +66,7 @@ export type Cascade =
 const childLayout: Layout<ChildTarget> = layout.struct({
   ...jobRefFields,
   failure: layout.optional(
-    layout.oneOf(["failed", "cancelled", "replaced", "removed", "too-large"]),
+    layout.oneOf(["failed", "cancelled", "replaced", "removed", "too-large", "shelved"]),
   ),
 });
 

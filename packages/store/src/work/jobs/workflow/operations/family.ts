@@ -286,8 +286,9 @@ function isOrphanedByDrop(table: Table, { parent, child }: FamilyLink): boolean 
 }
 
 function endOf(table: Table, id: Key, job: JobRecord): ChildEnd {
-  const { state, error } = job;
+  const { state, error, flow } = job;
   if (state === "completed") return { output: readOutput(table, id, job) };
+  if (flow?.isShelved && flow.ending === null) return { failure: "shelved", error };
   if (state === "failed") return { failure: "failed", error };
   return { failure: "cancelled", error: "the child was cancelled" };
 }
