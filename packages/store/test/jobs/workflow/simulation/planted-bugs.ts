@@ -16,6 +16,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     patches: [{ from: "stepLog.shelve(message)", to: "stepLog.fail(message)" }],
     violation: /has undone a step because its wait was refused/,
     needs: ({ workflows }) => workflows.some(({ ending }) => ending === "crowds"),
-    seed: 3,
+    seed: 11,
   },
 ];

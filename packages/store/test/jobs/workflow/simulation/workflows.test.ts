@@ -4,9 +4,9 @@ import { simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
 import { workflows } from "./workload.ts";
 
-// Seed 5 has random workflows, 3 and 75 have loops over races, and 7 has retries. The even seeds are spread
+// Seed 5 has random workflows, 3, 11 and 75 have loops over races, and 7 has retries. The even seeds are spread
 // over the sweep, and have each of its faults.
-it.each([5, 3, 75, 7, 40, 162, 404, 566, 828])(
+it.each([5, 3, 11, 75, 7, 40, 162, 404, 566, 828])(
   "with faults at the boundaries of steps, workflows keep their promises (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([workflows], seed);
