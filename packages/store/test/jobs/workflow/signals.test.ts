@@ -1,3 +1,4 @@
+import { isMosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { queueLimits } from "../../../src/internal.ts";
@@ -17,7 +18,7 @@ import {
   recordingLogger,
   withQueue,
 } from "../setup.ts";
-import { Approval, refuse, timeline, untilState } from "./handlers.ts";
+import { Approval, failOnce, refuse, timeline, untilState } from "./handlers.ts";
 
 const Deposit = defineSignal("deposit", { schema: z.number() });
 const Stop = defineSignal("stop", { schema: z.number() });
@@ -75,6 +76,152 @@ describe("a wait for a signal", () => {
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/"other".*stand alone/);
     }),
   );
+
+  /** Catches the failure of a step that runs beside something else. */
+  const failBeside = (run: JobRun, other: Begin) =>
+    Promise.all([other(run), run.step("address", refuse)]).catch((error: unknown) => {
+      if (!isMosaikError(error, "STEP_FAILED")) throw error;
+    });
+
+  it.each(["quick", "slow", "retried", "nested", "failing"])(
+    "lets a %s step end that was open when another step failed, also in a replay",
+    (kind) =>
+      withQueue({ retry: { attempts: 2, backoffMs: 500 } }, async (queue, cluster) => {
+        const job = await queue.add(1);
+        await queue.signal(job.id, Deposit, 7);
+        const seen: string[][] = [];
+        queue.work(async (_, run) => {
+          await failBeside(run, () =>
+            run.step("invoice", async (step) => {
+              if (kind !== "quick") await cluster.sleep(300);
+              if (kind === "retried") failOnce(step);
+              if (kind === "nested") await run.step("print", () => {});
+              if (kind === "failing") refuse();
+            }),
+          );
+          const outcome = await wait(run);
+          seen.push(await timeline(queue, run.id));
+          if (run.attempt === 1) throw new Error("replay it");
+          return outcome;
+        });
+        expect(await queue.waitFor(job)).toEqual({ timedOut: false, value: 7 });
+        expect(seen[0]).toContain(kind === "failing" ? "invoice failed" : "invoice completed");
+      }),
+  );
+
+  it.each(others)("is refused beside %s while it lets a step end", (_, other) =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (isFirst, run) => {
+        await failBeside(run, () => run.step("invoice", () => cluster.sleep(1_000)));
+        await Promise.all((isFirst ? [wait, other] : [other, wait]).map((begin) => begin(run)));
+      });
+      for (const isFirst of [0, 1]) {
+        const job = await queue.add(isFirst);
+        await expect(queue.waitFor(job)).rejects.toThrow(/"other".*stand alone/);
+      }
+    }),
+  );
+
+  const crowd: Begin = (run) => Promise.race([wait(run), run.sleep("limit", 1_000)]);
+  const charge = (run: JobRun, effects: string[]) =>
+    run.step("charge", () => effects.push("charged"), {
+      compensate: () => effects.push("refunded"),
+    });
+
+  it.each<[string, (run: JobRun, locked: Begin) => Promise<unknown>]>([
+    ["beside a sleep", crowd],
+    ["because the handler returns", (run) => Promise.race([wait(run), Promise.resolve()])],
+    ["inside a step", (run) => run.step("outer", () => wait(run))],
+    [
+      "because a branch begins a step after the failure of another",
+      async (run) => {
+        await failBeside(run, async () => {
+          await run.step("invoice", failOnce);
+          await run.step("mail", () => {});
+        });
+        return wait(run);
+      },
+    ],
+    [
+      "because another branch holds a lock",
+      (run, locked) => failBeside(run, locked).then(() => wait(run)),
+    ],
+  ])("that is refused %s undoes nothing, and gets its signal after a retry", (_, mistake) =>
+    withQueue({}, async (queue, cluster) => {
+      let waiting = mistake;
+      const effects: string[] = [];
+      const job = await queue.add(1, { deadlineMs: 20_000 });
+      await queue.signal(job.id, Deposit, 7);
+      const node = await cluster.client();
+      (await node.open(numbers())).work(async (_, run) => {
+        await charge(run, effects);
+        return waiting(run, async () => {
+          await using _lock = await node.lock("account");
+          await run.step("invoice", () => cluster.sleep(300));
+          await cluster.sleep(100);
+        });
+      });
+      await expect(queue.waitFor(job)).rejects.toThrow("No step was undone");
+      await cluster.sleep(21_000);
+      waiting = wait;
+      await queue.retry(job.id);
+      expect(await queue.waitFor(job.id)).toEqual({ timedOut: false, value: 7 });
+      expect(effects).toEqual(["charged"]);
+    }),
+  );
+
+  it("that is refused in a child undoes nothing in its ancestors, whose retry continues it", () =>
+    withQueue({}, async (queue) => {
+      let waiting = crowd;
+      const effects: string[] = [];
+      queue.work(async (depth, run) => {
+        await charge(run, effects);
+        if (depth === 0) return waiting(run);
+        const child = await run.startChild("child", numbers(), depth - 1);
+        return run.waitForChild(child).catch((cause: unknown) => {
+          throw depth === 1 ? cause : new Error("wrapped", { cause });
+        });
+      });
+      const job = await queue.add(2);
+      await expect(queue.waitFor(job)).rejects.toThrow("wrapped");
+      waiting = async () => "done";
+      await queue.retry(job.id);
+      expect(await queue.waitFor(job.id)).toBe("done");
+      expect(effects).toEqual(["charged", "charged", "charged"]);
+    }));
+
+  it("that is refused leaves a dead letter that frees its key, cannot restart, and is undone on request", () =>
+    withQueue({}, async (queue, cluster) => {
+      const effects: string[] = [];
+      queue.work((isWrong, run) => isWrong && charge(run, effects).then(() => crowd(run)));
+      const { id } = await queue.add(1, { key: "ann" });
+      await queue.waitFor(await queue.add(0, { key: "ann" }));
+      expect(await queue.signal(id, Deposit, 7)).toBe(false);
+      expect(await queue.cancel(id)).toBe(false);
+      await expect(queue.restart(id)).rejects.toThrow("call retry()");
+      await queue.pause();
+      await queue.retry(id);
+      await queue.cancel(id);
+      await queue.resume();
+      await untilState(queue, cluster, id, "cancelled");
+      expect(effects).toEqual(["charged", "refunded"]);
+    }));
+
+  it("that is refused leaves a dead letter whose expiry is logged", () =>
+    inCluster(async (cluster) => {
+      const { log, lines } = recordingLogger();
+      await cluster.dataNode({ founders: "this-node" }, { log });
+      const queue = await (await cluster.client()).open(
+        numbers({ retainFailed: { forMs: 1_000 } }),
+      );
+      queue.work((_, run) => charge(run, []).then(() => crowd(run)));
+      const { id } = await queue.add(1);
+      await cluster.sleep(5_000);
+      expect(lines).toContainEqual([
+        expect.stringContaining("never undone"),
+        expect.objectContaining({ id }),
+      ]);
+    }));
 
   it("fails its job if a step begins while the job sleeps in it", () =>
     withQueue({}, async (queue, cluster) => {
