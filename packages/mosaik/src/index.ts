@@ -316,6 +316,7 @@ export {
   type LogView,
   type LogViewConditions,
   type LogViewDefinition,
+  removeEntry,
   type StreamViewDefinition,
   type View,
   type ViewChange,

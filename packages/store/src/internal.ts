@@ -130,3 +130,5 @@ export {
 } from "./work/outbox/entries.ts";
 export { receiptsName, storeReceipt } from "./work/outbox/receipt-operations.ts";
 export { type ReportedView, ViewsSection } from "./work/view/diagnostics.ts";
+export type { AnyViewDefinition } from "./work/view/entries.ts";
+export { adaptedViews } from "./work/view/views.ts";

@@ -24,6 +24,7 @@ import {
 import { StateChecks } from "./state-checks.ts";
 import type { TestNode } from "./test-node.ts";
 import { checkDuration, checkOpen, type TestTime, testTime } from "./test-time.ts";
+import { ViewChecks } from "./view-checks.ts";
 
 /**
  * Starts a node for a test. The node keeps its own shared data, and opens no sockets or files. It
@@ -220,7 +221,7 @@ export interface TestCluster extends TestTime, AsyncDisposable {
    * Ends all faults and closes all nodes as `node.close()` does, while time advances. Calling it
    * again is harmless.
    *
-   * @throws `Error` if a check of a state machine has failed, such as for a query that changed the state.
+   * @throws `Error` if a check of a state machine or a view has failed, such as for a query that changed the state.
    */
   close(options?: CloseOptions): Promise<void>;
 }
@@ -292,7 +293,16 @@ export class SimulatedCluster implements TestCluster {
       applied: () => driver.commandApplied(),
       fail: (error) => this.#fail(error),
     });
-    this.surroundings = { driver, network, settings, log, stateChecks, servesEverySpace: true };
+    const viewChecks = new ViewChecks((error) => this.#fail(error));
+    this.surroundings = {
+      driver,
+      network,
+      settings,
+      log,
+      stateChecks,
+      viewChecks,
+      servesEverySpace: true,
+    };
     ({ now: this.now, advance: this.advance, advanceUntil: this.advanceUntil } = testTime(driver));
   }
 
@@ -454,6 +464,7 @@ export class SimulatedCluster implements TestCluster {
       this.#driver.close();
     }
     this.surroundings.stateChecks.finish();
+    this.surroundings.viewChecks.finish();
     if (this.#failure) throw this.#failure;
   }
 

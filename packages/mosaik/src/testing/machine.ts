@@ -3,7 +3,7 @@ import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import type { Clock, Logger, Random } from "@mosaik/primitives";
 import { type PollerHost, pollerHostKey, sleep } from "@mosaik/primitives/internal";
 import { keyspaceClient } from "@mosaik/store";
-import { wiredDataNode } from "@mosaik/store/internal";
+import { adaptedViews, wiredDataNode } from "@mosaik/store/internal";
 import { diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { MemoryNetwork } from "@mosaik/transport/memory";
 import type { Node } from "../node.ts";
@@ -15,6 +15,7 @@ import type { ClusterSettings, OwnNodeOptions } from "./options.ts";
 import type { StateChecks } from "./state-checks.ts";
 import type { TestNode } from "./test-node.ts";
 import { checkDuration, type TestTime, testTime } from "./test-time.ts";
+import type { ViewChecks } from "./view-checks.ts";
 
 /** What the machines of a cluster share. */
 export interface Surroundings {
@@ -23,6 +24,7 @@ export interface Surroundings {
   readonly settings: ClusterSettings;
   readonly log: Logger;
   readonly stateChecks: StateChecks;
+  readonly viewChecks: ViewChecks;
   /** True until a data node is given a space other than the default. */
   servesEverySpace: boolean;
 }
@@ -148,13 +150,14 @@ export class Machine {
 
   /** Gives the services the simulated disk, and each the clock that suits it. */
   #simulated(standard: ServiceFactories, machine: Clock): ServiceFactories {
-    const { driver, settings, stateChecks, servesEverySpace } = this.#surroundings;
+    const { driver, settings, stateChecks, viewChecks, servesEverySpace } = this.#surroundings;
     const { space, hasDisk } = this.init;
     const founders = settings.dataNodes === 1 ? "this-node" : settings.dataNodes;
     const services: ServiceFactories = {
       ...standard,
       // The real key of this machine is in a file, and virtual time would run on while that is read.
       diagnostics: diagnostics({ localKey: async () => localKey }),
+      views: adaptedViews((definition) => viewChecks.adapt(definition)),
       groups: groups({
         adaptMachine: (definition) => stateChecks.adapt(definition),
         ...((hasDisk || this.isDataNode) && {

@@ -190,7 +190,8 @@ class CheckBudget {
   }
 }
 
-function show(value: unknown): string {
+/** Formats a value of the application for one line of an error message. */
+export function show(value: unknown): string {
   const limits = { depth: 4, maxArrayLength: 10, maxStringLength: 200 };
   return inspect(value, { ...limits, compact: true, breakLength: Number.POSITIVE_INFINITY });
 }

@@ -1,4 +1,4 @@
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import {
   createGroupKey,
   defineMachine,
@@ -8,6 +8,7 @@ import {
   silentLogger,
 } from "../../src/index.ts";
 import { createTestCluster, createTestNode, type TestNode } from "../../src/testing.ts";
+import { nextUnhandled } from "./unhandled.ts";
 
 type AnyGroup = Group<unknown, unknown, unknown, unknown>;
 
@@ -38,14 +39,6 @@ async function startAlone(machine: MachineDefinition) {
   const node = await createTestNode({ log: silentLogger });
   const group = await node.groups.join({ key: createGroupKey(), machine, founders: [node.peer] });
   return { node, group };
-}
-
-/** Vitest leaves unhandled rejections to a listener of the test, if there is one. */
-function nextUnhandled(): Promise<unknown> {
-  return new Promise((resolve) => {
-    process.on("unhandledRejection", resolve);
-    onTestFinished(() => void process.off("unhandledRejection", resolve));
-  });
 }
 
 describe("a snapshot that loses the state", () => {

@@ -2,7 +2,7 @@ import { type Codec, jsonCodec } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineEventLog } from "../../src/work/event-log/index.ts";
-import { defineView, type View } from "../../src/work/view/index.ts";
+import { defineView, removeEntry, type View } from "../../src/work/view/index.ts";
 import { inCluster } from "../cluster.ts";
 import { append, type NumberOptions, numbers, range, withLog } from "../event-log/setup.ts";
 import { collectWarnings } from "../warnings.ts";
@@ -57,7 +57,7 @@ test("a watcher gets the changed and the removed entries", () =>
       from: numbers(),
       key: (value) => (value === 0 ? undefined : `${Math.abs(value)}`),
       initial: () => 0,
-      reduce: (_, value, { offset }) => (value > 0 ? offset : undefined),
+      reduce: (_, value, { offset }) => (value > 0 ? offset : removeEntry),
     });
     const view = (await viewer(cluster)).views.fold(Open);
     const changes = view.watch();

@@ -108,24 +108,41 @@ test("keys share nothing if reduce returns a part of the initial value, or keeps
     expect([empty.values, byDefault.values]).toEqual([[], []]);
   }));
 
-test("keys share nothing if reduce assigns a constant in place", () =>
+test.each([3, 3_000])(
+  "keys with %i items share nothing if reduce assigns a constant of initial in place",
+  (length) =>
+    withLog({}, async (log, cluster) => {
+      const defaultTags = [0];
+      const Tags = defineView("tags", {
+        from,
+        key,
+        initial: () => ({ items: Array.from({ length }, () => 0), inner: { tags: defaultTags } }),
+        reduce: (entry, value) => {
+          if (value < 0) entry.inner.tags = defaultTags;
+          else entry.inner.tags.push(value);
+          return entry;
+        },
+      });
+      const view = (await viewer(cluster)).views.fold(Tags);
+      await append(log, [5, -1, 1, -2, 2]);
+      await view.catchUp();
+      const tags = [view.get("odd")?.inner.tags, view.get("even")?.inner.tags, defaultTags];
+      expect(tags).toEqual([[0, 1], [0, 2], [0]]);
+    }),
+);
+
+test("a reduce that returns undefined stops the view, whereas null is a value", () =>
   withLog({}, async (log, cluster) => {
-    const defaultTags = [0];
-    const Tags = defineView("tags", {
-      from,
-      key,
-      initial: () => ({ inner: { tags: [] as number[] } }),
-      reduce: (entry, value) => {
-        if (value < 0) entry.inner.tags = defaultTags;
-        else entry.inner.tags.push(value);
-        return entry;
-      },
-    });
-    const view = (await viewer(cluster)).views.fold(Tags);
-    await append(log, [5, -1, 1, -2, 2]);
-    await view.catchUp();
-    const tags = [view.get("odd")?.inner.tags, view.get("even")?.inner.tags, defaultTags];
-    expect(tags).toEqual([[0, 1], [0, 2], [0]]);
+    const { views } = await viewer(cluster);
+    await log.append(1);
+    const options = { from, initial: (): number | null | undefined => 0 };
+    const nulls = views.fold(defineView("a", { ...options, reduce: () => null }));
+    await nulls.catchUp();
+    expect(nulls.get()).toBeNull();
+    // @ts-expect-error not even a type of values that includes undefined allows it
+    const view = views.fold(defineView("b", { ...options, reduce: () => undefined }));
+    await expect(view.when.ready()).rejects.toThrow("a value or removeEntry, got undefined");
+    expect(view.error?.code).toBe("HANDLER_FAILED");
   }));
 
 test("an iteration neither sees later events nor changes what they do", () =>

@@ -17,9 +17,6 @@ import {
 } from "@mosaik/primitives/internal";
 import { decodeValue, encodeValue } from "../../engine/encoding/value-format.ts";
 
-/** How many fields and items a value may have, at all depths, to be searched after each event. */
-const searchedPartsMax = 256;
-
 /** A value that shares nothing with its original. */
 export interface Copy<Value> {
   readonly value: Value;
@@ -61,76 +58,28 @@ export function copyEvent(event: unknown): unknown {
   return isObject(event) ? new DataCopier().copy(event) : event;
 }
 
-/**
- * Takes a result of `reduce` away from the application, which may have put a constant anywhere in it. Only a search of
- * the whole value can tell, so this returns `undefined` for a value that is too large to search after each event.
- *
- * @param owned - the objects that only the view has. Those of a copy are added.
- */
-export function takeOver<Value>(value: Value & object, owned: WeakSet<object>): Value | undefined {
-  const found = new Set<object>([value]);
-  /** The objects of the view that refer to others. */
-  const holders = new Set<object>();
-  let partsLeft = searchedPartsMax;
+/** The objects that two values share, at any depth. */
+export function sharedObjects(one: unknown, other: unknown): object[] {
+  const others = objectsIn(other);
+  return [...objectsIn(one)].filter((object) => others.has(object));
+}
+
+/** Whether a value contains one of these objects, at any depth. */
+export function containsAny(value: unknown, objects: readonly object[]): boolean {
+  if (objects.length === 0) return false;
+  const found = objectsIn(value);
+  return objects.some((object) => found.has(object));
+}
+
+function objectsIn(value: unknown): Set<object> {
+  const found = new Set<object>(isObject(value) ? [value] : []);
   // The loop also visits what it adds.
   for (const object of found) {
     let parts: unknown[];
     if (Array.isArray(object)) parts = object;
     else if (isPlainObject(object)) parts = Object.values(object);
     else parts = partsOf(object).map(([, part]) => part);
-    partsLeft -= parts.length;
-    if (partsLeft < 0) return undefined;
-    for (const part of parts) {
-      if (!isObject(part)) continue;
-      found.add(part);
-      if (!owned.has(part) && owned.has(object)) holders.add(object);
-    }
-  }
-  if (holders.size === 0 && owned.has(value)) return value;
-  // Only what is new is copied, unless it is in a map, a set or a frozen object.
-  const inPlace = [...holders].every(
-    (holder) => (Array.isArray(holder) || isPlainObject(holder)) && !Object.isFrozen(holder),
-  );
-  const copier = new DataCopier(inPlace ? owned : undefined);
-  const copy = copier.copy(value) as Value; // a copy has the same type
-  const changes: [object, string, unknown][] = [];
-  for (const holder of inPlace ? holders : [])
-    for (const [name, part] of Object.entries(holder))
-      if (isObject(part) && !owned.has(part)) changes.push([holder, name, copier.copy(part)]);
-  if (copier.found === "other") return undefined;
-  for (const [holder, name, part] of changes) Reflect.set(holder, name, part);
-  for (const object of copier.copies.values()) owned.add(object);
-  return copy;
-}
-
-/** The objects that all results of `initial` share, which are constants of the application. */
-export class Constants {
-  readonly #objects: Set<object>;
-  /** The objects that were found to contain no constant, so that an event costs only what it adds to a value. */
-  readonly #searched = new WeakSet<object>();
-
-  /** Takes two results of `initial`. */
-  constructor(one: unknown, other: unknown) {
-    const others = objectsIn(other);
-    this.#objects = new Set([...objectsIn(one)].filter((object) => others.has(object)));
-  }
-
-  /** Whether a value has got one of them. If so, the caller must replace the value with a copy. */
-  areIn(value: unknown): boolean {
-    if (this.#objects.size === 0) return false;
-    const found = objectsIn(value, this.#searched);
-    for (const object of found) if (this.#objects.has(object)) return true;
-    for (const object of found) this.#searched.add(object);
-    return false;
-  }
-}
-
-function objectsIn(value: unknown, skipped?: WeakSet<object>): Set<object> {
-  const found = new Set<object>(isObject(value) ? [value] : []);
-  // The loop also visits what it adds.
-  for (const object of found) {
-    const parts = Array.isArray(object) ? object : partsOf(object).map(([, part]) => part);
-    for (const part of parts) if (isObject(part) && !skipped?.has(part)) found.add(part);
+    for (const part of parts) if (isObject(part)) found.add(part);
   }
   return found;
 }
@@ -176,16 +125,10 @@ class DataCopier {
   readonly copies = new Map<object, object>();
   found: "freezable" | "data" | "other" = "freezable";
   hasAccessor = false;
-  readonly #kept: WeakSet<object> | undefined;
-
-  /** @param kept - objects that are not copied. */
-  constructor(kept?: WeakSet<object>) {
-    this.#kept = kept;
-  }
 
   copy(value: unknown): unknown {
     if (typeof value === "function") this.found = "other";
-    if (typeof value !== "object" || value === null || this.#kept?.has(value)) return value;
+    if (typeof value !== "object" || value === null) return value;
     const known = this.copies.get(value);
     if (known !== undefined) return known;
     if (isPlainObject(value)) return this.#copyFields(value);

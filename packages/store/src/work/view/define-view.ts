@@ -11,6 +11,22 @@ import type { EventLogDefinition } from "../event-log/define-event-log.ts";
 import type { EventInfo } from "../event-log/event-api.ts";
 import { viewNameLengthMax } from "./config.ts";
 
+/**
+ * The marker that the `reduce` of a view returns to remove an entry. The next event for that key
+ * starts from `initial` again.
+ *
+ * @example
+ * ```ts
+ * const Balances = defineView("balances", {
+ *   from: Sales,
+ *   key: (sale) => sale.city,
+ *   initial: () => 0,
+ *   reduce: (total, { amount }) => (total + amount === 0 ? removeEntry : total + amount),
+ * });
+ * ```
+ */
+export const removeEntry: unique symbol = /* @__PURE__ */ Symbol.for("mosaik.remove-entry");
+
 /** The origin of an item that a view of a live stream folds. */
 export interface ItemOrigin {
   /** The node that sent the item. */
@@ -26,15 +42,23 @@ export interface ViewOptions<From, Event, Value, Info> {
    * Default: all events go into one entry, whose key is the empty string.
    */
   readonly key?: (event: Event, info: Info) => string | undefined;
-  /** Returns the value of an entry before its first event. Each entry gets its own copy of it. */
+  /**
+   * Returns the value of an entry before its first event. If it returns a constant, each entry gets
+   * its own copy, even when `reduce` uses the constant again. That takes a search of the entry after
+   * each event, so create a new value in each call if entries grow large.
+   */
   readonly initial: (key: string) => Value;
   /**
-   * Returns the value of an entry after an event, or `undefined` to remove the entry. The result
-   * must depend on nothing but the arguments. It may change `value` in place, but nothing else.
-   * If it does, it must not put an object of yours into the value, because keys would then share it.
-   * It may keep parts of the event, and return a new value with parts of the result of `initial`.
+   * Returns the value of an entry after an event, or {@link removeEntry}. Returning `undefined` is
+   * an error. The result must depend on nothing but the arguments. It may keep parts of the event,
+   * and change `value` in place. It must not change an object that another entry holds, such as a
+   * constant that it has assigned to both. The test kit checks that.
    */
-  readonly reduce: (value: Value, event: Event, info: Info) => Value | undefined;
+  readonly reduce: (
+    value: Value,
+    event: Event,
+    info: Info,
+  ) => NonNullable<Value> | (Value & null) | typeof removeEntry;
   /**
    * Lets the nodes share a checkpoint of a view of an event log, from which a node that starts
    * continues. Each version, from 0 to 65,535, has its own checkpoint, so **increase it whenever

@@ -2,7 +2,8 @@ import type { Codec } from "@mosaik/primitives";
 import { checkType, detached } from "@mosaik/primitives/internal";
 import { type KeyRange, SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { compareKeys } from "../../engine/table.ts";
-import { Constants, copyEvent, copyOf, takeOver } from "./copies.ts";
+import { containsAny, copyEvent, copyOf, sharedObjects } from "./copies.ts";
+import { removeEntry } from "./define-view.ts";
 
 /** The definition of a view of any source. It has methods, so that a `View<number>` is also a `View<unknown>`. */
 export interface AnyViewDefinition<Value> {
@@ -10,31 +11,28 @@ export interface AnyViewDefinition<Value> {
   readonly codec: Codec<Value>;
   key(event: unknown, info: unknown): string | undefined;
   initial(key: string): Value;
-  reduce(value: Value, event: unknown, info: unknown): Value | undefined;
+  reduce(value: Value, event: unknown, info: unknown): Value | typeof removeEntry;
 }
 
 /** The value of one key. */
 interface ViewSlot<Value> {
-  readonly value: Value;
+  value: Value;
   /** How many snapshots had been taken when it was stored. Any later snapshot may still need it as it is. */
   readonly snapshots: number;
-  /** Whether {@link takeOver} has given up on this key. Trying again would cost as much as the value is large. */
-  readonly isUnsearched?: boolean;
+  /** The objects that every call of `initial` returns for this key, once that is known. They belong to the application. */
+  readonly constants?: readonly object[];
   /** The copy that all readers share, once somebody has read it and if it can be frozen. */
   frozen?: Value;
 }
 
 /**
  * The entries of a view, sorted by key. Only `reduce` ever gets hold of a stored value, and may change it in place.
- * Readers get copies, and `reduce` gets a copy of anything that others may have: an event, an initial value, or a value
- * that a snapshot contains.
+ * Readers and snapshots get copies, and `reduce` gets a copy of each event and initial value.
  */
 export class Entries<Value> {
   readonly #definition: AnyViewDefinition<Value>;
   readonly #slots = new SortedTree<string, ViewSlot<Value>>(compareKeys);
-  readonly #owned = new WeakSet<object>();
   #snapshots = 0;
-  #constants: Constants | undefined;
 
   constructor(definition: AnyViewDefinition<Value>) {
     this.#definition = definition;
@@ -72,7 +70,7 @@ export class Entries<Value> {
   /**
    * Runs the functions of the view for one event, and returns its key, or `undefined` if the event is ignored.
    *
-   * @throws What the functions throw, and `INVALID_VALUE` for a value that cannot be copied.
+   * @throws What the functions throw, `TypeError` for a wrong result, and `INVALID_VALUE` for a value that cannot be copied.
    */
   fold(event: unknown, info: unknown): string | undefined {
     const { key: keyOf, initial, reduce } = this.#definition;
@@ -81,28 +79,21 @@ export class Entries<Value> {
       if (key === undefined) return undefined;
       checkType("the result of key()", "a string or undefined", key, typeof key === "string");
       const slot = this.#slots.get(key);
-      let before: Value;
-      if (slot?.snapshots === this.#snapshots) before = slot.value;
-      else before = this.#copy(key, slot === undefined ? initial(key) : slot.value);
+      const before = slot === undefined ? this.#copy(key, initial(key)) : slot.value;
+      // The snapshot gets the copy. If `reduce` got it, a read or a checkpoint could change what `reduce` does.
+      if (slot !== undefined && slot.snapshots < this.#snapshots)
+        slot.value = this.#copy(key, before);
       const after = reduce(before, copyEvent(event), info);
-      if (after === undefined) this.#slots.delete(key);
+      checkType("the result of reduce()", "a value or removeEntry", after, after !== undefined);
+      if (isRemoval(after)) this.#slots.delete(key);
       else if (isPrimitive(after)) this.set(key, after);
       else {
-        // The value is not a primitive.
-        let value = slot?.isUnsearched ? undefined : takeOver(after as Value & object, this.#owned);
-        const isUnsearched = value === undefined;
-        value ??= after === before ? after : this.#withoutInitial(key, after);
-        this.#slots.set(key, { value, snapshots: this.#snapshots, isUnsearched });
+        const constants = slot?.constants ?? sharedObjects(initial(key), initial(key));
+        const value = containsAny(after, constants) ? this.#copy(key, after) : after;
+        this.#slots.set(key, { value, snapshots: this.#snapshots, constants });
       }
       return key;
     });
-  }
-
-  /** Returns the value, or a copy if it contains a constant that `initial` returns. */
-  #withoutInitial(key: string, value: Value): Value {
-    const { initial } = this.#definition;
-    this.#constants ??= new Constants(initial(key), initial(key));
-    return this.#constants.areIn(value) ? this.#copy(key, value) : value;
   }
 
   #copy(key: string, value: Value): Value {
@@ -129,6 +120,10 @@ export class Entries<Value> {
       for (const [key, slot] of slots) yield [key, valueOfSlot(key, slot)];
     })();
   }
+}
+
+function isRemoval(result: unknown): result is typeof removeEntry {
+  return result === removeEntry;
 }
 
 function isPrimitive(value: unknown): boolean {

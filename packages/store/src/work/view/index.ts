@@ -9,6 +9,7 @@ export {
   defineView,
   type ItemOrigin,
   type LogViewDefinition,
+  removeEntry,
   type StreamViewDefinition,
   type ViewDefinition,
   type ViewOptions,

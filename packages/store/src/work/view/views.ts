@@ -7,6 +7,7 @@ import type { Keyspace } from "../../client/keyspace.ts";
 import { version } from "../../version.ts";
 import { isEventLog, type LogViewDefinition, type StreamViewDefinition } from "./define-view.ts";
 import { type ReportedView, ViewsSection } from "./diagnostics.ts";
+import type { AnyViewDefinition } from "./entries.ts";
 import { LogView } from "./log-view.ts";
 import { type FoldOptions, StreamView } from "./stream-view.ts";
 import type { View } from "./view.ts";
@@ -23,10 +24,21 @@ import type { View } from "./view.ts";
  * ```
  */
 export function views(): ServiceFactory<Views, { streams: Streams; data: Keyspace }> {
+  return adaptedViews((definition) => definition);
+}
+
+type AdaptView = <Definition extends AnyViewDefinition<unknown>>(
+  definition: Definition,
+) => Definition;
+
+/** The views service, which replaces each definition before it folds it. The test kit adds its checks that way. */
+export function adaptedViews(
+  adapt: AdaptView,
+): ServiceFactory<Views, { streams: Streams; data: Keyspace }> {
   return {
     package: { name: "@mosaik/store", version },
     dependencies: ["streams", "data"],
-    create: (context, { streams, data }) => new Views(context, streams, data.client),
+    create: (context, { streams, data }) => new Views(context, streams, data.client, adapt),
   };
 }
 
@@ -40,13 +52,15 @@ export class Views implements Service {
   readonly #context: ServiceContext;
   readonly #streams: Streams;
   readonly #client: KeyspaceClient;
+  readonly #adapt: AdaptView;
   readonly #folded = new Map<string, Folded>();
   #isClosed = false;
 
-  constructor(context: ServiceContext, streams: Streams, client: KeyspaceClient) {
+  constructor(context: ServiceContext, streams: Streams, client: KeyspaceClient, adapt: AdaptView) {
     this.#context = context;
     this.#streams = streams;
     this.#client = client;
+    this.#adapt = adapt;
     context.diagnostics.addSection(ViewsSection, () => [...this.#folded.values()].map(report));
   }
 
@@ -94,8 +108,8 @@ export class Views implements Service {
       if (this.#folded.get(id)?.view === view) this.#folded.delete(id);
     };
     const view: View<unknown> = isOfLog(definition)
-      ? new LogView(this.#client, definition, onClose)
-      : new StreamView(this.#context, this.#streams, definition, options, onClose);
+      ? new LogView(this.#client, this.#adapt(definition), onClose)
+      : new StreamView(this.#context, this.#streams, this.#adapt(definition), options, onClose);
     const identity = { name, ...(version !== undefined && { version }), from: from.name };
     this.#folded.set(id, { view, identity });
     return view;

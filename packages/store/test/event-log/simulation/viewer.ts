@@ -1,7 +1,7 @@
 import { type ErrorCode, isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
-import { defineView, type LogView } from "../../../src/work/view/index.ts";
+import { defineView, type LogView, removeEntry } from "../../../src/work/view/index.ts";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";
 import { defineLog, isOldFormat, type Stage } from "./journal.ts";
 import { hasRetention, type Release } from "./plan.ts";
@@ -13,8 +13,8 @@ interface Entry {
   readonly folded: { readonly offset: number; readonly serial: number }[];
   /** The entries with odd keys also have their offsets in a set, which cannot be frozen. */
   readonly offsets?: Set<number>;
-  /** The offsets of all events but the first. It begins as a constant that all keys are given. */
-  later?: number[];
+  /** The offsets of all events but the first. It begins as a part of the constant that `initial` returns. */
+  later?: unknown[];
 }
 
 /** The initial value of all keys. */
@@ -84,12 +84,37 @@ export class Viewer {
     );
     if (!isSame || view.nextOffset < kept.nextOffset)
       this.#stage.sim.violation("a view differs from its log");
+    await this.#checkRemoval();
+  }
+
+  /** Only the marker removes an entry. A `reduce` that returns nothing never gets past an event. */
+  async #checkRemoval(): Promise<void> {
+    const { sim, plan } = this.#stage;
+    const { node, dice } = this.#process;
+    const isForgetful = dice.chance(0.5);
+    const Removed = defineView("removed", {
+      from: defineLog(plan, "new"),
+      acceptPartial: true,
+      initial: () => 0,
+      // The cast stands for a program without types.
+      reduce: (count) => (isForgetful ? (undefined as never) : count === 0 ? 1 : removeEntry),
+    });
+    await using view = node.views.fold(Removed);
+    try {
+      await view.when.ready();
+    } catch (error) {
+      if (isForgetful && isMosaikError(error, "HANDLER_FAILED")) return;
+      throw error;
+    }
+    const folded = view.nextOffset - view.missed;
+    if (isForgetful && folded > 0) sim.violation("a view has accepted undefined from reduce");
+    if (view.size !== folded % 2)
+      sim.violation("a view has not removed its entry at every second event");
   }
 
   #fold(variant: Variant): Subject {
     const { plan } = this.#stage;
     const { needs, release } = variant;
-    const noOffsets: number[] = [];
     const Folded = defineView("folded", {
       // A view that needs the whole log can only be defined with a definition that does not mention the retention.
       from: defineLog(needsWholeLog(variant) ? { ...plan, retain: {} } : plan, release),
@@ -98,7 +123,7 @@ export class Viewer {
       initial: () => empty,
       reduce: (entry, { serial }, { offset }): Entry => {
         entry.folded.push({ offset, serial });
-        if (entry.later === undefined) entry.later = noOffsets;
+        if (entry.later === undefined) entry.later = empty.folded;
         else entry.later.push(offset);
         if (offset % 2 === 0) return entry;
         return { ...entry, offsets: (entry.offsets ?? new Set<number>()).add(offset) };
