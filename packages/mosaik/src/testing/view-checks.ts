@@ -1,20 +1,23 @@
 import { inspect } from "node:util";
-import { builtInTypeOf, isBinary, viewBytes } from "@mosaik/primitives/internal";
+import { builtInTypeOf, isBinary, isPlainObject, viewBytes } from "@mosaik/primitives/internal";
 import type { AnyViewDefinition } from "@mosaik/store/internal";
 import { show } from "./state-checks.ts";
 
+/** An entry, or the `initial` of a view. */
+interface Holder {
+  readonly name: string;
+}
+
 /** One key of a view on one node. */
-interface CheckedEntry {
-  readonly view: string;
-  readonly key: string;
+interface CheckedEntry extends Holder {
   /** The objects in the last result of `reduce`. */
   objects: ReadonlySet<object>;
 }
 
-/** What is known about an object that has been in an entry. */
+/** What is known about an object that has been in an entry or in an initial value. */
 interface ObjectHistory {
-  readonly firstHolder: CheckedEntry;
-  otherHolder?: CheckedEntry;
+  readonly firstHolder: Holder;
+  otherHolder?: Holder;
   contents: readonly unknown[];
   hasChanged: boolean;
 }
@@ -36,6 +39,7 @@ export class ViewChecks {
   /** Returns a definition that gives the same results, and is checked. */
   adapt<Definition extends AnyViewDefinition<unknown>>(definition: Definition): Definition {
     const entries = new Map<string, CheckedEntry>();
+    const view = `the view "${definition.name}"`;
     // `reduce` is not told the key, but it runs right after `key`.
     let key = "";
     return {
@@ -45,10 +49,17 @@ export class ViewChecks {
         key = result ?? "";
         return result;
       },
+      initial: (key: string) => {
+        const value = definition.initial(key);
+        // Entries get copies, so one that holds any of these objects has taken it from a constant.
+        const holder = { name: `\`initial\` of ${view}` };
+        walk(value, (object) => this.#historyOf(holder, object).contents);
+        return value;
+      },
       reduce: (value: unknown, event: unknown, info: unknown) => {
         let entry = entries.get(key);
         if (entry === undefined) {
-          entry = { view: definition.name, key, objects: new Set() };
+          entry = { name: `the entry "${key}" of ${view}`, objects: new Set() };
           entries.set(key, entry);
           this.#entries.push(entry);
         }
@@ -71,17 +82,14 @@ export class ViewChecks {
 
   #checkUntouched(entry: CheckedEntry): void {
     for (const object of entry.objects) {
-      if (areIdentical(this.#histories.get(object)?.contents ?? [], contentsOf(object))) continue;
-      const message = `${nameOf(entry)} holds ${show(object)}, which has changed without an event for that entry. \`reduce\` may change only the value that it is given`;
+      if (areIdentical(this.#historyOf(entry, object).contents, contentsOf(object))) continue;
+      const message = `${entry.name} holds ${show(object)}, which has changed without an event for that entry. \`reduce\` may change only the value that it is given`;
       this.#fail(new Error(message));
     }
   }
 
   #checkResult(entry: CheckedEntry, result: unknown): void {
-    const objects = new Set<object>(isObject(result) ? [result] : []);
-    // The loop also visits what it adds.
-    for (const object of objects)
-      for (const part of this.#observe(entry, object)) if (isObject(part)) objects.add(part);
+    const objects = walk(result, (object) => this.#observe(entry, object));
     // `reduce` may have changed an object before it dropped it.
     for (const object of entry.objects) if (!objects.has(object)) this.#observe(entry, object);
     entry.objects = objects;
@@ -90,25 +98,44 @@ export class ViewChecks {
   /** Returns the contents of an object. It fails if the object was both shared and changed, in either order. */
   #observe(entry: CheckedEntry, object: object): readonly unknown[] {
     const contents = contentsOf(object);
-    const history = this.#histories.get(object);
-    if (history === undefined) {
-      this.#histories.set(object, { firstHolder: entry, contents, hasChanged: false });
-      return contents;
-    }
+    const history = this.#historyOf(entry, object);
     if (entry !== history.firstHolder) history.otherHolder = entry;
-    history.hasChanged ||= !areIdentical(history.contents, contents);
-    history.contents = contents;
+    if (!areIdentical(history.contents, contents)) {
+      history.hasChanged = true;
+      history.contents = contents;
+    }
     if (history.hasChanged && history.otherHolder !== undefined) {
-      const message = `\`reduce\` has changed ${show(object)}, which ${nameOf(history.firstHolder)} shares with ${nameOf(history.otherHolder)}. Give each entry its own copy, for example with structuredClone()`;
+      const [first, other] = [history.firstHolder.name, history.otherHolder.name];
+      const second = other === first ? "the same entry on another node or in a later fold" : other;
+      const message = `\`reduce\` has changed ${show(object)}, which ${first} shares with ${second}. Give each entry its own copy, for example with structuredClone()`;
       this.#fail(new Error(message));
     }
     return contents;
   }
+
+  #historyOf(holder: Holder, object: object): ObjectHistory {
+    let history = this.#histories.get(object);
+    if (history === undefined) {
+      history = { firstHolder: holder, contents: contentsOf(object), hasChanged: false };
+      this.#histories.set(object, history);
+    }
+    return history;
+  }
+}
+
+/** Returns all objects in a value. `visit` is called once for each, and returns its contents. */
+function walk(value: unknown, visit: (object: object) => readonly unknown[]): Set<object> {
+  const objects = new Set<object>(isObject(value) ? [value] : []);
+  // The loop also visits what it adds.
+  for (const object of objects)
+    for (const part of visit(object)) if (isObject(part)) objects.add(part);
+  return objects;
 }
 
 /** What an object contains, one level deep. */
 function contentsOf(object: object): readonly unknown[] {
   if (Array.isArray(object)) return [...object];
+  if (isPlainObject(object)) return fieldsOf(object);
   if (isBinary(object)) return [...viewBytes(object)];
   // The casts are to the types that the conditions name.
   const type = builtInTypeOf(object);
@@ -116,10 +143,18 @@ function contentsOf(object: object): readonly unknown[] {
   if (type === "Map") return [...(object as Map<unknown, unknown>)].flat();
   // Dates and decimal numbers show their state this way. Their fields may be caches that all instances share.
   const toJson: unknown = Reflect.get(object, "toJSON");
-  if (typeof toJson !== "function") return [...Object.keys(object), ...Object.values(object)];
+  if (typeof toJson !== "function") return fieldsOf(object);
   return [
     inspect(toJson.call(object), { depth: null, maxArrayLength: null, maxStringLength: null }),
   ];
+}
+
+/** The names and values of the fields. A getter is not called, since it may create an object each time. */
+function fieldsOf(object: object): unknown[] {
+  const fields: unknown[] = [];
+  for (const name of Object.keys(object))
+    fields.push(name, Object.getOwnPropertyDescriptor(object, name)?.value);
+  return fields;
 }
 
 function areIdentical(one: readonly unknown[], other: readonly unknown[]): boolean {
@@ -128,8 +163,4 @@ function areIdentical(one: readonly unknown[], other: readonly unknown[]): boole
 
 function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
-}
-
-function nameOf({ view, key }: CheckedEntry): string {
-  return `the entry "${key}" of the view "${view}"`;
 }

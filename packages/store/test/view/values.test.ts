@@ -109,24 +109,33 @@ test("keys share nothing if reduce returns a part of the initial value, or keeps
   }));
 
 test.each([3, 3_000])(
-  "keys with %i items share nothing if reduce assigns a constant of initial in place",
+  "a spread of the initial value is copied, without a look at the %i items that the entry keeps",
   (length) =>
     withLog({}, async (log, cluster) => {
-      const defaultTags = [0];
+      const empty = { items: [] as number[], tags: [0] };
+      let reads = 0;
+      const counting: ProxyHandler<number[]> = {
+        get: (items, name) => {
+          reads++;
+          return Reflect.get(items, name);
+        },
+      };
       const Tags = defineView("tags", {
         from,
         key,
-        initial: () => ({ items: Array.from({ length }, () => 0), inner: { tags: defaultTags } }),
-        reduce: (entry, value) => {
-          if (value < 0) entry.inner.tags = defaultTags;
-          else entry.inner.tags.push(value);
+        initial: () => empty,
+        reduce: (entry, value, { offset }) => {
+          if (offset < 2) entry.items = new Proxy(Array(length).fill(0), counting);
+          if (value < 0) return { ...empty, items: entry.items };
+          entry.tags.push(value);
           return entry;
         },
       });
       const view = (await viewer(cluster)).views.fold(Tags);
-      await append(log, [5, -1, 1, -2, 2]);
+      await append(log, [5, 6, -1, 1, -2, 2]);
       await view.catchUp();
-      const tags = [view.get("odd")?.inner.tags, view.get("even")?.inner.tags, defaultTags];
+      expect(reads).toBe(0);
+      const tags = [view.get("odd")?.tags, view.get("even")?.tags, empty.tags];
       expect(tags).toEqual([[0, 1], [0, 2], [0]]);
     }),
 );

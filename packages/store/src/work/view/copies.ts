@@ -27,14 +27,16 @@ export interface Copy<Value> {
 /**
  * Copies the value of an entry. Only the codec can know how to copy an instance of a class.
  *
+ * @param only - the parts that need a copy. Default: all.
  * @throws `INVALID_VALUE` if the value cannot be copied.
  */
 export function copyOf<Value>(
   view: { readonly name: string; readonly codec: Codec<Value> },
   key: string,
   value: Value,
+  only?: ReadonlySet<unknown>,
 ): Copy<Value> {
-  const copier = new DataCopier();
+  const copier = new DataCopier(only && ((part) => part !== value && !only.has(part)));
   const copy = copier.copy(value) as Value; // a copy has the same type
   if (copier.found === "freezable") return { value: copy, freezable: copier.copies.values() };
   if (copier.found === "data") return { value: copy, freezable: undefined };
@@ -58,30 +60,32 @@ export function copyEvent(event: unknown): unknown {
   return isObject(event) ? new DataCopier().copy(event) : event;
 }
 
+const noObjects: ReadonlySet<unknown> = /* @__PURE__ */ new Set();
+
 /** The objects that two values share, at any depth. */
-export function sharedObjects(one: unknown, other: unknown): object[] {
+export function sharedObjects(one: unknown, other: unknown): ReadonlySet<unknown> {
   const others = objectsIn(other);
-  return [...objectsIn(one)].filter((object) => others.has(object));
+  const shared = [...objectsIn(one)].filter((object) => others.has(object));
+  return shared.length === 0 ? noObjects : new Set(shared);
 }
 
-/** Whether a value contains one of these objects, at any depth. */
-export function containsAny(value: unknown, objects: readonly object[]): boolean {
-  if (objects.length === 0) return false;
-  const found = objectsIn(value);
-  return objects.some((object) => found.has(object));
+/** Whether a value is one of these objects, or has one as a field or an item. It looks no deeper. */
+export function isBuiltFrom(value: unknown, objects: ReadonlySet<unknown>): boolean {
+  if (objects.size === 0 || !isObject(value)) return false;
+  return objects.has(value) || valuesOf(value).some((part) => objects.has(part));
 }
 
 function objectsIn(value: unknown): Set<object> {
   const found = new Set<object>(isObject(value) ? [value] : []);
   // The loop also visits what it adds.
-  for (const object of found) {
-    let parts: unknown[];
-    if (Array.isArray(object)) parts = object;
-    else if (isPlainObject(object)) parts = Object.values(object);
-    else parts = partsOf(object).map(([, part]) => part);
-    for (const part of parts) if (isObject(part)) found.add(part);
-  }
+  for (const object of found)
+    for (const part of valuesOf(object)) if (isObject(part)) found.add(part);
   return found;
+}
+
+function valuesOf(object: object): readonly unknown[] {
+  if (Array.isArray(object)) return object;
+  return isPlainObject(object) ? Object.values(object) : partsOf(object).map(([, part]) => part);
 }
 
 /** Whether `reduce` would do the same with a decoded value as with its original, even if it works in place. */
@@ -125,10 +129,16 @@ class DataCopier {
   readonly copies = new Map<object, object>();
   found: "freezable" | "data" | "other" = "freezable";
   hasAccessor = false;
+  readonly #isKept: ((part: object) => boolean) | undefined;
+
+  /** @param isKept - selects objects that are not copied. */
+  constructor(isKept?: (part: object) => boolean) {
+    this.#isKept = isKept;
+  }
 
   copy(value: unknown): unknown {
     if (typeof value === "function") this.found = "other";
-    if (typeof value !== "object" || value === null) return value;
+    if (typeof value !== "object" || value === null || this.#isKept?.(value)) return value;
     const known = this.copies.get(value);
     if (known !== undefined) return known;
     if (isPlainObject(value)) return this.#copyFields(value);

@@ -44,8 +44,7 @@ export interface ViewOptions<From, Event, Value, Info> {
   readonly key?: (event: Event, info: Info) => string | undefined;
   /**
    * Returns the value of an entry before its first event. If it returns a constant, each entry gets
-   * its own copy, even when `reduce` uses the constant again. That takes a search of the entry after
-   * each event, so create a new value in each call if entries grow large.
+   * its own copy, also when `reduce` returns that constant or spreads it into its result.
    */
   readonly initial: (key: string) => Value;
   /**

@@ -2,7 +2,7 @@ import type { Codec } from "@mosaik/primitives";
 import { checkType, detached } from "@mosaik/primitives/internal";
 import { type KeyRange, SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { compareKeys } from "../../engine/table.ts";
-import { containsAny, copyEvent, copyOf, sharedObjects } from "./copies.ts";
+import { copyEvent, copyOf, isBuiltFrom, sharedObjects } from "./copies.ts";
 import { removeEntry } from "./define-view.ts";
 
 /** The definition of a view of any source. It has methods, so that a `View<number>` is also a `View<unknown>`. */
@@ -20,7 +20,7 @@ interface ViewSlot<Value> {
   /** How many snapshots had been taken when it was stored. Any later snapshot may still need it as it is. */
   readonly snapshots: number;
   /** The objects that every call of `initial` returns for this key, once that is known. They belong to the application. */
-  readonly constants?: readonly object[];
+  readonly constants?: ReadonlySet<unknown>;
   /** The copy that all readers share, once somebody has read it and if it can be frozen. */
   frozen?: Value;
 }
@@ -89,7 +89,9 @@ export class Entries<Value> {
       else if (isPrimitive(after)) this.set(key, after);
       else {
         const constants = slot?.constants ?? sharedObjects(initial(key), initial(key));
-        const value = containsAny(after, constants) ? this.#copy(key, after) : after;
+        // This costs as much as the spread in `{ ...empty }`. A deeper search would cost as much as the entry is large.
+        const needsCopy = after !== before && isBuiltFrom(after, constants);
+        const value = needsCopy ? copyOf(this.#definition, key, after, constants).value : after;
         this.#slots.set(key, { value, snapshots: this.#snapshots, constants });
       }
       return key;

@@ -123,10 +123,10 @@ export class Viewer {
       initial: () => empty,
       reduce: (entry, { serial }, { offset }): Entry => {
         entry.folded.push({ offset, serial });
-        if (entry.later === undefined) entry.later = empty.folded;
-        else entry.later.push(offset);
-        if (offset % 2 === 0) return entry;
-        return { ...entry, offsets: (entry.offsets ?? new Set<number>()).add(offset) };
+        entry.later?.push(offset);
+        const next = entry.later === undefined ? { ...entry, later: empty.folded } : entry;
+        if (offset % 2 === 0) return next;
+        return { ...next, offsets: (entry.offsets ?? new Set<number>()).add(offset) };
       },
     });
     const view = this.#process.node.views.fold(Folded);
