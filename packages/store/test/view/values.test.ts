@@ -108,24 +108,50 @@ test("keys share nothing if reduce returns a part of the initial value, or keeps
     expect([empty.values, byDefault.values]).toEqual([[], []]);
   }));
 
-test("keys share nothing if reduce assigns a constant in place", () =>
+test.each([3, 3_000])(
+  "a spread of the initial value is copied, without a look at the %i items that the entry keeps",
+  (length) =>
+    withLog({}, async (log, cluster) => {
+      const empty = { items: [] as number[], tags: [0] };
+      let reads = 0;
+      const counting: ProxyHandler<number[]> = {
+        get: (items, name) => {
+          reads++;
+          return Reflect.get(items, name);
+        },
+      };
+      const Tags = defineView("tags", {
+        from,
+        key,
+        initial: () => empty,
+        reduce: (entry, value, { offset }) => {
+          if (offset < 2) entry.items = new Proxy(Array(length).fill(0), counting);
+          if (value < 0) return { ...empty, items: entry.items };
+          entry.tags.push(value);
+          return entry;
+        },
+      });
+      const view = (await viewer(cluster)).views.fold(Tags);
+      await append(log, [5, 6, -1, 1, -2, 2]);
+      await view.catchUp();
+      expect(reads).toBe(0);
+      const tags = [view.get("odd")?.tags, view.get("even")?.tags, empty.tags];
+      expect(tags).toEqual([[0, 1], [0, 2], [0]]);
+    }),
+);
+
+test("a reduce that returns undefined stops the view, whereas null is a value", () =>
   withLog({}, async (log, cluster) => {
-    const defaultTags = [0];
-    const Tags = defineView("tags", {
-      from,
-      key,
-      initial: () => ({ inner: { tags: [] as number[] } }),
-      reduce: (entry, value) => {
-        if (value < 0) entry.inner.tags = defaultTags;
-        else entry.inner.tags.push(value);
-        return entry;
-      },
-    });
-    const view = (await viewer(cluster)).views.fold(Tags);
-    await append(log, [5, -1, 1, -2, 2]);
-    await view.catchUp();
-    const tags = [view.get("odd")?.inner.tags, view.get("even")?.inner.tags, defaultTags];
-    expect(tags).toEqual([[0, 1], [0, 2], [0]]);
+    const { views } = await viewer(cluster);
+    await log.append(1);
+    const options = { from, initial: (): number | null | undefined => 0 };
+    const nulls = views.fold(defineView("a", { ...options, reduce: () => null }));
+    await nulls.catchUp();
+    expect(nulls.get()).toBeNull();
+    // @ts-expect-error not even a type of values that includes undefined allows it
+    const view = views.fold(defineView("b", { ...options, reduce: () => undefined }));
+    await expect(view.when.ready()).rejects.toThrow("a value or removeEntry, got undefined");
+    expect(view.error?.code).toBe("HANDLER_FAILED");
   }));
 
 test("an iteration neither sees later events nor changes what they do", () =>
