@@ -8,7 +8,9 @@ import {
   PermanentError,
   type Queue,
 } from "../../../src/work/jobs/index.ts";
+import { queueLimits } from "../../../src/work/jobs/queue/operations/limits.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../../cluster.ts";
+import { lowerLimits } from "../../lower-limits.ts";
 import { entriesOf, hang, type NumberOptions, numbers, withQueue } from "../setup.ts";
 
 interface Family {
@@ -63,6 +65,23 @@ it("parents and their children share one slot, and each child is started once", 
       { name: "minus 2", kind: "child", state: "completed", child: { queue: "jobs" } },
     ]);
   }));
+
+it("a child is refused if it would have more ancestors than are checked for a cancellation", () => {
+  lowerLimits(queueLimits, { ancestors: 3 });
+  return withQueue({}, async (queue) => {
+    queue.work(async (depth, run) => {
+      if (depth === 0) return "bottom";
+      try {
+        return await run.waitForChild(await run.startChild("next", numbers(), depth - 1));
+      } catch (error) {
+        if (isMosaikError(error, "TOO_LARGE")) return error.message;
+        throw error;
+      }
+    });
+    expect(await queue.waitFor(await queue.add(3))).toBe("bottom");
+    expect(await queue.waitFor(await queue.add(4))).toContain("at most 3 levels");
+  });
+});
 
 const forgetful = { retain: { jobs: 0 }, retainFailed: { jobs: 0 } };
 

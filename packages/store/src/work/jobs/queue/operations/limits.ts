@@ -103,8 +103,8 @@ export const queueLimits = {
   raceMembers: 32,
   /** The most waits of one job that end together because their time has come. Its run asks for the rest. */
   dueWaits: 32,
-  /** The most ancestors of a child that are checked for an unfinished cancellation before the child starts. */
-  checkedAncestors: 16,
+  /** The most unfinished ancestors of a child. Each is checked for a cancellation before the child starts. */
+  ancestors: 100,
   /** The most entries of step logs that one operation deletes. A timer continues with the rest. */
   sweptEntries: 4_096,
 } as const;

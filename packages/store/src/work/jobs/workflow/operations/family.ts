@@ -72,9 +72,15 @@ export class Family {
     if (hasEnded(job.state)) this.#tellParent(link, endOf(this.#table, link.child.id, job));
   }
 
-  /** Makes a job of this queue wait for the end of a child. @throws `TOO_LARGE` if its step log is full. */
+  /** Makes a job of this queue wait for the end of a child. @throws `TOO_LARGE` if its step log is full, or it is nested too deeply. */
   becomeParent(link: FamilyLink): void {
     const { parent, child, name } = link;
+    if (this.#ancestry(this.#host.indexedJob(parent.id)).depth === queueLimits.ancestors) {
+      const message =
+        `children may be nested at most ${queueLimits.ancestors} levels deep, so this one was not started; ` +
+        "let one parent start them one after the other";
+      throw new MosaikError("TOO_LARGE", message, { data: { field: "ancestors" } });
+    }
     if (!this.#stepLogs.beginChild(parent.id, name, encodeChild(child))) {
       const message =
         `a job may have at most ${queueLimits.steps} steps, waits and children, with ${queueLimits.stepLogBytes} ` +
@@ -111,19 +117,26 @@ export class Family {
     // This operation can visit no more links, so its undelivered cancellations may leave a cascade for any child.
     // Assume that they do.
     if (this.#relay.linksLeft === 0 && this.#relay.notices.length > 0) return true;
+    return this.#ancestry(job).isDoomed;
+  }
+
+  /** Counts the unfinished ancestors of a job, up to the first that is cancelling its children. */
+  #ancestry(job: JobRecord): { readonly depth: number; readonly isDoomed: boolean } {
     let table = this.#table;
     let link = readLink(table, job);
-    for (let left = queueLimits.checkedAncestors; link !== undefined && left > 0; left--) {
+    let depth = 0;
+    for (; link !== undefined && depth < queueLimits.ancestors; depth++) {
       const { parent, stepLog } = link;
       const above = this.#context.has(parent.queue) ? this.#context.table(parent.queue) : undefined;
-      if (above?.get(childKey(link)) === undefined) return isOrphanedByDrop(table, link);
-      if (above.get(cascadeKey(stepLog)) !== undefined) return true;
+      if (above?.get(childKey(link)) === undefined)
+        return { depth, isDoomed: isOrphanedByDrop(table, link) };
+      if (above.get(cascadeKey(stepLog)) !== undefined) return { depth, isDoomed: true };
       const ancestor = readJobRecord(above, parent.id);
-      if (ancestor?.order !== parent.order || hasEnded(ancestor.state)) return false;
+      if (ancestor?.order !== parent.order || hasEnded(ancestor.state)) break;
       table = above;
       link = readLink(table, ancestor);
     }
-    return false;
+    return { depth, isDoomed: false };
   }
 
   /** Called when a job is retried with the step log that it had. The children that are not cancelled yet may go on. */
@@ -272,17 +285,18 @@ const tooLarge: ChildEnd = {
 
 /** Whether the parent's queue was dropped, and an unfinished cascade is still cancelling its children. */
 function isOrphanedByDrop(table: Table, { parent, child }: FamilyLink): boolean {
-  return take(table, prefixRange(queueKeys.cascade), queueLimits.batchJobs).some(
-    ([, { value }]) => {
-      const cascade = layout.decode(cascadeLayout, value);
-      return (
-        cascade.kind === "dropped" &&
-        cascade.prefix === queueKeys.parent &&
-        cascade.queue === parent.queue.name &&
-        child.order < cascade.before
-      );
-    },
-  );
+  const cascades = take(table, prefixRange(queueKeys.cascade), queueLimits.batchJobs);
+  // That cascade may be among the unread ones, so the child waits until the timer has finished some.
+  if (cascades.length === queueLimits.batchJobs) return true;
+  return cascades.some(([, { value }]) => {
+    const cascade = layout.decode(cascadeLayout, value);
+    return (
+      cascade.kind === "dropped" &&
+      cascade.prefix === queueKeys.parent &&
+      cascade.queue === parent.queue.name &&
+      child.order < cascade.before
+    );
+  });
 }
 
 function endOf(table: Table, id: Key, job: JobRecord): ChildEnd {
