@@ -492,6 +492,17 @@ describe("a move refuses", () => {
     await pay({ lock: await node.lock("invoice:8") });
   });
 
+  test("to take a lock away from a collection that has too many partners to remember", async () => {
+    const spaces = await twoSpaces();
+    const { node } = spaces;
+    for (let at = 0; at < 17; at++) {
+      await using lock = await node.lock(`kind${at}:7`);
+      await node.transaction((tx) => tx.open(Orders).set("a", "sent"), { lock });
+    }
+    for (const pattern of ["kind0:*", "kind16:*"])
+      await expect(move(spaces, { to, locks: [pattern] })).rejects.toThrow("the 16 names");
+  });
+
   test("to part what a transaction has only read", async () => {
     const spaces = await twoSpaces();
     const maps = [Orders, defineMap("prices", { schema })];

@@ -15,6 +15,7 @@ import {
 import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeWrite } from "../../src/engine/requests.ts";
 import { needsOfCall, needToOperate } from "../../src/engine/rights.ts";
+import { furtherAffinities } from "../../src/engine/spaces/moves.ts";
 import { builtInKinds } from "../../src/server/kinds.ts";
 import { moveKind, receiveCollection } from "../../src/server/mover/copy-operations.ts";
 import {
@@ -120,11 +121,11 @@ describe("affinities", () => {
     ]);
   });
 
-  test("make room for new ones", () => {
+  test("end with a mark once there is no room for more", () => {
     const space = new Space();
-    for (let at = 0; at <= moveLimits.affinities; at++) space.write([put("a"), put(`day-${at}`)]);
-    expect(space.affinitiesOf("a")).toHaveLength(moveLimits.affinities);
-    expect(space.affinitiesOf("a")).toContain(`day-${moveLimits.affinities}`);
+    const days = Array.from({ length: moveLimits.affinities + 2 }, (_, at) => `day-${at}`);
+    for (const day of days) space.write([put("a"), put(day)]);
+    expect(space.affinitiesOf("a")).toEqual([...days.slice(0, -2), furtherAffinities]);
   });
 
   test("do not come from moving two queues together", () => {

@@ -192,12 +192,12 @@ export class Moves {
   }
 
   /**
-   * Records an affinity between units that one write has used together. Each collection among them remembers the first
-   * few of the others, which is enough to notice a move that would separate any two. It forgets its oldest affinities
-   * to make room.
+   * Records an affinity between units that one write has used together. Each collection among them remembers the others,
+   * and {@link furtherAffinities} once it has no room for more.
    */
   noteAffinity(units: ReadonlySet<string>): void {
-    const affinities = [...units].slice(0, moveLimits.affinities).map(affinityTo);
+    // Apart from the collection itself, that is one more than fits.
+    const affinities = [...new Set([...units].map(affinityTo))].slice(0, moveLimits.affinities + 2);
     for (const unit of units) {
       const collection = unit.startsWith(reservedPrefix)
         ? undefined
@@ -205,18 +205,22 @@ export class Moves {
       if (collection === undefined) continue;
       for (const affinity of affinities) {
         if (affinity !== unit && !collection.affinities.includes(affinity))
-          collection.affinities = withinLimits([...collection.affinities, affinity]);
+          collection.affinities = withAffinity(collection.affinities, affinity);
       }
     }
   }
 }
 
-/** The newest affinities that fit. No quota counts them, so they must stay small beside the record of their collection. */
-function withinLimits(affinities: readonly string[]): readonly string[] {
-  let kept = affinities.slice(-moveLimits.affinities);
-  while (kept.length > 1 && kept.join("").length > moveLimits.affinitiesLength)
-    kept = kept.slice(1);
-  return kept;
+/** Ends the affinities of a collection that has been used with more than it can remember. No unit has this name. */
+export const furtherAffinities = "";
+
+/** No quota counts affinities, so they must stay small beside the record of their collection. */
+function withAffinity(known: readonly string[], affinity: string): readonly string[] {
+  if (known.at(-1) === furtherAffinities) return known;
+  const fits =
+    known.length < moveLimits.affinities &&
+    known.join("").length + affinity.length <= moveLimits.affinitiesLength;
+  return [...known, fits ? affinity : furtherAffinities];
 }
 
 /** Locks are often named after a record, as `invoice:7` is, so an affinity names all locks that begin like it. */

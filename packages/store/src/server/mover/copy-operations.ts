@@ -95,7 +95,7 @@ const movedLayout: Layout<MovedCollection> = layout.struct({
   configured: configuredLayout,
   entries: layout.uint(),
   bytes: layout.uint(),
-  affinities: layout.list(layout.text(), moveLimits.affinities),
+  affinities: layout.list(layout.text(), moveLimits.affinities + 1), // with `furtherAffinities`
   payer: layout.optional(layout.text(64)),
 });
 

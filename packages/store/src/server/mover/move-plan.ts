@@ -14,6 +14,7 @@ import {
   type MoveSet,
   membersOf,
 } from "../../engine/spaces/move.ts";
+import { furtherAffinities } from "../../engine/spaces/moves.ts";
 import {
   checkNoSeparator,
   checkSpace,
@@ -283,6 +284,7 @@ async function findAffinities(
       ? set.locks.some((pattern) => locksOverlap(pattern, one.name))
       : isInSet(set, one);
   const parted = new Map<string, Subject>();
+  const incomplete: Subject[] = [];
   for (let after: string | undefined = ""; after !== undefined; ) {
     const page: readonly (readonly [string, readonly string[]])[] = await source.run(
       call(movesCollection, readAffinities, after),
@@ -290,7 +292,8 @@ async function findAffinities(
     );
     for (const [name, affinities] of page) {
       const own: Subject = { sort: "collection", name };
-      for (const other of affinities.map(subjectOfUnit)) {
+      if (affinities.includes(furtherAffinities)) incomplete.push(own);
+      for (const other of affinities.filter((one) => one !== furtherAffinities).map(subjectOfUnit)) {
         if (isMoving(own) === isMoving(other)) continue;
         const [moving, staying] = isMoving(own) ? [own, other] : [other, own];
         parted.set(
@@ -301,8 +304,18 @@ async function findAffinities(
     }
     after = page.at(-1)?.[0];
   }
-  const objections: string[] = [];
-  for (const [objection, staying] of [...parted].slice(0, moveLimits.names)) {
+  // Only collections remember their partners. So anything else in the set may belong to a collection that stays.
+  const hasOnlyCollections = membersOf(set).every(({ sort }) => sort === "collection");
+  const objections = incomplete
+    .filter((one) => isMoving(one) || !hasOnlyCollections)
+    .slice(0, moveLimits.names)
+    .map(
+      (one) =>
+        `${describeSubject(one)} has been used together with more than the ${moveLimits.affinities} names ` +
+        `(or ${moveLimits.affinitiesLength} characters) that are remembered, so the move may separate it from some`,
+    );
+  for (const [objection, staying] of parted) {
+    if (objections.length === moveLimits.names) break;
     // An affinity outlasts a collection that was dropped, or that an earlier move has taken away.
     const { kind } = await source.run(call(inventoryCollection, locateSubject, staying), wait);
     if (kind === "here" || (kind === "absent" && staying.sort !== "collection"))
