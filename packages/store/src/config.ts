@@ -506,7 +506,7 @@ export const sharing = {
   /** The smallest such step, as a part of its share, because each new share costs an entry in the log. */
   stepOfShare: 1 / 1_024,
 } as const;
-/** How many drained data nodes the default space remembers. Beyond that, it forgets the oldest. */
+/** How many drained data nodes the default space remembers. Further drains are refused. */
 export const drainedNodesMax = 1_024;
 /** How often those who wait for a move look whether it is over, in milliseconds. */
 export const movePollMs = 25;

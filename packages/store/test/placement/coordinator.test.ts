@@ -118,6 +118,14 @@ test("a data node that a space may need is neither drained nor allowed to leave"
     expect(running.commits).toEqual([]);
   }));
 
+test("a drain is refused if no more of them can be remembered", () =>
+  inCluster(async (cluster) => {
+    const drained = Array.from({ length: 1_024 }, (_, at) => `gone-${at}`);
+    using running = await start(cluster, [node([replica()])], { ...founded, drained });
+    await expect(running.coordinator.drain("a", true)).rejects.toThrow("at most 1024");
+    expect(running.commits).toEqual([]);
+  }));
+
 test("a report is ignored if its connection lacks the grant that the catalog shows", () =>
   inCluster(async (cluster) => {
     using running = await start(cluster, [node([], { records: [record("retired")] })]);

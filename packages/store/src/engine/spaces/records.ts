@@ -1,5 +1,4 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
-import { drainedNodesMax } from "../../config.ts";
 
 /**
  * The states of a space, in the order in which it passes through them.
@@ -62,7 +61,7 @@ export function changeRecords(before: NetworkRecords, change: RecordsChange): Ne
   const kept = before.drained.filter((peer) => !change.undrain.includes(peer));
   return {
     spaces: mergeRecords(before.spaces, change.spaces),
-    drained: [...new Set([...kept, ...change.drain])].slice(-drainedNodesMax),
+    drained: [...new Set([...kept, ...change.drain])],
   };
 }
 

@@ -4,7 +4,7 @@ import { abortable, Deadline, isSameValue, sleep } from "@mosaik/primitives/inte
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placementOffer } from "../../client/offers.ts";
-import { placement } from "../../config.ts";
+import { drainedNodesMax, placement } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { type RecordsChange, recordIn } from "../../engine/spaces/records.ts";
@@ -110,7 +110,11 @@ export class Coordinator implements Disposable {
     const { clock } = this.#init.context;
     // An obstacle may be brief, such as an election, so the drain is refused only if it stays blocked for a while.
     for (const endMs = clock.monotonic() + placement.answerMs; isDrained; ) {
-      const reason = this.#planner.whyNotDrain(peer, await this.#freshRound());
+      const round = await this.#freshRound();
+      const reason =
+        round.records.drained.filter((other) => other !== peer).length >= drainedNodesMax
+          ? `at most ${drainedNodesMax} data nodes can be drained; undo the drains of some that are gone for good`
+          : this.#planner.whyNotDrain(peer, round);
       if (reason === undefined) break;
       if (clock.monotonic() >= endMs)
         throw new RangeError(this.#withNames(`${peer} cannot be drained: ${reason}`));
