@@ -141,16 +141,13 @@ function writeAndRemove(file: string): void {
   }
 }
 
-/** The maximum number of folders to search. Ordinary installations have fewer. */
-const foldersMax = 5_000;
-
 /** The distinct versions of a package that are installed below a folder, sorted. */
 function copiesOf(folder: string, name: string): string[] {
   const versions = new Set<string>();
   const seen = new Set<string>();
   const waiting = [join(folder, "node_modules")];
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-    if (!existsSync(next) || seen.size > foldersMax) continue;
+    if (!existsSync(next)) continue;
     const real = realpathSync(next);
     if (seen.has(real)) continue;
     seen.add(real);

@@ -44,7 +44,7 @@ export async function spaceChecks(
     const reason = messageOf(error);
     const remedy = isMosaikError(error) ? hintFor(error) : "mosaik data status";
     findings.push(
-      warning("spaces", `the names in the space ${space} were not checked: ${reason}`, remedy),
+      warning("spaces", `the names in the space ${space} were not all checked: ${reason}`, remedy),
     );
   }
   return findings.length > 0 ? findings : [passed("spaces", "no name is in two spaces")];

@@ -7,9 +7,6 @@ import { listSchedulesIn } from "../../work/jobs/schedule/schedule-records.ts";
 import { readMove } from "../mover/move-plan.ts";
 import { listLocks } from "./locks.ts";
 
-/** The most names that are compared for each space. */
-const namesMax = 100_000;
-
 /** A name that several spaces have. */
 export interface DuplicateName extends Subject {
   readonly spaces: readonly string[];
@@ -17,9 +14,9 @@ export interface DuplicateName extends Subject {
 
 /**
  * Finds collections and schedules that exist in several spaces, and locks and elections that are held in several. It
- * compares the first 100,000 names and 256 locks of each space, and leaves out what is being moved.
+ * leaves out what is being moved.
  *
- * @returns the duplicates, and the error of each space that could not be read.
+ * @returns the duplicates, and the error of each space that could not be read in full.
  */
 export async function findDuplicates(
   client: KeyspaceClient,
@@ -35,7 +32,12 @@ export async function findDuplicates(
       failures.set(space, outcome.reason);
       continue;
     }
-    for (const subject of outcome.value) {
+    const { listedLocks, totalLocks } = outcome.value;
+    if (listedLocks < totalLocks) {
+      const message = `only ${listedLocks} of its ${totalLocks} locks can be listed`;
+      failures.set(space, new RangeError(message));
+    }
+    for (const subject of outcome.value.subjects) {
       const key = `${subject.sort} ${subject.name}`;
       found.set(key, {
         ...subject,
@@ -53,9 +55,9 @@ async function namesIn(
   client: KeyspaceClient,
   space: string,
   options: WaitOptions | undefined,
-): Promise<Subject[]> {
+): Promise<{ subjects: Subject[]; listedLocks: number; totalLocks: number }> {
   const before = await readMove(client, space, options);
-  const { locks } = await listLocks({ client }, { ...options, space });
+  const { locks, total } = await listLocks({ client }, { ...options, space });
   const subjects: Subject[] = locks.map(({ kind, name }) => ({ sort: kind, name }));
   for await (const page of inventoryPages(client, { ...options, space })) {
     // Companions follow their owners, and mosaik's own collections exist in every space.
@@ -63,12 +65,14 @@ async function namesIn(
       ({ name }) => name === ownerOf(name) && !name.startsWith(reservedPrefix),
     );
     subjects.push(...own.map(({ name }) => ({ sort: "collection", name }) as const));
-    if (subjects.length >= namesMax) break;
   }
   for await (const { name, queue } of listSchedulesIn(client, space, options)) {
-    if (subjects.length >= namesMax) break;
     if (queue === undefined) subjects.push({ sort: "schedule", name });
   }
   const moves = [before, await readMove(client, space, options)];
-  return subjects.filter((subject) => !moves.some((move) => move && isInSet(move.set, subject)));
+  return {
+    subjects: subjects.filter((one) => !moves.some((move) => move && isInSet(move.set, one))),
+    listedLocks: locks.length,
+    totalLocks: total,
+  };
 }

@@ -1,3 +1,4 @@
+import { MosaikError } from "@mosaik/primitives";
 import { invariant, layout } from "@mosaik/primitives/internal";
 import {
   leaseIdLayout,
@@ -112,9 +113,12 @@ export const findLeases: ReadOperation<LeaseQuery, readonly string[]> = defineRe
       const range = prefixRange(
         prefix + (peer === undefined ? "" : leasePrefix(peer).slice(0, -1)),
       );
-      return take(context.table(collection), range, rowsMax).map(([key]) =>
-        key.slice(prefix.length),
-      );
+      const found = take(context.table(collection), range, rowsMax + 1);
+      if (found.length > rowsMax) {
+        const message = `more than ${rowsMax} leases match, so none was ended; choose them by their node`;
+        throw new MosaikError("TOO_LARGE", message);
+      }
+      return found.map(([key]) => key.slice(prefix.length));
     };
     if (collection.kind === "queue") return token === undefined ? idsUnder(queueKeys.lease) : [];
     if (collection.kind !== "lock") return [];

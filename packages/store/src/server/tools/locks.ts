@@ -35,10 +35,11 @@ export interface LeaseChoice extends SpaceOptions {
 }
 
 /**
- * Ends up to 256 leases, and returns their number. A lease passes on when its holder has been told, or when its time
+ * Ends the chosen leases, and returns their number. A lease passes on when its holder has been told, or when its time
  * is over.
  *
- * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `operate:node`.
+ * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `operate:node`, and `TOO_LARGE`
+ * if more than 256 leases are chosen.
  */
 export async function endLeases(
   { client }: Pick<Keyspace, "client">,
