@@ -23,8 +23,10 @@ interface Hold {
 export class ClientHolds {
   readonly #clock: Clock;
   readonly #holds = new Map<EngineIoConnection, Hold>();
+  readonly #onTimeout: () => void;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, onTimeout: () => void) {
+    this.#onTimeout = onTimeout;
     this.#clock = clock;
   }
 
@@ -45,7 +47,10 @@ export class ClientHolds {
     const { flush } = connection;
     // If a later Engine.IO renames the method, only an awaited join is safe. A test would notice.
     if (flush === undefined) return undefined;
-    const timer = this.#clock.after(joinHoldMsMax, () => this.#release(connection, hold));
+    const timer = this.#clock.after(joinHoldMsMax, () => {
+      this.#onTimeout();
+      this.#release(connection, hold);
+    });
     const hold: Hold = { joins: 0, timer, flush };
     this.#holds.set(connection, hold);
     connection.flush = () => {};

@@ -21,6 +21,7 @@ import { ClientHolds } from "./client-hold.ts";
 import {
   answerPartBytes,
   askAgainBackoff,
+  delayedBytesMax,
   duplicateBytesMax,
   introductionMsMax,
   joinHoldMsMax,
@@ -113,7 +114,7 @@ export class Cluster {
   readonly #requests = new Map<number, OpenQuestion>();
   /** The number of the latest message from each node and slot. */
   readonly #latest = new Map<PeerId, number[]>();
-  readonly #outbox = new FrameOutbox();
+  readonly #outbox = new FrameOutbox(() => this.#warnOfSlowJoin());
   readonly #replies: Interest;
   readonly #questions: Interest;
   /** Subscriptions take effect in order, so none is pending if this one is not. */
@@ -121,6 +122,7 @@ export class Cluster {
   /** The nodes whose losses were reported in this turn. A broken link is told to the subscription of every room. */
   readonly #lossesReported = new Set<PeerId>();
   readonly #logBudget: TokenBucket;
+  readonly #slowJoinBudget: TokenBucket;
   /** Resolves with the other servers when this one has found them and can hear them. `undefined` from then on. */
   #starting: Promise<string[]> | undefined;
   /** Resolves when the other servers count this one. `undefined` from then on. */
@@ -136,10 +138,11 @@ export class Cluster {
     const { clock, log, random } = node.topics.context;
     this.#init = init;
     this.clock = clock;
-    this.holds = new ClientHolds(clock);
+    this.holds = new ClientHolds(clock, () => this.#warnOfSlowJoin());
     this.log = log.child("socket.io");
     this.requestTimeoutMs = init.requestTimeoutMs;
     this.#logBudget = new TokenBucket({ perSecond: 0.2, burst: 5, nowMs: clock.monotonic() });
+    this.#slowJoinBudget = new TokenBucket({ perSecond: 0.1, burst: 1, nowMs: clock.monotonic() });
     // A restarted server must not mistake a late reply to its predecessor for its own.
     this.#sequence = Math.floor(random.next() * 2 ** 48);
     this.#servers = new Servers(node.discovery, topic.name, (server) => this.#onGone(server));
@@ -339,7 +342,18 @@ export class Cluster {
   /** What one server tells another must not overtake an earlier join, because the other may broadcast in reaction. */
   #whenJoinsAreKnown(): Promise<unknown> | undefined {
     const pending = this.#newestInterest?.pending;
-    return pending && waitAtMost(this.clock, joinHoldMsMax, pending);
+    if (pending === undefined) return undefined;
+    return waitAtMost(this.clock, joinHoldMsMax, pending).then((isKnown) => {
+      if (!isKnown) this.#warnOfSlowJoin();
+    });
+  }
+
+  #warnOfSlowJoin(): void {
+    if (this.isClosed || !this.#slowJoinBudget.take(this.clock.monotonic())) return;
+    this.log.warn(
+      `not all Socket.IO servers have learned of a join within ${joinHoldMsMax} ms or ${delayedBytesMax} bytes of ` +
+        "later messages, so their next broadcasts may miss that socket; await socket.join() where that matters",
+    );
   }
 
   readonly #handlers = {

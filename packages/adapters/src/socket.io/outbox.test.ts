@@ -3,7 +3,8 @@ import { delayedBytesMax } from "./config.ts";
 import { FrameOutbox } from "./outbox.ts";
 
 test("messages wait behind a delayed one, in order, until it is due or they take too many bytes", async () => {
-  const outbox = new FrameOutbox();
+  let overflows = 0;
+  const outbox = new FrameOutbox(() => overflows++);
   const sent: number[] = [];
   const due = Promise.resolve();
   outbox.add(1, () => sent.push(1));
@@ -15,4 +16,5 @@ test("messages wait behind a delayed one, in order, until it is due or they take
   expect(sent).toEqual([1, 2, 3]);
   outbox.add(delayedBytesMax, () => sent.push(5));
   expect(sent).toEqual([1, 2, 3, 4, 5]);
+  expect(overflows).toBe(1);
 });

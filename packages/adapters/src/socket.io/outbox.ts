@@ -9,7 +9,12 @@ interface Delayed {
 /** Keeps a server's messages in order if one of them has to wait. Usually none does, and they are sent at once. */
 export class FrameOutbox {
   readonly #delayed: Delayed[] = [];
+  readonly #onOverflow: () => void;
   #bytes = 0;
+
+  constructor(onOverflow: () => void) {
+    this.#onOverflow = onOverflow;
+  }
 
   /** Calls `send` after the messages before it, and after `notBefore`, which must not reject. */
   add(bytes: number, send: () => void, notBefore?: Promise<unknown>): void {
@@ -22,7 +27,10 @@ export class FrameOutbox {
       this.#sendDue();
     });
     // Sending early risks a race with a join, whereas dropping would lose a message for certain.
-    if (this.#bytes > delayedBytesMax) this.flush();
+    if (this.#bytes > delayedBytesMax) {
+      this.#onOverflow();
+      this.flush();
+    }
   }
 
   /** Sends everything now. */

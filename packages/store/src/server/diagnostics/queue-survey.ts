@@ -52,6 +52,7 @@ export class QueueSurvey implements Disposable {
   #timer: Timer;
   #previous = new SurveyRound();
   #current = new SurveyRound();
+  #hasWarnedOfGauges = false;
 
   constructor(context: ServiceContext, node: SurveyedNode) {
     this.#context = context;
@@ -87,7 +88,10 @@ export class QueueSurvey implements Disposable {
     const found = collections.flatMap((report) => this.#troubleOf(report) ?? []);
     this.#current.troubled = worstOf([...troubled, ...found]);
     for (const report of collections) {
-      if (measured.size >= reportLimits.measuredQueues) continue;
+      if (measured.size >= reportLimits.measuredQueues) {
+        this.#warnOfGauges(report.name);
+        break;
+      }
       // The name may have had another kind, with other gauges.
       reset(this.#previous.measured.get(report.name));
       const readings = this.#readingsOf(report);
@@ -100,6 +104,15 @@ export class QueueSurvey implements Disposable {
     this.#previous = this.#current;
     this.#current = new SurveyRound();
     return undefined;
+  }
+
+  #warnOfGauges(name: string): void {
+    if (this.#hasWarnedOfGauges) return;
+    this.#hasWarnedOfGauges = true;
+    const message =
+      `only the first ${reportLimits.measuredQueues} queues, event logs and consumer groups of a space have gauges, ` +
+      `so alerts on them miss "${name}" and later names; the health verdict still covers those`;
+    this.#context.log.warn(message, { name });
   }
 
   #page(start: string, limit: number = reportLimits.surveyedQueues) {

@@ -756,7 +756,7 @@ export class Steps {
       isInDoubt: step.isInDoubt,
       pauseMs: later?.pausesQueue ? later.delayMs : undefined,
       ...(dueInMs === undefined
-        ? { state: "failed", output: encodeStepError(thrown) }
+        ? { state: "failed", output: encodeStepError(thrown, log, facts) }
         : { state: "waiting", dueInMs }),
     });
   }

@@ -1,3 +1,4 @@
+import type { Logger } from "@mosaik/primitives";
 import { decodeUtf8, encodeUtf8, summarizeValue } from "@mosaik/primitives/internal";
 import { storedErrorLimits } from "../config.ts";
 import { isError } from "../failure.ts";
@@ -12,9 +13,32 @@ interface StoredError {
   readonly errors?: readonly StoredError[];
 }
 
-/** Encodes whatever a step has thrown: its name, message, stack and causes, and its fields that are plain data. */
-export function encodeStepError(thrown: unknown): Uint8Array {
-  return encodeUtf8(JSON.stringify(toData(thrown, { errors: storedErrorLimits.errors })));
+/** How many errors may still be kept, and the parts that have not fitted. */
+interface Room {
+  errors: number;
+  readonly cut: Set<string>;
+}
+
+/**
+ * Encodes whatever a step has thrown: its name, message, stack and causes, and its fields that are plain data. It warns
+ * if they do not fit, because the handler may decide by them.
+ */
+export function encodeStepError(
+  thrown: unknown,
+  log: Pick<Logger, "warn">,
+  facts: { readonly queue: string; readonly id: string; readonly step: string },
+): Uint8Array {
+  const { errors, textLength, fieldsLength } = storedErrorLimits;
+  const left: Room = { errors, cut: new Set() };
+  const data = toData(thrown, left);
+  if (left.cut.size > 0) {
+    const message =
+      `the handler gets only a part of a step's error: at most ${errors} errors are kept, each with ${textLength} ` +
+      `characters of its message and ${fieldsLength} of its fields; examine the error inside the step`;
+    const { queue, id, step } = facts;
+    log.warn(message, { queue, id, step, cut: summarizeValue([...left.cut], textLength) });
+  }
+  return encodeUtf8(JSON.stringify(data));
 }
 
 /** Makes an `Error` of an encoded error. Its class cannot be restored. */
@@ -22,10 +46,14 @@ export function decodeStepError(bytes: Uint8Array): Error {
   return fromData(JSON.parse(decodeUtf8(bytes)));
 }
 
-function toData(thrown: unknown, left: { errors: number }): StoredError {
+function toData(thrown: unknown, left: Room): StoredError {
   left.errors--;
   const { textLength } = storedErrorLimits;
   const text = (value: unknown): string => String(value).slice(0, textLength);
+  const fits = (part: string): boolean => {
+    if (left.errors === 0) left.cut.add(part);
+    return left.errors > 0;
+  };
   try {
     // Some libraries reject with a plain object, such as `{ code, message }`.
     const error: Partial<AggregateError> = typeof thrown === "object" ? (thrown ?? {}) : {};
@@ -33,14 +61,15 @@ function toData(thrown: unknown, left: { errors: number }): StoredError {
     const { message = typeof thrown === "string" ? thrown : summarizeValue(thrown, textLength) } =
       error;
     const members = Array.isArray(error.errors) && error.errors.every(isError) ? error.errors : [];
+    if (String(message).length > textLength) left.cut.add("message");
     return {
       name: text(name),
       message: text(message),
       ...(stack !== undefined && { stack: text(stack) }),
-      fields: plainFields(error),
-      ...(cause !== undefined && left.errors > 0 && { cause: toData(cause, left) }),
+      fields: plainFields(error, left.cut),
+      ...(cause !== undefined && fits("cause") && { cause: toData(cause, left) }),
       ...(members.length > 0 && {
-        errors: members.flatMap((member) => (left.errors > 0 ? [toData(member, left)] : [])),
+        errors: members.flatMap((member) => (fits("errors") ? [toData(member, left)] : [])),
       }),
     };
   } catch {
@@ -49,7 +78,7 @@ function toData(thrown: unknown, left: { errors: number }): StoredError {
 }
 
 /** Short fields come first, so that the body of a response cannot push out its `code` and `status`. */
-function plainFields(error: object): Record<string, unknown> {
+function plainFields(error: object, cut: Set<string>): Record<string, unknown> {
   const encoded = Object.entries(error).flatMap(([key, value]) => {
     const json = ["name", "message", "stack", "cause"].includes(key) ? undefined : plainJson(value);
     return json === undefined ? [] : [{ key, json }];
@@ -59,6 +88,7 @@ function plainFields(error: object): Record<string, unknown> {
     .sort((a, b) => a.json.length - b.json.length)
     .filter(({ key, json }) => {
       lengthLeft -= key.length + json.length;
+      if (lengthLeft < 0) cut.add(key);
       return lengthLeft >= 0;
     });
   return Object.fromEntries(kept.map(({ key, json }) => [key, JSON.parse(json)]));
