@@ -3,6 +3,8 @@ import { type Role, roles, sideRoles } from "./program.ts";
 
 /** What a seed has. Each has only some roles and faults, which finds more than all of them at once (swarm testing). */
 export interface Plan {
+  /** How many changes the data nodes remember, if that is fewer than usual. */
+  readonly keptChanges?: number;
   /** The roles of each data node. */
   readonly dataNodes: readonly (readonly Role[])[];
   /** The roles of each client. */
@@ -14,7 +16,7 @@ export interface Plan {
 
 const mainRoles = roles.filter((role) => !sideRoles.includes(role));
 
-export function drawPlan(dice: Dice): Plan {
+export function drawPlan(dice: Dice, seed: number): Plan {
   const played = new Set(dice.sample(mainRoles, dice.between(2, 3)));
   if (played.has("worker")) played.add("transfers");
   if (played.has("watch") || played.has("replica")) played.add("registers");
@@ -32,5 +34,6 @@ export function drawPlan(dice: Dice): Plan {
       faultEveryMs: dice.between(500, 2_000),
     },
     endsLeases: dice.chance(0.5),
+    ...(seed % 7 === 0 && { keptChanges: dice.pick([64, 256]) }),
   };
 }

@@ -9,6 +9,7 @@ import {
   type Workload,
   type WorkloadRun,
 } from "@mosaik/simulator";
+import { changeLogLimits } from "../../src/config.ts";
 import { endLeases, listLocks } from "../../src/server/tools/locks.ts";
 import {
   checkCopies,
@@ -42,6 +43,8 @@ export const data: Workload<Plan> = {
 /** The twin of a data node plays none of these: its first lease would end those of the original, as a restart does. */
 const leaseRoles: readonly Role[] = ["lock", "elect", "schedule", "worker", "queue-schedule"];
 
+const usualChanges = changeLogLimits.changes;
+
 /** A process with its program. */
 interface Player {
   readonly process: Process;
@@ -65,6 +68,7 @@ class DataRun implements WorkloadRun {
 
   constructor(sim: Simulation, plan: Plan) {
     this.#sim = sim;
+    changeLogLimits.changes = plan.keptChanges ?? usualChanges;
     // All of it moves together, because the model puts its writes in order by their versions.
     const definitions = [Book, Cache, Receipts, Ticks, Syncs, Line, Members, Ranking];
     const leases = { locks: ["door"], elections: ["importer"], schedules: ["report"] };
@@ -151,6 +155,7 @@ class DataRun implements WorkloadRun {
   }
 
   *check(): Generator<string> {
+    changeLogLimits.changes = usualChanges;
     const journal = this.#journal;
     using log = this.#log;
     for (const { process } of this.#players) {

@@ -9,6 +9,7 @@ import {
 } from "@mosaik/simulator";
 import { defineMap, type Node } from "mosaik";
 import { z } from "zod";
+import { moveLimits } from "../../../src/config.ts";
 import { collect } from "../../jobs/setup.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";
 import { lossesMax } from "../../jobs/workflow/simulation/model.ts";
@@ -26,6 +27,8 @@ import { defineAll, registers, Tenant } from "./tenant.ts";
  * and may wait for as long behind the frame before it, at the client and at the leader.
  */
 const delaysMax = 14;
+
+const usualLimits = { ...moveLimits };
 
 /**
  * Applications whose data the `movers` move under them. There is a tenant in every third space, and always two. Seeds that
@@ -51,6 +54,7 @@ class Story implements WorkloadRun {
   #hasSeenForce = false;
 
   constructor(sim: Simulation, plan: Plan, dice: Dice) {
+    Object.assign(moveLimits, usualLimits, plan.limits);
     const stage = {
       sim,
       journal: new Journal(sim),
@@ -145,6 +149,7 @@ class Story implements WorkloadRun {
   }
 
   *check(): Generator<string> {
+    Object.assign(moveLimits, usualLimits);
     const { sim, journal, errors, interrupted } = this.#stage;
     for (const { code } of errors) sim.count(code);
     if (!sim.areSetsIntact) return;
