@@ -293,7 +293,9 @@ async function findAffinities(
     for (const [name, affinities] of page) {
       const own: Subject = { sort: "collection", name };
       if (affinities.includes(furtherAffinities)) incomplete.push(own);
-      for (const other of affinities.filter((one) => one !== furtherAffinities).map(subjectOfUnit)) {
+      for (const other of affinities
+        .filter((one) => one !== furtherAffinities)
+        .map(subjectOfUnit)) {
         if (isMoving(own) === isMoving(other)) continue;
         const [moving, staying] = isMoving(own) ? [own, other] : [other, own];
         parted.set(

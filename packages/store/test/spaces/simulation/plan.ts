@@ -7,7 +7,11 @@ export interface Plan {
   /** Whether requests and answers of the applications are held back or lost just when a set is frozen. */
   readonly aimsAtFreeze: boolean;
   /** Limits that replace those of `moveLimits`, so that small sets take several pages. */
-  readonly limits?: { readonly pageEntries: number; readonly pagesInFlight: number; readonly affinitiesPage: number };
+  readonly limits?: {
+    readonly pageEntries: number;
+    readonly pagesInFlight: number;
+    readonly affinitiesPage: number;
+  };
   readonly conditions: Partial<Conditions>;
 }
 
