@@ -55,7 +55,7 @@ export class ChangeLog {
   #snapshotVersion = Number.NEGATIVE_INFINITY;
 
   constructor(limits: typeof changeLogLimits = changeLogLimits) {
-    this.#limits = { ...limits };
+    this.#limits = limits;
   }
 
   /** The version of the last change, or of the last reset if there is none. */

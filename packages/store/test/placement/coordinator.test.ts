@@ -118,11 +118,16 @@ test("a data node that a space may need is neither drained nor allowed to leave"
     expect(running.commits).toEqual([]);
   }));
 
-test("a drain is refused if no more of them can be remembered", () =>
+test("a data node is neither drained nor allowed to leave if no more drains can be remembered", () =>
   inCluster(async (cluster) => {
     const drained = Array.from({ length: 1_024 }, (_, at) => `gone-${at}`);
-    using running = await start(cluster, [node([replica()])], { ...founded, drained });
+    using running = await start(cluster, [node([], { wantsToLeave: true })], {
+      spaces: [],
+      drained,
+    });
     await expect(running.coordinator.drain("a", true)).rejects.toThrow("at most 1024");
+    await cluster.until(() => running.polls.at(-1)?.drain !== undefined);
+    expect(running.polls.at(-1)?.drain?.reason).toContain("at most 1024");
     expect(running.commits).toEqual([]);
   }));
 

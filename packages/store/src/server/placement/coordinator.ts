@@ -110,11 +110,7 @@ export class Coordinator implements Disposable {
     const { clock } = this.#init.context;
     // An obstacle may be brief, such as an election, so the drain is refused only if it stays blocked for a while.
     for (const endMs = clock.monotonic() + placement.answerMs; isDrained; ) {
-      const round = await this.#freshRound();
-      const reason =
-        round.records.drained.filter((other) => other !== peer).length >= drainedNodesMax
-          ? `at most ${drainedNodesMax} data nodes can be drained; undo the drains of some that are gone for good`
-          : this.#planner.whyNotDrain(peer, round);
+      const reason = this.#whyNotDrain(peer, await this.#freshRound());
       if (reason === undefined) break;
       if (clock.monotonic() >= endMs)
         throw new RangeError(this.#withNames(`${peer} cannot be drained: ${reason}`));
@@ -282,7 +278,7 @@ export class Coordinator implements Disposable {
     this.#refusals.clear();
     for (const [peer, { wantsToLeave, isDrainTemporary }] of round.reports) {
       if (!wantsToLeave || round.records.drained.includes(peer)) continue;
-      const reason = this.#planner.whyNotDrain(peer, round);
+      const reason = this.#whyNotDrain(peer, round, isDrainTemporary);
       if (reason === undefined) return isDrainTemporary ? [] : [peer];
       // The refusal is delayed, because a space may be electing a leader, or a replacement may have only just started.
       const sinceMs = before.get(peer) ?? round.nowMs;
@@ -291,6 +287,13 @@ export class Coordinator implements Disposable {
         this.#refusals.set(peer, { state: "blocked", reason });
     }
     return [];
+  }
+
+  #whyNotDrain(peer: string, round: PollRound, isTemporary = false): string | undefined {
+    const { drained } = this.#init.member.machine.head.records;
+    if (!isTemporary && drained.length >= drainedNodesMax && !drained.includes(peer))
+      return `at most ${drainedNodesMax} data nodes can be drained; run \`mosaik data drain --undo\` for some that are gone for good`;
+    return this.#planner.whyNotDrain(peer, round);
   }
 
   #pollFor(peer: PeerId): Poll {
