@@ -15,7 +15,8 @@ import {
 } from "../../src/engine/lock/lease-operations.ts";
 import { dataNode, keyspaceClient } from "../../src/index.ts";
 import { call, countEntries } from "../../src/internal.ts";
-import { endLeases } from "../../src/server/tools/locks.ts";
+import { findDuplicates } from "../../src/server/tools/duplicates.ts";
+import { countLeases, endLeases } from "../../src/server/tools/locks.ts";
 import { defineQueue } from "../../src/work/jobs/define-queue.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 
@@ -212,6 +213,22 @@ describe("a lease that an operator ends", () => {
       }),
   );
 
+  test("may be one of more than fit into one answer", () =>
+    inCluster(async (cluster) => {
+      const { server, node } = await start(cluster);
+      await server.lock("invoice");
+      const queue = await node.open(defineQueue("emails", { schema: z.string() }));
+      for (let at = 0; at < 260; at++) {
+        node.lock("invoice").catch(() => {});
+        queue.work(() => {});
+      }
+      await cluster.sleep(1_000);
+      const waiters = { ...invoice, peer: node.peer };
+      expect(await countLeases(server.data, { kind: "worker", name: "emails" })).toBe(260);
+      expect(await countLeases(server.data, waiters)).toBe(260);
+      expect(await endLeases(server.data, waiters)).toBe(260);
+    }));
+
   test("takes the jobs from a worker", () =>
     inCluster(async (cluster) => {
       const { server, node } = await start(cluster);
@@ -227,6 +244,14 @@ describe("a lease that an operator ends", () => {
       expect(signals[0]?.reason.message).toContain("an operator");
     }));
 });
+
+test("the search for names in several spaces says if it could not list all locks", () =>
+  inCluster(async (cluster) => {
+    const { node } = await start(cluster);
+    await takeMany(node, 257, () => 10_000);
+    const { failures } = await findDuplicates(node.data.client);
+    expect(String(failures.get("default"))).toContain("only 256 of its 257 locks");
+  }));
 
 describe("after a restore", () => {
   test("a long lease delays only its own lock, whether or not it is in the backup", () =>

@@ -1,4 +1,3 @@
-import { MosaikError } from "@mosaik/primitives";
 import { invariant, layout } from "@mosaik/primitives/internal";
 import {
   leaseIdLayout,
@@ -26,11 +25,11 @@ import {
   type ReadOperation,
 } from "../../engine/operation.ts";
 import { type LockSort, needToList, needToOperate, textOf } from "../../engine/rights.ts";
-import { compareKeys, type Key, prefixRange, take } from "../../engine/table.ts";
+import { compareKeys, type Key, keyAfter, prefixRange, take } from "../../engine/table.ts";
 import { queueKeys } from "../../work/jobs/queue/operations/queue-keys.ts";
 
 /** The most locks or leases in one answer. */
-const rowsMax = 256;
+export const rowsMax = 256;
 /** The most waiters of a lock that are named. */
 const waitersMax = 8;
 /** The most holders and waiters that a listing reads for each sort of lock. */
@@ -95,9 +94,11 @@ interface LeaseQuery {
   /** The start of a peer id, which is enough because listings show no more. */
   readonly peer?: string | undefined;
   readonly token?: number | undefined;
+  /** The last id of the previous page. */
+  readonly after?: string | undefined;
 }
 
-/** Finds the ids of the leases that an operator wants to end. */
+/** Finds a page of the ids of the leases that an operator wants to end. */
 export const findLeases: ReadOperation<LeaseQuery, readonly string[]> = defineRead({
   name: "lease.find",
   needs: () => [needToOperate],
@@ -106,24 +107,23 @@ export const findLeases: ReadOperation<LeaseQuery, readonly string[]> = defineRe
     lock: keyLayout,
     peer: layout.optional(leaseIdLayout),
     token: layout.optional(layout.uint64),
+    after: layout.optional(leaseIdLayout),
   }),
   output: layout.list(leaseIdLayout),
-  run: (_table, { collection, lock, peer, token }, context) => {
-    const idsUnder = (prefix: Key): string[] => {
+  run: (_table, { collection, lock, peer, token, after }, context) => {
+    const idsUnder = (prefix: Key, suffix = ""): string[] => {
       const range = prefixRange(
         prefix + (peer === undefined ? "" : leasePrefix(peer).slice(0, -1)),
       );
-      const found = take(context.table(collection), range, rowsMax + 1);
-      if (found.length > rowsMax) {
-        const message = `more than ${rowsMax} leases match, so none was ended; choose them by their node`;
-        throw new MosaikError("TOO_LARGE", message);
-      }
-      return found.map(([key]) => key.slice(prefix.length));
+      const rest =
+        after === undefined ? range : { ...range, start: keyAfter(prefix + after + suffix) };
+      return take(context.table(collection), rest, rowsMax).map(([key]) =>
+        key.slice(prefix.length, key.length - suffix.length),
+      );
     };
     if (collection.kind === "queue") return token === undefined ? idsUnder(queueKeys.lease) : [];
     if (collection.kind !== "lock") return [];
-    if (peer !== undefined && token === undefined)
-      return idsUnder(claimsPrefix(lock)).map((idWithDot) => idWithDot.slice(0, -1));
+    if (peer !== undefined && token === undefined) return idsUnder(claimsPrefix(lock), ".");
     return readClaimants(context, collection, queuePrefix(lock), 1)
       .filter(
         (first) =>

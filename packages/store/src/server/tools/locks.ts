@@ -6,7 +6,13 @@ import { leasesCollection } from "../../engine/lock/lease-operations.ts";
 import { lockCollections } from "../../engine/lock/operations.ts";
 import { call } from "../../engine/operation.ts";
 import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
-import { findLeases, type LockListing, type LockReport, readLocks } from "./lock-operations.ts";
+import {
+  findLeases,
+  type LockListing,
+  type LockReport,
+  readLocks,
+  rowsMax,
+} from "./lock-operations.ts";
 import { findCollection, toolsCollection } from "./operations.ts";
 
 /**
@@ -38,8 +44,7 @@ export interface LeaseChoice extends SpaceOptions {
  * Ends the chosen leases, and returns their number. A lease passes on when its holder has been told, or when its time
  * is over.
  *
- * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `operate:node`, and `TOO_LARGE`
- * if more than 256 leases are chosen.
+ * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `operate:node`.
  */
 export async function endLeases(
   { client }: Pick<Keyspace, "client">,
@@ -79,5 +84,13 @@ async function findChosen(
     : lockCollections[kind];
   if (collection === undefined) return [];
   const query = { collection, lock: isOfQueue ? "" : nameKey("a lock", name), peer, token };
-  return client.run(call(tools, findLeases, query), options);
+  const ids: string[] = [];
+  for (;;) {
+    const page = await client.run(
+      call(tools, findLeases, { ...query, after: ids.at(-1) }),
+      options,
+    );
+    ids.push(...page);
+    if (page.length < rowsMax) return ids;
+  }
 }
