@@ -89,6 +89,19 @@ test("a worker logs once that its hanging handler holds up a backlog, and a paus
   expect(await metricOf(node, "mosaik_node_problems")).toEqual({ "worker.stalled": 0 });
 });
 
+test("a handler that holds up its key is found behind hundreds that hold up nothing", async () => {
+  await using node = await createTestNode({ log: silentLogger });
+  const queue = await openQueue(node, "mails");
+  queue.work((_, run) => node.sleep(60 * minute, run.signal), { concurrency: 300 });
+  await queue.addMany(Array.from({ length: 256 }, (_, value) => ({ value })));
+  await untilChecked(node);
+  for (const value of [1, 2]) await queue.add(value, { key: "ann" });
+  await untilChecked(node);
+  await node.advance(5 * minute);
+  await untilChecked(node);
+  expect(await metricOf(node, "mosaik_node_problems")).toEqual({ "worker.stalled": 1 });
+});
+
 test("attempts that each take ten minutes to time out are reported", async () => {
   await using node = await createTestNode();
   const queue = await openQueue(node, "mails");

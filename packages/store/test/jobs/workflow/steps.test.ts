@@ -113,6 +113,19 @@ describe("a step", () => {
       expect(await timeline(queue, job.id)).toEqual(["call completed", "long waiting"]);
     }));
 
+  it("is retried at once if its job is promoted, even among hundreds", () =>
+    withQueue({ retry: { backoffMs: 1e6, backoffMaxMs: 1e6 } }, async (queue, cluster) => {
+      const flaky = ({ attempt }: Step) => (attempt < 2 ? Promise.reject("down") : attempt);
+      queue.work((length, run) =>
+        Promise.all(Array.from({ length }, (_, at) => run.step(`${at}`, flaky))),
+      );
+      const job = await queue.add(300);
+      await untilState(queue, cluster, job.id, "sleeping");
+      await queue.promote(job.id);
+      await cluster.sleep(1_000);
+      expect(await queue.get(job.id)).toMatchObject({ state: "completed" });
+    }));
+
   it("is retried while a parallel step keeps the run going", () =>
     withQueue({}, async (queue) => {
       const { promise, resolve } = Promise.withResolvers<void>();

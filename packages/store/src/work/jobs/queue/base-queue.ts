@@ -555,6 +555,7 @@ export class BaseQueue<Value, Result, Input> {
    * declined job is offered to all workers again.
    *
    * @returns False if the job is not delayed, sleeping or declined, and has no step that waits for its next attempt.
+   * @throws `TOO_LARGE` if thousands of its steps are waiting, so that one write cannot change them all.
    * @example
    * ```ts
    * await mails.add({ to }, { id: "reminder:ann", delayMs: 86_400_000 });

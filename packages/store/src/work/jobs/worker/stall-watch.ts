@@ -68,7 +68,7 @@ export class StallWatch {
       if (run === undefined || run.hasTimeLimit) continue;
       const since = before.get(token) ?? now;
       this.#quietSince.set(token, since);
-      if (now - since >= stallMs && quiet.length < queueLimits.batchJobs) quiet.push(key);
+      if (now - since >= stallMs) quiet.push(key);
     }
     if (this.#held.size > 0) {
       this.#idleCheckAt = now + stallMs;
@@ -79,8 +79,7 @@ export class StallWatch {
     if (this.#state !== "waiting" || (quiet.length === 0 && !isIdleCheckDue)) return;
     if (isIdleCheckDue) this.#idleCheckAt = now + idleCheckMs;
     this.#state = "asking";
-    void this.#client
-      .run(call(this.#queue, this.#findBlocking, quiet))
+    void this.#ask(quiet)
       .catch(() => undefined) // data nodes that do not answer are a problem of their own
       .then((blocking) => {
         if (this.#state === "closed") return;
@@ -88,6 +87,15 @@ export class StallWatch {
         this.#show(blocking?.job);
         if (blocking !== undefined) this.#noteIdle(blocking.isIdle);
       });
+  }
+
+  /** Takes one batch of jobs after the other from `quiet`, until the backlog waits for one of them. */
+  async #ask(quiet: Key[]) {
+    for (;;) {
+      const batch = quiet.splice(0, queueLimits.batchJobs);
+      const blocking = await this.#client.run(call(this.#queue, this.#findBlocking, batch));
+      if (blocking.job !== undefined || quiet.length === 0) return blocking;
+    }
   }
 
   /** Logs the second answer in a row, because the first may have seen a job that was about to start. */

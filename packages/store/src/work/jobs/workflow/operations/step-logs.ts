@@ -221,7 +221,7 @@ export class StepLogs {
   endBackoffs(id: Key): boolean {
     const { stepLog, sequence } = this.#flow(id);
     const timers = prefixRange(sectionPrefix(stepLog, "timer"));
-    for (const [key] of take(this.#table, timers, queueLimits.batchJobs)) {
+    for (const [key] of [...this.#table.scan(timers)]) {
       const name = key.slice(timeOffset + counterKeyBytes);
       const step = this.#indexed(id, name);
       if (hasAttempts(step.kind))
