@@ -184,7 +184,9 @@ export class Cluster {
       await this.#servers.introduce(deadline.signal);
     } catch (error) {
       // A server that is out of reach has probably gone. If not, it learns of this one by gossip.
-      this.log.debug("not all Socket.IO servers were told of this one", { error });
+      const level = deadline.signal.aborted && !this.isClosed ? "warn" : "debug";
+      const message = `not all Socket.IO servers have learned of this one within ${introductionMsMax} ms, so their requests may miss its sockets for a moment`;
+      this.log[level](message, { error });
     }
     this.#introducing = undefined;
   }

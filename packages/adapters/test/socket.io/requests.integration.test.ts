@@ -1,3 +1,4 @@
+import { abortable } from "@mosaik/primitives/internal";
 import { describe, expect, test, vi } from "vitest";
 import { eventsOf, startSite, untilCounted } from "./site.ts";
 
@@ -145,7 +146,7 @@ describe("a server that goes away", () => {
   });
 
   test("holds back the clients of the others only briefly if it hangs", async () => {
-    const { a, c, network } = await startSite({ hasHoldLimit: true });
+    const { a, c, network, warnings } = await startSite({ hasHoldLimit: true });
     const ann = await a.connect();
     network.freeze(c.node.peer);
     let isJoined = false;
@@ -155,6 +156,28 @@ describe("a server that goes away", () => {
     ann.remote.emit("joined");
     await ann.next("joined");
     expect(isJoined).toBe(false);
+    expect(warnings).toContainEqual(expect.stringContaining("of a join within 250 ms"));
     network.thaw(c.node.peer);
+  });
+
+  test("warns if its messages stop waiting for a join", async () => {
+    const { a, b, c, network, warnings } = await startSite({ hasHoldLimit: true });
+    network.freeze(c.node.peer);
+    void a.io.sockets.adapter.addAll("without a connection", new Set(["x"]));
+    a.io.serverSideEmit("joined");
+    await new Promise((resolve) => b.io.on("joined", resolve));
+    expect(warnings).toContainEqual(expect.stringContaining("of a join within 250 ms"));
+    network.thaw(c.node.peer);
+  });
+
+  test("warns if it stops waiting for the others to learn of it", async () => {
+    const { startNode, serve, warnings } = await startSite();
+    const node = await startNode();
+    vi.spyOn(node.discovery, "sync").mockImplementation((_peer, options) =>
+      abortable(new Promise<never>(() => {}), options?.signal),
+    );
+    const ann = await (await serve(node)).connect();
+    await ann.remote.join("x");
+    expect(warnings).toContainEqual(expect.stringContaining("of this one within 2000 ms"));
   });
 });

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { discovery } from "@mosaik/discovery";
-import { type Clock, silentLogger } from "@mosaik/primitives";
+import { type Clock, createLogger } from "@mosaik/primitives";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import { topics } from "@mosaik/streams/topics";
 import { composeNode, createMemoryNetwork, type NodeHandle } from "mosaik/advanced";
@@ -50,6 +50,7 @@ export async function startSite(options: SiteOptions = {}) {
         void receivedBytes.set(to, (receivedBytes.get(to) ?? 0) + bytes.length),
     },
   });
+  const warnings: string[] = [];
   const nodes: Node[] = [];
   const servers: TestServer[] = [];
   onTestFinished(async () => {
@@ -66,7 +67,7 @@ export async function startSite(options: SiteOptions = {}) {
       seeds: nodes[0]?.addresses ?? [],
       services: { discovery: discovery(), topics: topics() },
       tuning: { system: { clock: options.hasHoldLimit ? systemClock : withoutHoldLimit } },
-      log: silentLogger,
+      log: createLogger((level, _name, text) => void (level === "warn" && warnings.push(text))),
     });
     nodes.push(node);
     return node;
@@ -100,7 +101,7 @@ export async function startSite(options: SiteOptions = {}) {
   // The first message of a node looks for subscribers, which would hide every race with a join.
   await Promise.all([a, b, c].map(({ io }) => io.timeout(600_000).fetchSockets()));
   const bytesTo = ({ node }: TestServer) => receivedBytes.get(node.peer) ?? 0;
-  return { a, b, c, network, startNode, serve, bytesTo };
+  return { a, b, c, network, startNode, serve, bytesTo, warnings };
 }
 
 export async function untilCounted(
