@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { scenarios } from "./scenarios.ts";
 import { simulate } from "./simulate.ts";
+import type { Workload } from "./workload.ts";
 
 async function expectSameCourse(scenario: string, seed: number): Promise<void> {
   const workloads = scenarios.get(scenario) ?? [];
@@ -13,6 +14,21 @@ async function expectSameCourse(scenario: string, seed: number): Promise<void> {
 }
 
 test("a seed always takes the same course", () => expectSameCourse("definitions", 1));
+
+test("lowered limits end with their seed, even if it throws", async () => {
+  const limits = { page: 100 };
+  const broken: Workload = {
+    name: "broken",
+    plan: () => null,
+    conditions: () => ({}),
+    limits: (_plan, isAlone) => [[limits, { page: isAlone ? 2 : 3 }]],
+    plantedBugs: [],
+    create: () => expect.unreachable(`pages of ${limits.page}`),
+  };
+  await expect(simulate([broken], 1)).rejects.toThrow("pages of 2");
+  await expect(simulate([broken, broken], 1)).rejects.toThrow("pages of 3");
+  expect(limits).toEqual({ page: 100 });
+});
 
 // On every change, each workload runs alone, and the test above repeats a seed.
 test(

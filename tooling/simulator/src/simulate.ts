@@ -54,6 +54,7 @@ export async function simulate(
   using _signals = trackCombinedSignals();
   using _stacks = limitStacks(stackFrames);
   const { plans, conditions } = planSeed(workloads, seed);
+  using _limits = lowerLimits(workloads, plans);
   const settings = readClusterSettings({
     seed,
     latencyMs: [1, conditions.latencyMsMax],
@@ -87,6 +88,18 @@ export async function simulate(
     errors: sim.errors.map((error) => String(error instanceof Error ? error.stack : error)),
     counts: { ...sim.counts },
     hash: sim.hash,
+  };
+}
+
+function lowerLimits(workloads: readonly Workload[], plans: readonly unknown[]): Disposable {
+  const changes = workloads
+    .flatMap((workload, at) => workload.limits?.(plans[at], workloads.length === 1) ?? [])
+    .map(([limits, lowered]) => ({ limits, lowered, usual: { ...limits } }));
+  for (const { limits, lowered } of changes) Object.assign(limits, lowered);
+  return {
+    [Symbol.dispose]() {
+      for (const { limits, usual } of changes) Object.assign(limits, usual);
+    },
   };
 }
 

@@ -18,6 +18,11 @@ export interface Workload<Plan = unknown> {
   conditions(plan: Plan): Partial<Conditions>;
   /** Faults that the model cannot judge, such as a restore that takes acknowledged writes back. */
   readonly excludedFaults?: readonly FaultName[];
+  /**
+   * The internal limits that are lower during a seed, each as an object of the product with its new values. They apply
+   * to all workloads of the run, so a limit on which the models of others rely may be lowered only if `isAlone`.
+   */
+  limits?(plan: Plan, isAlone: boolean): readonly (readonly [limits: object, lowered: object])[];
   /** At most two, from a `planted-bugs.ts` that imports nothing of the product but types. */
   readonly plantedBugs: readonly PlantedBug<Plan>[];
   /** Prepares a run. The machines of the data nodes exist by now, but have not started. */

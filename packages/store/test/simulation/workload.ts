@@ -36,14 +36,14 @@ export const data: Workload<Plan> = {
   name: "data",
   plan: drawPlan,
   conditions: (plan) => plan.conditions,
+  limits: ({ keptChanges: changes }, isAlone) =>
+    changes && isAlone ? [[changeLogLimits, { changes }]] : [],
   plantedBugs,
   create: (sim, plan) => new DataRun(sim, plan),
 };
 
 /** The twin of a data node plays none of these: its first lease would end those of the original, as a restart does. */
 const leaseRoles: readonly Role[] = ["lock", "elect", "schedule", "worker", "queue-schedule"];
-
-const usualChanges = changeLogLimits.changes;
 
 /** A process with its program. */
 interface Player {
@@ -68,7 +68,6 @@ class DataRun implements WorkloadRun {
 
   constructor(sim: Simulation, plan: Plan) {
     this.#sim = sim;
-    changeLogLimits.changes = plan.keptChanges ?? usualChanges;
     // All of it moves together, because the model puts its writes in order by their versions.
     const definitions = [Book, Cache, Receipts, Ticks, Syncs, Line, Members, Ranking];
     const leases = { locks: ["door"], elections: ["importer"], schedules: ["report"] };
@@ -155,7 +154,6 @@ class DataRun implements WorkloadRun {
   }
 
   *check(): Generator<string> {
-    changeLogLimits.changes = usualChanges;
     const journal = this.#journal;
     using log = this.#log;
     for (const { process } of this.#players) {

@@ -29,22 +29,20 @@ export const smallBudgets: Workload<Plan> = {
       ...(isDurable ? (["kill-leader", "power-loss"] as const) : []),
     ],
   }),
+  limits: ({ entryBudget }) => [[budgets, { entry: entryBudget }]],
   plantedBugs: plantedBudgetBugs,
-  create: (sim, plan) => new BudgetRun(sim, plan),
+  create: (sim) => new BudgetRun(sim),
 };
 
 type Outcome = "applied" | "failed" | "unknown";
 
 class BudgetRun implements WorkloadRun {
   readonly #sim: Simulation;
-  readonly #usualBudget = budgets.entry;
   /** For each client, what it was told about each of its numbers. */
   readonly #outcomes = new Map<Machine, Outcome[]>();
 
-  constructor(sim: Simulation, { entryBudget }: Plan) {
+  constructor(sim: Simulation) {
     this.#sim = sim;
-    // Simulations run one after the other, and `check` ends each of them.
-    budgets.entry = entryBudget;
     for (const number of [1, 2, 3])
       this.#outcomes.set(sim.addMachine({ name: `appender-${number}` }), []);
   }
@@ -78,7 +76,6 @@ class BudgetRun implements WorkloadRun {
   }
 
   check(): string[] {
-    budgets.entry = this.#usualBudget;
     return [];
   }
 

@@ -52,6 +52,7 @@ export const events: Workload<Plan> = {
   name: "events",
   plan: planOf,
   conditions: (plan) => plan.conditions,
+  limits: ({ hasLowLimits }) => (hasLowLimits ? [[logLimits, lowLimits]] : []),
   plantedBugs,
   create: (sim, plan, dice) => new Story({ sim, plan, journal: new Journal(sim) }, dice),
 };
@@ -69,13 +70,11 @@ class Story implements WorkloadRun {
   readonly #acting = Promise.withResolvers<void>();
   /** What the models have found. Other workloads may cause more faults after that. */
   readonly #verdict: string[] = [];
-  readonly #usualLimits = { ...logLimits };
 
   constructor(stage: Stage, dice: Dice) {
     const { sim, plan } = stage;
     this.#stage = stage;
     this.#dice = dice;
-    if (plan.hasLowLimits) Object.assign(logLimits, lowLimits);
     sim.sets.push(
       // The last is where the view keeps its checkpoints.
       { collections: [defineLog(plan).name, Commits.name, Effects.name, "view.folded.v1"] },
@@ -167,7 +166,6 @@ class Story implements WorkloadRun {
   }
 
   check(): string[] {
-    Object.assign(logLimits, this.#usualLimits);
     return this.#verdict;
   }
 

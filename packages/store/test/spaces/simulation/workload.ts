@@ -28,8 +28,6 @@ import { defineAll, registers, Tenant } from "./tenant.ts";
  */
 const delaysMax = 14;
 
-const usualLimits = { ...moveLimits };
-
 /**
  * Applications whose data the `movers` move under them. There is a tenant in every third space, and always two. Seeds that
  * divide by four have no faults, and then no call may fail, and nothing outside a moving set may wait.
@@ -38,6 +36,7 @@ export const moves: Workload<Plan> = {
   name: "moves",
   plan: drawPlan,
   conditions: (plan) => plan.conditions,
+  limits: ({ limits = {} }) => [[moveLimits, limits]],
   plantedBugs,
   create: (sim, plan, dice) => new Story(sim, plan, dice),
 };
@@ -54,7 +53,6 @@ class Story implements WorkloadRun {
   #hasSeenForce = false;
 
   constructor(sim: Simulation, plan: Plan, dice: Dice) {
-    Object.assign(moveLimits, usualLimits, plan.limits);
     const stage = {
       sim,
       journal: new Journal(sim),
@@ -149,7 +147,6 @@ class Story implements WorkloadRun {
   }
 
   *check(): Generator<string> {
-    Object.assign(moveLimits, usualLimits);
     const { sim, journal, errors, interrupted } = this.#stage;
     for (const { code } of errors) sim.count(code);
     if (!sim.areSetsIntact) return;
