@@ -10,10 +10,12 @@ import {
 } from "@mosaik/store/internal";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
+import { moveLimits } from "../../../store/src/config.ts";
 import { createCollection } from "../../../store/src/engine/common-operations.ts";
 import { call } from "../../../store/src/engine/operation.ts";
 import { readMoveState } from "../../../store/src/server/mover/move-plan.ts";
 import { commitMove, movesCollection } from "../../../store/src/server/mover/operations.ts";
+import { lowerLimits } from "../../../store/test/lower-limits.ts";
 import {
   defineEventLog,
   defineList,
@@ -501,6 +503,19 @@ describe("a move refuses", () => {
     }
     for (const pattern of ["kind0:*", "kind16:*"])
       await expect(move(spaces, { to, locks: [pattern] })).rejects.toThrow("the 16 names");
+  });
+
+  test("to part a collection from its partner, however many earlier partners are gone", async () => {
+    lowerLimits(moveLimits, { names: 2 });
+    const spaces = await twoSpaces();
+    for (const name of ["a", "b", "stock"]) {
+      const maps = [Orders, defineMap(name, { schema })];
+      await spaces.node.transaction((tx) =>
+        Promise.all(maps.map((map) => tx.open(map).set("k", "v"))),
+      );
+      if (name !== "stock") await spaces.node.data.drop(name);
+    }
+    await expect(move(spaces, { to, collections: ["orders"] })).rejects.toThrow('with "stock"');
   });
 
   test("to part what a transaction has only read", async () => {

@@ -11,7 +11,8 @@ import { keyspaceClient } from "../../../src/services.ts";
 import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { queueMetrics } from "../../../src/work/jobs/metrics.ts";
 import { type Cluster, inCluster } from "../../cluster.ts";
-import { hang, numbers } from "../setup.ts";
+import { lowerLimits } from "../../lower-limits.ts";
+import { hang, numbers, recordingLogger } from "../setup.ts";
 
 /** Starts a data node, and a client that inspects it and has opened a queue. */
 async function start(cluster: Cluster) {
@@ -83,6 +84,20 @@ it("a queue behind many others gets its metrics, and is reported while it is in 
     await queue.remove("bad");
     await cluster.sleep(1_000);
     expect((await tool.read(DataNodeSection))[0]?.troubledQueues).toBeUndefined();
+  }));
+
+it("a data node warns once if it has more queues than get gauges", () =>
+  inCluster(async (cluster) => {
+    lowerLimits(reportLimits, { measuredQueues: 2 });
+    const { log, lines } = recordingLogger();
+    const services = { discovery: discovery(), diagnostics: diagnostics(), groups: groups() };
+    await cluster.start({ ...services, dataNode: dataNode({ founders: "this-node" }) }, { log });
+    const client = await cluster.client();
+    for (const name of "abcd") await client.open(defineQueue(name, { schema: z.number() }));
+    await cluster.sleep(20_000);
+    expect(lines.filter(([text]) => text.includes("gauges"))).toEqual([
+      [expect.stringContaining("only the first 2 queues"), { name: "c" }],
+    ]);
   }));
 
 it("handlers that are each stuck for a moment are no trouble, however long they overlap", () =>

@@ -66,20 +66,64 @@ it("parents and their children share one slot, and each child is started once", 
     ]);
   }));
 
-it("a child is refused if it would have more ancestors than are checked for a cancellation", () => {
-  lowerLimits(queueLimits, { ancestors: 3 });
-  return withQueue({}, async (queue) => {
+it("a child is refused if it would have more than 100 unfinished ancestors", () =>
+  withQueue({}, async (queue) => {
     queue.work(async (depth, run) => {
-      if (depth === 0) return "bottom";
-      try {
-        return await run.waitForChild(await run.startChild("next", numbers(), depth - 1));
-      } catch (error) {
-        if (isMosaikError(error, "TOO_LARGE")) return error.message;
-        throw error;
-      }
+      const child = await run.startChild("next", numbers(), depth + 1).catch(String);
+      return typeof child === "string" ? [depth, child] : run.waitForChild(child);
     });
-    expect(await queue.waitFor(await queue.add(3))).toBe("bottom");
-    expect(await queue.waitFor(await queue.add(4))).toContain("at most 3 levels");
+    const deepest = await queue.waitFor(await queue.add(0));
+    expect(deepest).toEqual([100, expect.stringContaining("at most 100 levels")]);
+  }));
+
+it("jobs that each start their successor as a child and complete are not nested", () => {
+  lowerLimits(queueLimits, { ancestors: 3 });
+  return withQueue({}, async (queue, cluster) => {
+    queue.work(
+      async (left, run) => void (left > 0 && (await run.startChild("next", numbers(), left - 1))),
+    );
+    await queue.add(9);
+    await cluster.sleep(2_000);
+    expect((await queue.status()).totals).toMatchObject({ completed: 10 });
+  });
+});
+
+it("a distant descendant does not start while a cancellation is on its way to it", () => {
+  lowerLimits(queueLimits, { batchJobs: 2 });
+  return withFamily({}, async ({ cluster, parents, children, Children }) => {
+    await children.pause();
+    children.work(hang);
+    parents.work(async (left, run) => {
+      const queue = left > 0 ? numbers() : Children;
+      await run.waitForChild(await run.startChild("next", queue, left - 1, { id: `${left}` }));
+    });
+    const root = await parents.add(40);
+    await cluster.sleep(3_000);
+    await Promise.all([parents.cancel(root.id), children.resume()]);
+    await cluster.sleep(1_000);
+    expect(await children.get("0")).toMatchObject({ state: "cancelled", attempt: 0 });
+  });
+});
+
+it("a child does not start if its parent's queue was the last of many to be dropped", () => {
+  lowerLimits(queueLimits, { batchJobs: 2 });
+  return withFamily({}, async ({ cluster, node, children, Children }) => {
+    await children.pause();
+    children.work(hang);
+    const names = [..."abcdef"];
+    for (const id of names) {
+      const queue = await node.open(defineQueue(id, { schema: z.number() }));
+      const worker = queue.work(async (n, run) =>
+        run.waitForChild(await run.startChild("only", Children, n, { id })),
+      );
+      await queue.add(0);
+      await cluster.sleep(200);
+      await worker.close();
+    }
+    await Promise.all(names.toReversed().map((name) => node.data.drop(name)));
+    await children.resume();
+    await cluster.sleep(1_000);
+    expect(await children.get("a")).toMatchObject({ state: "cancelled", attempt: 0 });
   });
 });
 

@@ -277,7 +277,8 @@ export interface JobSteps {
    *
    * @throws `ALREADY_EXISTS` if the queue has a job with the given `id`, unless an earlier job with
    * this job's id has started it. `REJECTED` until such a child has ended, and while the queue
-   * is draining or full. `INVALID_VALUE` or `TOO_LARGE` for a bad value. `INVALID_VALUE` if the
+   * is draining or full. `INVALID_VALUE` or `TOO_LARGE` for a bad value. `TOO_LARGE` if the
+   * child would have more than 100 unfinished ancestors. `INVALID_VALUE` if the
    * child has the same queue and `key` as this job, unless `perKey.concurrency` is `Infinity`.
    * `NOT_ALLOWED` if the node lacks the grant to add to the queue. In all of these cases, no child
    * was started. If the handler goes on to another step or wait, every later run gets the same error.
