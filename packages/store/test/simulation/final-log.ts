@@ -1,4 +1,6 @@
 import { decodeRankedItem, itemPrefix } from "../../src/collections/priority-queue/operations.ts";
+import { changeLogLimits } from "../../src/config.ts";
+import { ChangeLog } from "../../src/engine/change-log.ts";
 import { decodeKey } from "../../src/engine/encoding/key-format.ts";
 import { Values } from "../../src/engine/encoding/values.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
@@ -29,12 +31,21 @@ type Recorded = Omit<Step, "state">;
 /** The log that is being recorded. Simulations run one after the other. */
 let recording: FinalLog | undefined;
 
+/** The changes of the latest command. Some seeds make the logs of the data nodes too short to hold them all. */
+const applied = new ChangeLog({ ...changeLogLimits });
+const { append } = ChangeLog.prototype;
+ChangeLog.prototype.append = function (this: ChangeLog, change, keepsValue) {
+  append.call(this, change, keepsValue);
+  if (recording !== undefined) append.call(applied, change, false);
+};
+
 const { apply } = KeyspaceMachine.prototype;
 KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entry) {
   const { version, epoch } = this.head;
   // The changes to a copy that is arriving in a space, or that is left there, are not the application's.
   const isCopy = this.moves.isHidden(Book.name);
   const frozenKeys = this.moves.phaseOf(Cache.name) === "frozen" ? cachedKeys(this) : [];
+  applied.reset(version);
   const result = apply.call(this, command, entry);
   if (isCopy) return result;
   if (frozenKeys.length > 0 && !this.moves.isHidden(Cache.name))
@@ -126,7 +137,7 @@ export class FinalLog implements Disposable {
       [maps, this.#mapSteps],
       [structures, this.#structureSteps],
     ] as const) {
-      const found = isNewEpoch ? [epochOf(machine, formats)] : writesOf(machine, after, formats);
+      const found = isNewEpoch ? [epochOf(machine, formats)] : writesOf(after, formats);
       for (const step of found) this.#note(steps, { ...step, at });
     }
   }
@@ -148,7 +159,7 @@ export class FinalLog implements Disposable {
 
   /** Notes the jobs that a command has added to the scheduled queue. */
   addScheduledJobs(machine: KeyspaceMachine, after: number, proposedMs: number): void {
-    for (const { change, before } of machine.store.log.after(after, Ticks.name, queueKeys.job)) {
+    for (const { change, before } of applied.after(after, Ticks.name, queueKeys.job)) {
       const { version } = change;
       if (change.kind !== "put" || before !== undefined || this.#scheduledJobs.has(version))
         continue;
@@ -160,7 +171,7 @@ export class FinalLog implements Disposable {
 
   /** Checks that a schedule which must not overlap never has two unfinished jobs. */
   checkSyncs(machine: KeyspaceMachine, after: number): void {
-    for (const { change, before } of machine.store.log.after(after, Syncs.name, queueKeys.job)) {
+    for (const { change, before } of applied.after(after, Syncs.name, queueKeys.job)) {
       if (change.kind !== "put" || before !== undefined) continue;
       this.syncedAt = this.#now();
       const { waiting, delayed, running } = readQueueHead(machine.view(Syncs)).counts;
@@ -195,12 +206,8 @@ function epochOf(machine: KeyspaceMachine, formats: readonly Format[]): Omit<Rec
   return { version: machine.head.epoch, cause: "epoch", changes: Object.fromEntries(content) };
 }
 
-function writesOf(
-  machine: KeyspaceMachine,
-  after: number,
-  formats: readonly Format[],
-): Omit<Recorded, "at">[] {
-  const logged = [...machine.store.log.after(after)].flatMap(({ collection, change }) => {
+function writesOf(after: number, formats: readonly Format[]): Omit<Recorded, "at">[] {
+  const logged = [...applied.after(after)].flatMap(({ collection, change }) => {
     const format = formats.find((one) => one.collection.name === collection.name);
     return format === undefined ? [] : [{ format, change }];
   });

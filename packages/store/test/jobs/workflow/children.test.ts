@@ -69,6 +69,7 @@ it("parents and their children share one slot, and each child is started once", 
 it("a child is refused if it would have more than 100 unfinished ancestors", () =>
   withQueue({}, async (queue) => {
     queue.work(async (depth, run) => {
+      if (depth > 100) return "too deep";
       const child = await run.startChild("next", numbers(), depth + 1).catch(String);
       return typeof child === "string" ? [depth, child] : run.waitForChild(child);
     });
