@@ -1,5 +1,6 @@
 import { abortable } from "@mosaik/primitives/internal";
 import { describe, expect, test, vi } from "vitest";
+import { Servers } from "../../src/socket.io/servers.ts";
 import { eventsOf, startSite, untilCounted } from "./site.ts";
 
 const forever = 600_000;
@@ -172,11 +173,10 @@ describe("a server that goes away", () => {
 
   test("warns if it stops waiting for the others to learn of it", async () => {
     const { startNode, serve, warnings } = await startSite();
-    const node = await startNode();
-    vi.spyOn(node.discovery, "sync").mockImplementation((_peer, options) =>
-      abortable(new Promise<never>(() => {}), options?.signal),
-    );
-    const ann = await (await serve(node)).connect();
+    using _hanging = vi
+      .spyOn(Servers.prototype, "introduce")
+      .mockImplementation((signal) => abortable(new Promise(() => {}), signal));
+    const ann = await (await serve(await startNode())).connect();
     await ann.remote.join("x");
     expect(warnings).toContainEqual(expect.stringContaining("of this one within 2000 ms"));
   });
