@@ -118,6 +118,19 @@ test("a data node that a space may need is neither drained nor allowed to leave"
     expect(running.commits).toEqual([]);
   }));
 
+test("a data node is neither drained nor allowed to leave if no more drains can be remembered", () =>
+  inCluster(async (cluster) => {
+    const drained = Array.from({ length: 1_024 }, (_, at) => `gone-${at}`);
+    using running = await start(cluster, [node([], { wantsToLeave: true })], {
+      spaces: [],
+      drained,
+    });
+    await expect(running.coordinator.drain("a", true)).rejects.toThrow("at most 1024");
+    await cluster.until(() => running.polls.at(-1)?.drain !== undefined);
+    expect(running.polls.at(-1)?.drain?.reason).toContain("at most 1024");
+    expect(running.commits).toEqual([]);
+  }));
+
 test("a report is ignored if its connection lacks the grant that the catalog shows", () =>
   inCluster(async (cluster) => {
     using running = await start(cluster, [node([], { records: [record("retired")] })]);

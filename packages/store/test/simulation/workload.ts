@@ -9,6 +9,7 @@ import {
   type Workload,
   type WorkloadRun,
 } from "@mosaik/simulator";
+import { changeLogLimits } from "../../src/config.ts";
 import { endLeases, listLocks } from "../../src/server/tools/locks.ts";
 import {
   checkCopies,
@@ -35,6 +36,8 @@ export const data: Workload<Plan> = {
   name: "data",
   plan: drawPlan,
   conditions: (plan) => plan.conditions,
+  limits: ({ keptChanges: changes }, isAlone) =>
+    changes && isAlone ? [[changeLogLimits, { changes }]] : [],
   plantedBugs,
   create: (sim, plan) => new DataRun(sim, plan),
 };

@@ -9,6 +9,7 @@ import {
 } from "@mosaik/simulator";
 import { defineMap, type Node } from "mosaik";
 import { z } from "zod";
+import { moveLimits } from "../../../src/config.ts";
 import { collect } from "../../jobs/setup.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";
 import { lossesMax } from "../../jobs/workflow/simulation/model.ts";
@@ -35,6 +36,7 @@ export const moves: Workload<Plan> = {
   name: "moves",
   plan: drawPlan,
   conditions: (plan) => plan.conditions,
+  limits: ({ limits = {} }) => [[moveLimits, limits]],
   plantedBugs,
   create: (sim, plan, dice) => new Story(sim, plan, dice),
 };
