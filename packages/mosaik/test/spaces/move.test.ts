@@ -536,6 +536,7 @@ describe("a move refuses", () => {
       const job = await mails.add("a", { retry: { attempts: 1 } });
       await expect(mails.waitFor(job)).rejects.toThrow("bounced");
       expect(await (await spaces.node.open(target)).counts()).toMatchObject({ waiting: 1 });
+      await mails.sendFailuresTo(null);
       await mails.sendFailuresTo(Remote);
     }
   });

@@ -10,7 +10,6 @@ import { defineEventLog, type EventLog, type EventRun } from "../../src/work/eve
 import { logLimits } from "../../src/work/event-log/operations/limits.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { defineQueue, PermanentError } from "../../src/work/jobs/index.ts";
-import { defaultQueueRules } from "../../src/work/jobs/queue/operations/limits.ts";
 import { registerWorker } from "../../src/work/jobs/queue/operations/registering.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { hang } from "../jobs/setup.ts";
@@ -169,11 +168,10 @@ describe("the limits of a group", () => {
         turnJobs: 1,
         receivedToken: 0,
       };
-      const rules = defaultQueueRules;
       await node.data.client
         .inSpace()
         .leases.grant({ leaseMs: 5_000, collection, key: "", isExclusive: false }, (lease) =>
-          call(collection, registerWorker, { lease, state, rules, isNew: true }),
+          call(collection, registerWorker, { lease, state, rules: {}, isNew: true }),
         );
       expect((await log.group("g").status())?.deadLetters).toBe(3);
     }));

@@ -23,7 +23,7 @@ import { queueDefinition } from "../../work/jobs/define-queue.ts";
 import type { Queue } from "../../work/jobs/queue-handle.ts";
 import { type FindOptions, findByName } from "./find.ts";
 
-/** A queue that was opened by name. It has no `work`, because a worker stores the rules of its definition. */
+/** A queue that was opened by name. It has no `work`, because a worker needs the schema and the retry settings of a definition. */
 export type NamedQueue = Omit<Queue<unknown, unknown>, "work">;
 
 /** An event log that was opened by name. */

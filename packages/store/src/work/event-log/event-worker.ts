@@ -17,7 +17,6 @@ import { PermanentError } from "../jobs/failure.ts";
 import { idempotencyKeyOf } from "../jobs/idempotency-key.ts";
 import { encodeJobId } from "../jobs/queue/job-format.ts";
 import type { EventFacts } from "../jobs/queue/operations/feed-record.ts";
-import { defaultQueueRules } from "../jobs/queue/operations/limits.ts";
 import { readSettings } from "../jobs/queue/settings.ts";
 import { type RunFormat, unlessAborted } from "../jobs/worker/run.ts";
 import { lateWrite, RunWrites } from "../jobs/worker/run-writes.ts";
@@ -81,7 +80,7 @@ export function startEventWorker<Value>(
       throw new PermanentError(eventsMissed(names.log, gap).message);
     },
     settings,
-    rules: defaultQueueRules, // a group has its own
+    rules: {},
     concurrency,
     leaseMs,
     start,

@@ -13,7 +13,7 @@ import { type CollectionDefinition, checkCollectionName } from "../../client/def
 import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
 import type { JobRetry, QueueSettings } from "./queue/job.ts";
 import { JobFormat, queueFormats } from "./queue/job-format.ts";
-import { defaultQueueRules, queueLimits } from "./queue/operations/limits.ts";
+import { queueLimits } from "./queue/operations/limits.ts";
 import { orEndless, readDeadlineMs, readSettings } from "./queue/settings.ts";
 import { createTransactionQueue, type TransactionQueue } from "./queue/transaction-queue.ts";
 import { Queue, type WorkerRules } from "./queue-handle.ts";
@@ -72,17 +72,24 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result>
    * same time again. Default: no deadline.
    */
   readonly deadlineMs?: number | undefined;
-  /** The rate limit of the queue, across all workers. Default: no rate limit. */
-  readonly rate?: JobRate | undefined;
+  /**
+   * The rate limit of the queue, across all workers. `null` removes it. Default: the stored limit,
+   * and none for a new queue.
+   */
+  readonly rate?: JobRate | null | undefined;
   /**
    * The maximum number of running jobs, across all workers. A run stops counting when it ends,
    * times out, is cancelled or loses its lease, even if its handler ignores `run.signal`. Only a
    * handler that holds a lock around a step can exceed the limit: if the step's retry has waited for
-   * five seconds, it runs anyway, because the running jobs may want that lock. Default: no limit.
+   * five seconds, it runs anyway, because the running jobs may want that lock. `null` removes the
+   * limit. Default: the stored limit, and none for a new queue.
    */
-  readonly globalConcurrency?: number | undefined;
-  /** The limits for jobs that share a `key`. Default: one job at a time, without a rate limit. */
-  readonly perKey?: JobKeyLimits | undefined;
+  readonly globalConcurrency?: number | null | undefined;
+  /**
+   * The limits for jobs that share a `key`. They replace the stored `perKey` as a whole. With `null`,
+   * as in a new queue, each key runs one job at a time, without a rate limit. Default: the stored limits.
+   */
+  readonly perKey?: JobKeyLimits | null | undefined;
   /**
    * The maximum number of unfinished jobs (waiting, delayed, running, sleeping or declined).
    * Adding or retrying a job beyond that fails with `REJECTED`, and `data.reason` is `full`.
@@ -124,9 +131,10 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
  * time until it is completed or becomes a dead letter.
  *
  * A queue is identified by its name alone, so releases of your application may differ in every
- * option except `codec`. `retry` and `timeoutMs` come from the worker that runs the job. `rate`,
- * `globalConcurrency` and `perKey` come from the worker that was started last. `capacity` and
- * `deadlineMs` come from the node that adds the job. The {@link QueueSettings} are stored with the queue.
+ * option except `codec`. `retry` and `timeoutMs` come from the worker that runs the job. `capacity` and
+ * `deadlineMs` come from the node that adds the job. The {@link QueueSettings} are stored with the
+ * queue, and so are `rate`, `globalConcurrency` and `perKey`. A worker that starts replaces those of
+ * these three limits that its definition states, and logs a warning if that changes them.
  *
  * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
  * @example
@@ -158,7 +166,7 @@ export function queueDefinition<Value, Result, Input, Returned>(
   options: QueueOptions<Value, Result, Input, Returned>,
 ): QueueDefinition<Value, Result, Input, Returned> {
   const owner = `defineQueue("${name}")`;
-  const { schema, result, codec, capacity } = options;
+  const { schema, result, codec, capacity, deadlineMs } = options;
   checkType(`schema of ${owner}`, "a schema", schema, schema !== undefined);
   checkSchemas(owner, options, ["schema", "result"]);
   const rules = readRules(options);
@@ -169,7 +177,7 @@ export function queueDefinition<Value, Result, Input, Returned>(
     result: result as Schema<Result> | undefined,
     codec,
     capacity,
-    deadlineMs: readDeadlineMs(options.deadlineMs),
+    deadlineMs: deadlineMs === Number.POSITIVE_INFINITY ? null : readDeadlineMs(deadlineMs),
   });
   const queue = { name, kind: "queue", codec: format.codecId, ...spaceIn(options), ...bounds };
   const definition: QueueDefinition<Value, Result, Input, Returned> = {
@@ -185,24 +193,25 @@ export function queueDefinition<Value, Result, Input, Returned>(
 
 function readRules(options: Omit<QueueOptions<never, never>, "schema" | "result">): WorkerRules {
   const { rate, globalConcurrency, perKey } = options;
-  checkRate("rate", rate);
-  checkOptions("perKey", perKey, { concurrency: true, rate: true });
+  checkRate("rate", rate ?? undefined);
+  checkOptions("perKey", perKey ?? undefined, { concurrency: true, rate: true });
   checkRate("perKey.rate", perKey?.rate);
   const keyConcurrency = orEndless(
-    perKey?.concurrency ?? defaultQueueRules.keyConcurrency,
+    perKey?.concurrency ?? 1,
     Number.MAX_SAFE_INTEGER,
   );
   checkInteger("perKey.concurrency", keyConcurrency, 1);
-  if (globalConcurrency !== undefined) checkInteger("globalConcurrency", globalConcurrency, 1);
+  if (globalConcurrency != null) checkInteger("globalConcurrency", globalConcurrency, 1);
   return {
     settings: readSettings(options) ?? {},
     rules: {
-      rateJobs: rate?.jobs ?? 0,
-      rateMs: rate?.perMs ?? 0,
-      concurrency: globalConcurrency ?? 0,
-      keyConcurrency,
-      keyRateJobs: perKey?.rate?.jobs ?? 0,
-      keyRateMs: perKey?.rate?.perMs ?? 0,
+      ...(rate !== undefined && { rateJobs: rate?.jobs ?? 0, rateMs: rate?.perMs ?? 0 }),
+      ...(globalConcurrency !== undefined && { concurrency: globalConcurrency ?? 0 }),
+      ...(perKey !== undefined && {
+        keyConcurrency,
+        keyRateJobs: perKey?.rate?.jobs ?? 0,
+        keyRateMs: perKey?.rate?.perMs ?? 0,
+      }),
     },
   };
 }

@@ -138,15 +138,16 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * From now on, adds a {@link FailureNotice} to another queue each time a job becomes a dead letter,
    * whatever the cause. The same write stores both, even if the target is full or draining.
    *
-   * The data nodes remember the target until another call replaces it, so it applies to all jobs
+   * The data nodes remember the target until a call with `null` removes it, so it applies to all jobs
    * and workers, and every process may make this call when it starts. Meanwhile the target cannot be
    * dropped, and the two queues can only move to another space together. This node needs the grant
    * `manage:queue:NAME` for both. Workers need no grant for the target.
    *
    * @param target - A queue in the same space, defined with {@link failureNoticeSchema} and the
-   * default codec. Several queues may share it. `null` stops the notices.
-   * @throws `TypeError` for any other target. `REJECTED` if the target is in another space, or if a
-   * queue would both send and receive notices.
+   * default codec. Several queues may share it. `null` stops the notices. If it states a
+   * `deadlineMs`, that is stored for all further notices, and `Infinity` removes the deadline.
+   * @throws `TypeError` for any other target. `REJECTED` if the target is in another space, if this
+   * queue already has another target, or if a queue would both send and receive notices.
    * @example
    * ```ts
    * const Failures = defineQueue("failures", { schema: failureNoticeSchema });

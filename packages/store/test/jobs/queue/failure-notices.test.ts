@@ -67,11 +67,34 @@ test("no notice is lost in a full key space, without a worker, and without any r
     expect(handled.size).toBe(added);
   }));
 
-test("a target cannot be dropped until its source has another target, has none, or is dropped", () =>
+test("another target is refused until the first is removed", () =>
+  withQueue({}, async (queue) => {
+    await queue.sendFailuresTo(Failures);
+    await queue.sendFailuresTo(Failures);
+    await expect(queue.sendFailuresTo(Others)).rejects.toMatchObject(refusal);
+    expect((await queue.status()).sendsFailuresTo).toBe("failures");
+    await queue.sendFailuresTo(null);
+    await queue.sendFailuresTo(Others);
+    expect((await queue.status()).sendsFailuresTo).toBe("others");
+  }));
+
+test.for([
+  { deadlineMs: undefined, failed: 1 },
+  { deadlineMs: Number.POSITIVE_INFINITY, failed: 0 },
+])("after a call whose target has the deadline $deadlineMs, $failed notices miss the earlier deadline", ({ deadlineMs, failed }) =>
+  withQueue({ deadlineMs: 1 }, async (queue, cluster) => {
+    await queue.sendFailuresTo(defineQueue("others", { schema, deadlineMs: 1_000 }));
+    await queue.sendFailuresTo(defineQueue("others", { schema, deadlineMs }));
+    await queue.add(1);
+    await cluster.sleep(5_000);
+    const others = await (await cluster.client()).open(Others);
+    expect(await others.counts()).toMatchObject({ failed, waiting: 1 - failed });
+  }));
+
+test("a target cannot be dropped until its source has removed it or is dropped", () =>
   withQueue({}, async (queue, cluster) => {
     const { data } = await cluster.client();
     for (const release of [
-      () => queue.sendFailuresTo(Others),
       () => queue.sendFailuresTo(null),
       () => data.drop("jobs"),
     ]) {
@@ -89,11 +112,12 @@ test("chains, circles and queues of other values are refused, and the earlier ta
     const node = await cluster.client();
     const [failures, others] = [await node.open(Failures), await node.open(Others)];
     await expect(others.sendFailuresTo(Others)).rejects.toMatchObject(refusal);
-    for (const source of [queue, others]) await source.sendFailuresTo(Failures);
+    await others.sendFailuresTo(Failures);
     await expect(failures.sendFailuresTo(defineQueue("third", { schema }))).rejects.toMatchObject(
       refusal,
     );
     await expect(queue.sendFailuresTo(Others)).rejects.toMatchObject(refusal);
+    await queue.sendFailuresTo(Failures);
     const Texts = defineQueue("texts", { schema: z.string() });
     // @ts-expect-error: its values are not notices
     await expect(queue.sendFailuresTo(Texts)).rejects.toThrow("failureNoticeSchema");

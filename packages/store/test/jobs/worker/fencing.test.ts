@@ -27,14 +27,6 @@ const state = {
   turnJobs: 1,
   receivedToken: 0,
 };
-const rules = {
-  rateJobs: 0,
-  rateMs: 0,
-  concurrency: 0,
-  keyConcurrency: 1,
-  keyRateJobs: 0,
-  keyRateMs: 0,
-};
 
 type Run = Pick<JobRecord, "worker" | "token">;
 
@@ -47,7 +39,7 @@ beforeEach(() => {
 const attempt = (only: Call, peer = ann) => outcomeOf(() => space.run(only, peer));
 const grant = () => space.grant({ collection: queue, key: "", isExclusive: false });
 const register = (lease: LeaseRef) =>
-  call(queue, registerWorker, { lease: lease.id, state, rules, isNew: true });
+  call(queue, registerWorker, { lease: lease.id, state, rules: {}, isNew: true });
 const exchange = (from: LeaseRef, to: LeaseRef) =>
   call(queue, changeWorkerLease, { from: from.id, to: to.id });
 const check = ({ token }: Run) => call(queue, checkRun, { id, token });

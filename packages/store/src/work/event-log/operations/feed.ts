@@ -42,7 +42,7 @@ import type {
 } from "../../jobs/queue/operations/feed-record.ts";
 import { ranks } from "../../jobs/queue/operations/job-index.ts";
 import { type JobRecord, readJobRecord } from "../../jobs/queue/operations/job-record.ts";
-import { defaultQueueRules, queueLimits } from "../../jobs/queue/operations/limits.ts";
+import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import { type JobAssignment, postNotice } from "../../jobs/queue/operations/mailbox.ts";
 import { newRecord } from "../../jobs/queue/operations/new-record.ts";
 import type { QueueHead } from "../../jobs/queue/operations/queue-head.ts";
@@ -185,7 +185,6 @@ export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, s
     logTurn: 0,
     seek: null,
   };
-  queue.head.rules = defaultQueueRules;
 }
 
 /** The changes of one write to the cursors and the in-flight events of a consumer group. */

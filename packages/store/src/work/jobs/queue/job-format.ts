@@ -44,7 +44,7 @@ interface JobFormatInit<Value, Result> {
   readonly result: Schema<Result> | undefined;
   readonly codec: Codec | undefined;
   readonly capacity: number | undefined;
-  readonly deadlineMs: number | undefined;
+  readonly deadlineMs: number | null | undefined;
 }
 
 /** Checks, encodes and decodes what the jobs of one queue carry. */
@@ -52,8 +52,8 @@ export class JobFormat<Value, Result> {
   readonly codecId: string;
   /** The `capacity` of the definition, which travels with each new job. */
   readonly capacity: number | undefined;
-  /** The `deadlineMs` of the definition, which does too. */
-  readonly deadlineMs: number | undefined;
+  /** The `deadlineMs` of the definition, which does too. It is `null` if the definition states `Infinity`. */
+  readonly deadlineMs: number | null | undefined;
   readonly spans: QueueSpans;
   readonly #queue: string;
   readonly #values: Values<Value>;
@@ -99,7 +99,7 @@ export class JobFormat<Value, Result> {
       delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
       atMs: at?.getTime(),
       settings,
-      deadlineMs: readDeadlineMs(options?.deadlineMs ?? this.deadlineMs),
+      deadlineMs: readDeadlineMs(options?.deadlineMs ?? this.deadlineMs ?? undefined),
       replace,
       maxDelayMs,
       unique:

@@ -38,7 +38,7 @@ import type { Report } from "../queue/operations/completing.ts";
 import type { Start } from "../queue/operations/feed-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { JobAssignment, JobDelivery } from "../queue/operations/mailbox.ts";
-import type { QueueRules } from "../queue/operations/queue-head.ts";
+import type { StatedRules } from "../queue/operations/queue-head.ts";
 import type { StartedRun } from "../queue/operations/rate-limit.ts";
 import { registerWorker } from "../queue/operations/registering.ts";
 import { type BlockingRead, findBlockingJob } from "../queue/operations/stalls.ts";
@@ -62,7 +62,7 @@ import { WorkerLease } from "./worker-lease.ts";
 
 /** The settings of a {@link Worker}. */
 export interface WorkerInit<Value> extends RunInit<Value> {
-  readonly rules: QueueRules;
+  readonly rules: StatedRules;
   readonly concurrency: number;
   readonly leaseMs: number;
   /** The threads in which the handler runs, if it is a module. The worker starts and closes them. */
@@ -184,6 +184,8 @@ export class Worker<Value> implements JobWorker {
   #receivedToken = 0;
   readonly #problems: ProblemReporter;
   #hasJoined = false;
+  /** The rules of the queue when this worker last registered. They include those that its definition omits. */
+  #storedRules: StatedRules | null = null;
   /** Where its consumer group begins if that does not exist when the worker registers. */
   #groupStart: Start | undefined;
   #isBusy = false;
@@ -302,9 +304,10 @@ export class Worker<Value> implements JobWorker {
     }
     const { least, most } = closeReportsMs;
     const reportsMs = Math.min(Math.max(endMs - clock.monotonic(), least), most);
+    const { rateJobs = 0, keyRateJobs = 0 } = this.#storedRules ?? this.#init.rules;
     // An assignment that is still on its way counts against the rate limit, unless the worker stays to return it.
     const hasHeardAll = (): boolean =>
-      this.#init.rules.rateJobs + this.#init.rules.keyRateJobs === 0 ||
+      rateJobs + keyRateJobs === 0 ||
       (!this.#isBusy &&
         (this.#registration === undefined || !(this.#hasNews() || this.#registration.isReading)));
     await until(
@@ -474,6 +477,7 @@ export class Worker<Value> implements JobWorker {
     );
     answered(output.now);
     this.#hasJoined = true;
+    this.#storedRules = output.after;
     // A restore can take the group away. It must then not skip what is appended until this worker is back.
     if (start?.kind === "latest") this.#groupStart = { kind: "version", version: output.worker };
     if (this.#state === "closed") return granted.release();

@@ -45,7 +45,7 @@ export function defineJobs(
     retainFailed: { jobs: retainJobs },
     rate,
     globalConcurrency,
-    perKey: { concurrency: keys?.concurrency, rate: keys?.rate },
+    perKey: keys && { concurrency: keys.concurrency, rate: keys.rate },
     capacity,
     duplicateWindowMs,
   });
@@ -110,7 +110,10 @@ export class WorkerProcess implements Program {
     journal.workers.push(this.facts);
     this.#trace(`works with ${JSON.stringify(this.facts)}`);
     const refused = readsAll ? undefined : dice.pick(refusedMultiples);
-    const queue = defineJobs(plan, false, refused).createHandle(process.node.data.client);
+    // Once a job has run, the limits are stored. They must hold although every other worker omits them.
+    const omitsLimits = journal.runs.length > 0 && journal.workers.length % 2 === 0;
+    const stated = omitsLimits ? { ...plan, rate: undefined, globalConcurrency: undefined, keys: undefined } : plan;
+    const queue = defineJobs(stated, false, refused).createHandle(process.node.data.client);
     this.#worker = queue.work((task, run) => this.#handle(task, run), { concurrency, leaseMs });
     void this.#restartWhenStuck();
     void this.#recordEvents();

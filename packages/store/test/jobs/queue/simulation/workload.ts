@@ -8,7 +8,7 @@ import {
   type WorkloadRun,
 } from "@mosaik/simulator";
 import { jobStates, queueLimits } from "../../../../src/internal.ts";
-import type { JobOptions, JobState, Queue } from "../../../../src/work/jobs/index.ts";
+import { defineQueue, failureNoticeSchema, type JobOptions, type JobState, type Queue } from "../../../../src/work/jobs/index.ts";
 import { collect } from "../../setup.ts";
 import { watchCompletely } from "../../simulation/complete-watch.ts";
 import { affects, expectedCodes, hasDataNodeRestarted } from "../../simulation/expectations.ts";
@@ -185,6 +185,10 @@ class Story implements WorkloadRun {
       if (value !== undefined) journal.writes.push({ ...value, version });
     }
     journal.notices = await collect((await this.#node.open(Failures)).jobs("waiting"));
+    await queue.sendFailuresTo(defineQueue("other-failures", { schema: failureNoticeSchema })).then(
+      () => journal.violations.push("a second target of failure notices has replaced the first"),
+      (error) => isMosaikError(error, "REJECTED") || this.#failed("sendFailuresTo", error),
+    );
     this.#verdict = this.#judge();
   }
 

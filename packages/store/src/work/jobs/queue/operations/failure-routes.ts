@@ -43,8 +43,11 @@ const routeLayout: Layout<FailureRoute> = layout.struct({
   deadlineMs: layout.optional(deadlineMsLayout),
 });
 
-/** Replaces the route of a queue, or ends it. The target is created if it does not exist. */
-export const routeFailures: WriteOperation<Omit<FailureRoute, "source"> | null, void> = defineWrite(
+/**
+ * Sets the route of a queue, or ends it. The target is created if it does not exist. The stored deadline stays if
+ * `deadlineMs` is omitted, and `null` removes it.
+ */
+export const routeFailures: WriteOperation<{ readonly target: CollectionRef; readonly deadlineMs?: number | null | undefined } | null, void> = defineWrite(
   {
     name: "queue.route-failures",
     needs: (route, { collection }) => [
@@ -60,21 +63,25 @@ export const routeFailures: WriteOperation<Omit<FailureRoute, "source"> | null, 
           definedCollectionLayout,
           ({ kind, codec }) => kind === "queue" && codec === superjsonCodec.id,
         ),
-        deadlineMs: layout.optional(deadlineMsLayout),
+        deadlineMs: layout.optional(layout.nullable(deadlineMsLayout)),
       }),
     ),
     output: layout.nothing,
     run: (table, route, context, source) => {
-      endRoute(table, context);
-      if (route === null) return;
-      const { target } = route;
+      if (route === null) return endRoute(table, context);
+      const stored = readFailureRoute(table);
+      const { target, deadlineMs = stored?.deadlineMs } = route;
+      if (stored !== undefined && stored.target.name !== target.name) {
+        const message = `it sends its failure notices to "${stored.target.name}", so nothing was changed; call sendFailuresTo(null) first`;
+        throw new MosaikError("REJECTED", message, { data: { reason: "failure-notices" } });
+      }
       if (isConsumerGroup(source) || isConsumerGroup(target)) {
         const message = "a consumer group can neither send nor receive failure notices";
         throw new MosaikError("REJECTED", message, { data: { reason: "consumer-group" } });
       }
       table.put(
         queueKeys.failureRoute,
-        layout.encode(routeLayout, { ...route, source: source.name }),
+        layout.encode(routeLayout, { source: source.name, target, deadlineMs: deadlineMs ?? undefined }),
       );
       context.table(target).put(sourceKey(source.name), noValue);
       for (const queue of [source, target]) refuseChain(context.table(queue), queue);

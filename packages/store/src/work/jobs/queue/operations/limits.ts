@@ -108,13 +108,3 @@ export const queueLimits = {
   /** The most entries of step logs that one operation deletes. A timer continues with the rest. */
   sweptEntries: 4_096,
 } as const;
-
-/** The rules of a queue whose definition names none, and of one that has not had a worker yet. */
-export const defaultQueueRules = {
-  rateJobs: 0,
-  rateMs: 0,
-  concurrency: 0,
-  keyConcurrency: 1,
-  keyRateJobs: 0,
-  keyRateMs: 0,
-} as const;

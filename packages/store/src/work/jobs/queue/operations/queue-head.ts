@@ -63,6 +63,21 @@ export interface QueueRules {
   readonly keyRateMs: number;
 }
 
+/** The rules that definitions have stated. A limit that was removed has its default, and a limit that was omitted is absent. */
+export type StatedRules = { readonly [Name in keyof QueueRules]?: number | undefined };
+
+/** The rules that are in force. */
+export function rulesOf(stated: StatedRules | null): QueueRules {
+  return {
+    rateJobs: stated?.rateJobs ?? 0,
+    rateMs: stated?.rateMs ?? 0,
+    concurrency: stated?.concurrency ?? 0,
+    keyConcurrency: stated?.keyConcurrency ?? 1,
+    keyRateJobs: stated?.keyRateJobs ?? 0,
+    keyRateMs: stated?.keyRateMs ?? 0,
+  };
+}
+
 /** The counters and rules of a queue. */
 export interface QueueHead {
   readonly counts: Record<JobState, number>;
@@ -93,7 +108,7 @@ export interface QueueHead {
   failing: FailureSeries | null;
   readonly keys: KeyCounters;
   /** `null` until the first worker has joined. */
-  rules: QueueRules | null;
+  rules: StatedRules | null;
   /** `null` unless the queue is a consumer group of an event log. */
   feed: FeedRecord | null;
 }
@@ -123,14 +138,14 @@ interface KeyCounters {
 /** The layout of a {@link QueueMode}. */
 export const queueModeLayout: Layout<QueueMode> = layout.oneOf(["running", "paused", "draining"]);
 
-/** The layout of {@link QueueRules}. */
-export const queueRulesLayout: Layout<QueueRules> = layout.struct({
-  rateJobs: counterLayout,
-  rateMs: durationLayout,
-  concurrency: counterLayout,
-  keyConcurrency: layout.uint(1),
-  keyRateJobs: counterLayout,
-  keyRateMs: durationLayout,
+/** The layout of {@link StatedRules}. */
+export const queueRulesLayout: Layout<StatedRules> = layout.struct({
+  rateJobs: layout.optional(counterLayout),
+  rateMs: layout.optional(durationLayout),
+  concurrency: layout.optional(counterLayout),
+  keyConcurrency: layout.optional(layout.uint(1)),
+  keyRateJobs: layout.optional(counterLayout),
+  keyRateMs: layout.optional(durationLayout),
 });
 
 const countsLayout: Layout<JobCounts> = layout.struct({

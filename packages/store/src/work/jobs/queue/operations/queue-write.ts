@@ -31,13 +31,14 @@ import {
 import { holdKey } from "./key-holds.ts";
 import { indexByKey } from "./key-index.ts";
 import { KeyLines } from "./key-lines.ts";
-import { defaultQueueRules, queueLimits } from "./limits.ts";
+import { queueLimits } from "./limits.ts";
 import { postNotice } from "./mailbox.ts";
 import {
   decodeMode,
   type QueueHead,
   type QueueMode,
   type QueueRules,
+  rulesOf,
   queueHeadLayout,
   readQueueHead,
 } from "./queue-head.ts";
@@ -138,7 +139,7 @@ export class QueueWrite {
   }
 
   get rules(): QueueRules {
-    return this.head.rules ?? defaultQueueRules;
+    return rulesOf(this.head.rules);
   }
 
   /** How many jobs in an end state are kept, and for how long. */

@@ -11,31 +11,32 @@ import {
   defineWrite,
   type WriteContext,
   type WriteOperation,
+  type WriteWarning,
 } from "../../../../engine/operation.ts";
 import { change } from "./change.ts";
 import { type Start, startLayout } from "./feed-record.ts";
 import { counterLayout } from "./fields.ts";
-import { type QueueRules, queueRulesLayout } from "./queue-head.ts";
+import { queueRulesLayout, rulesOf, type StatedRules } from "./queue-head.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { profileFields, storeProfile, type WorkerProfile } from "./worker-profiles.ts";
 import { type WorkerState, workerStateLayout } from "./workers.ts";
 
 /**
- * Registers a worker under its lease, and returns the time and its number, which is the version of this write. Its
- * rules replace the stored ones only if it `isNew`: a worker of an old release that renews its registration must not undo a rollout.
+ * Registers a worker under its lease. Returns its number, which is the version of this write, the time, and the rules
+ * of the queue before and after the write.
  */
 export const registerWorker: WriteOperation<
   {
     readonly lease: string;
     readonly state: WorkerState;
-    readonly rules: QueueRules;
+    readonly rules: StatedRules;
     readonly isNew: boolean;
     /** Where the consumer group begins, if the queue is a group that does not exist yet. */
     readonly start?: Start | undefined;
     /** A worker without a profile is not listed. */
     readonly profile?: Pick<WorkerProfile, "name" | "concurrency"> | undefined;
   },
-  { readonly worker: number; readonly now: number }
+  { readonly worker: number; readonly now: number; readonly before: StatedRules | null; readonly after: StatedRules | null }
 > = defineWrite({
   name: "queue.register",
   keysOf: () => [],
@@ -51,18 +52,20 @@ export const registerWorker: WriteOperation<
       layout.struct({ name: profileFields.name, concurrency: profileFields.concurrency }),
     ),
   }),
-  output: layout.struct({ worker: counterLayout, now: counterLayout }),
+  output: layout.struct({ worker: counterLayout, now: counterLayout, before: layout.nullable(queueRulesLayout), after: layout.nullable(queueRulesLayout) }),
+  warning: (_, { before, after }) => before === null ? undefined : changedLimitsWarning(before, after),
   run: (table, { lease, state, rules, isNew, start, profile }, context, collection) => {
     const leaseMs = checkWorkerLease(lease, collection, context);
     return change(table, context, (queue) => {
       const { version: worker, now } = context;
       for (const extension of queue.extensions)
         extension.registering?.(collection, start ?? { kind: "first" });
+      const before = queue.head.rules;
       setRules(queue, rules, isNew);
       queue.workers.add(worker, lease, leaseMs);
       if (profile) storeProfile(table, worker, { ...profile, peer: context.peer, sinceMs: now });
       queue.workers.update(worker, state, context.payer);
-      return { worker, now };
+      return { worker, now, before, after: queue.head.rules };
     });
   },
 });
@@ -92,9 +95,35 @@ function checkWorkerLease(id: string, collection: CollectionRef, context: WriteC
   throw new MosaikError("LEASE_LOST", "a worker needs a lease for its queue");
 }
 
-/** Stores the rules of a worker. Unless `replaces` is set, rules that the queue has already stay. Those of a group always do. */
-function setRules(queue: QueueWrite, rules: QueueRules, replaces: boolean): void {
-  if (queue.isSupplied || (!replaces && queue.head.rules !== null)) return;
-  queue.keys.changeRules(rules);
+/**
+ * Stores the rules that a worker states. A worker that only renews its registration must not undo a rollout, so it adds
+ * just the rules that nobody has stated, as after a restore. A consumer group always has the defaults.
+ */
+function setRules(queue: QueueWrite, stated: StatedRules, isNew: boolean): void {
+  if (queue.isSupplied) return;
+  const stored = queue.head.rules;
+  const rules = isNew ? { ...stored, ...stated } : { ...stated, ...stored };
+  queue.keys.changeRules(rulesOf(rules));
   queue.head.rules = rules;
+}
+
+function changedLimitsWarning(before: StatedRules, after: StatedRules | null): WriteWarning | undefined {
+  const [old, next] = [formatLimits(before), formatLimits(after)];
+  const changes = Object.keys(old)
+    .filter((name) => old[name] !== next[name])
+    .map((name) => `${name} from ${old[name]} to ${next[name]}`);
+  if (changes.length === 0) return undefined;
+  return { message: `this worker has changed the limits of its queue for all workers: ${changes.join(", ")}`, facts: {} };
+}
+
+/** Describes the limits under the names of their options. */
+function formatLimits(stated: StatedRules | null): Record<string, string | number> {
+  const { rateJobs, rateMs, concurrency, keyConcurrency, keyRateJobs, keyRateMs } = rulesOf(stated);
+  const formatRate = (jobs: number, ms: number) => (jobs === 0 ? "none" : `${jobs} per ${ms} ms`);
+  return {
+    rate: formatRate(rateJobs, rateMs),
+    globalConcurrency: concurrency || "none",
+    "perKey.concurrency": keyConcurrency === Number.MAX_SAFE_INTEGER ? "Infinity" : keyConcurrency,
+    "perKey.rate": formatRate(keyRateJobs, keyRateMs),
+  };
 }

@@ -11,8 +11,8 @@ import type { Key, ReadonlyTable } from "../../../../engine/table.ts";
 import { stallMs } from "../../config.ts";
 import { readJobRecord } from "./job-record.ts";
 import { keyRecordLayout } from "./key-record.ts";
-import { defaultQueueRules, queueLimits } from "./limits.ts";
-import { decodeMode, type QueueHead, readQueueHead } from "./queue-head.ts";
+import { queueLimits } from "./limits.ts";
+import { decodeMode, type QueueHead, readQueueHead, rulesOf } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";
 import { rateLimitedUntil } from "./rate-limit.ts";
 
@@ -56,7 +56,7 @@ export function defineBlockingRead(
       if (isStill && (hasReadyJobs(head) || hasSupply(head, context)))
         return { job: ids[0], isIdle: head.counts.running + head.stuck === 0 };
       // If several jobs may hold a key, its line can move past a job that hangs.
-      const canBlockKey = isStill || head.rules?.keyConcurrency === 1;
+      const canBlockKey = isStill || rulesOf(head.rules).keyConcurrency === 1;
       const job = canBlockKey
         ? ids.find((id) => isKeyAwaited(table, id) || holdsUpSupply(table, head, id))
         : undefined;
@@ -93,7 +93,7 @@ function isPaused(table: ReadonlyTable, { pausedUntil }: QueueHead, now: number)
 
 /** Whether the queue has long been free to start a job, and has started none. */
 function startsNothing(table: ReadonlyTable, head: QueueHead, now: number): boolean {
-  const limitedUntil = rateLimitedUntil({ table, head, rules: head.rules ?? defaultQueueRules });
+  const limitedUntil = rateLimitedUntil({ table, head, rules: rulesOf(head.rules) });
   return now - Math.max(head.assignedAt, head.pausedUntil, limitedUntil ?? 0) >= stallMs;
 }
 
