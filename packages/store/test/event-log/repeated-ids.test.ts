@@ -5,7 +5,7 @@ import { call } from "../../src/engine/operation.ts";
 import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
-import { addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
+import { addEach, addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { collectWarnings } from "../warnings.ts";
 import { numbers } from "./setup.ts";
@@ -45,6 +45,33 @@ test.for(Object.entries(ways))(
       expect(warnings).toEqual([]);
       await add(node, 2);
       expect(warnings).toEqual([expect.stringContaining('the original with the id "A-7"')]);
+    }),
+);
+
+test.for([
+  { given: id, length: 1 },
+  { given: id, length: 50_000 },
+  { given: undefined, length: 1 },
+])(
+  "a job with the id $given and $length characters is still compared after its duplicate window",
+  ({ given, length }) =>
+    inCluster(async (cluster) => {
+      await cluster.dataNode({ founders: 1 });
+      const { node, warnings } = await startClient(cluster);
+      const Texts = defineQueue("texts", { schema: z.string(), duplicateWindowMs: 1_000 });
+      const texts = await node.open(Texts);
+      const { id } = await texts.add("a".repeat(length), { id: given });
+      await cluster.sleep(3_000);
+      for (const [letter, count] of [
+        ["a", 0],
+        ["b", 3],
+      ] as const) {
+        const value = letter.repeat(length);
+        await texts.add(value, { id });
+        await texts.addMany([{ value, id }]);
+        await node.transaction((tx) => tx.open(Texts).add(value, { id }));
+        expect(warnings).toHaveLength(count);
+      }
     }),
 );
 
@@ -96,4 +123,7 @@ test("a node that may only add cannot find out the value of another node's event
       { offset: 0, isNew: false },
     ]);
     expect(await client.run(call(Jobs, addJobs, guess))).toEqual([{ original: encodeKey(id) }]);
+    expect(await client.run(call(Jobs, addEach, guess))).toMatchObject([
+      { existing: { record: { fingerprint: null } } },
+    ]);
   }));

@@ -196,10 +196,7 @@ function readRules(options: Omit<QueueOptions<never, never>, "schema" | "result"
   checkRate("rate", rate ?? undefined);
   checkOptions("perKey", perKey ?? undefined, { concurrency: true, rate: true });
   checkRate("perKey.rate", perKey?.rate);
-  const keyConcurrency = orEndless(
-    perKey?.concurrency ?? 1,
-    Number.MAX_SAFE_INTEGER,
-  );
+  const keyConcurrency = orEndless(perKey?.concurrency ?? 1, Number.MAX_SAFE_INTEGER);
   checkInteger("perKey.concurrency", keyConcurrency, 1);
   if (globalConcurrency != null) checkInteger("globalConcurrency", globalConcurrency, 1);
   return {

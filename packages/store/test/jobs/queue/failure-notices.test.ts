@@ -81,23 +81,23 @@ test("another target is refused until the first is removed", () =>
 test.for([
   { deadlineMs: undefined, failed: 1 },
   { deadlineMs: Number.POSITIVE_INFINITY, failed: 0 },
-])("after a call whose target has the deadline $deadlineMs, $failed notices miss the earlier deadline", ({ deadlineMs, failed }) =>
-  withQueue({ deadlineMs: 1 }, async (queue, cluster) => {
-    await queue.sendFailuresTo(defineQueue("others", { schema, deadlineMs: 1_000 }));
-    await queue.sendFailuresTo(defineQueue("others", { schema, deadlineMs }));
-    await queue.add(1);
-    await cluster.sleep(5_000);
-    const others = await (await cluster.client()).open(Others);
-    expect(await others.counts()).toMatchObject({ failed, waiting: 1 - failed });
-  }));
+])(
+  "after a call whose target has the deadline $deadlineMs, $failed notices miss the earlier deadline",
+  ({ deadlineMs, failed }) =>
+    withQueue({ deadlineMs: 1 }, async (queue, cluster) => {
+      await queue.sendFailuresTo(defineQueue("others", { schema, deadlineMs: 1_000 }));
+      await queue.sendFailuresTo(defineQueue("others", { schema, deadlineMs }));
+      await queue.add(1);
+      await cluster.sleep(5_000);
+      const others = await (await cluster.client()).open(Others);
+      expect(await others.counts()).toMatchObject({ failed, waiting: 1 - failed });
+    }),
+);
 
 test("a target cannot be dropped until its source has removed it or is dropped", () =>
   withQueue({}, async (queue, cluster) => {
     const { data } = await cluster.client();
-    for (const release of [
-      () => queue.sendFailuresTo(null),
-      () => data.drop("jobs"),
-    ]) {
+    for (const release of [() => queue.sendFailuresTo(null), () => data.drop("jobs")]) {
       await queue.sendFailuresTo(Failures);
       expect((await queue.status()).sendsFailuresTo).toBe("failures");
       await expect(data.drop("failures")).rejects.toMatchObject(refusal);

@@ -34,7 +34,9 @@ test.for<[stored: NumberOptions, stated: NumberOptions, running: number, warning
 ])("after workers with %j and with %j, %i jobs start", ([stored, stated, running, warning]) =>
   withQueue({}, async (queue, cluster) => {
     expect(await runScript(cluster, stored)).toEqual([]);
-    expect(await runScript(cluster, stated)).toEqual(warning === undefined ? [] : [expect.stringContaining(warning)]);
+    expect(await runScript(cluster, stated)).toEqual(
+      warning === undefined ? [] : [expect.stringContaining(warning)],
+    );
     const worker = queue.work(hang, { concurrency: 5 });
     await queue.addMany(fiveJobs(stored === perKey ? "ann" : undefined));
     await cluster.sleep(1_000);
@@ -45,22 +47,24 @@ test.for<[stored: NumberOptions, stated: NumberOptions, running: number, warning
 test.for([
   { stated: {}, running: 2 },
   { stated: { globalConcurrency: null }, running: 5 },
-])("a worker that registers again stores only limits that nobody has stated: $stated", ({ stated, running }) =>
-  withQueue({}, async (queue, cluster) => {
-    const [service, operator] = [await cluster.client(), await cluster.client()];
-    const worker = (await service.open(numbers(concurrency))).work(hang, { concurrency: 5 });
-    await untilWorkers(queue, cluster, 1);
-    {
-      using _ = cluster.memory.partition([service.peer]);
-      await untilWorkers(queue, cluster, 0);
-      await operator.data.drop("jobs");
-      await runScript(cluster, stated);
-    }
-    await untilWorkers(queue, cluster, 1);
-    await queue.addMany(fiveJobs());
-    await cluster.sleep(5_000);
-    expect(worker.running).toBe(running);
-  }),
+])(
+  "a worker that registers again stores only limits that nobody has stated: $stated",
+  ({ stated, running }) =>
+    withQueue({}, async (queue, cluster) => {
+      const [service, operator] = [await cluster.client(), await cluster.client()];
+      const worker = (await service.open(numbers(concurrency))).work(hang, { concurrency: 5 });
+      await untilWorkers(queue, cluster, 1);
+      {
+        using _ = cluster.memory.partition([service.peer]);
+        await untilWorkers(queue, cluster, 0);
+        await operator.data.drop("jobs");
+        await runScript(cluster, stated);
+      }
+      await untilWorkers(queue, cluster, 1);
+      await queue.addMany(fiveJobs());
+      await cluster.sleep(5_000);
+      expect(worker.running).toBe(running);
+    }),
 );
 
 test("a closing worker that omits the rate limit gives back the start that it has not used", () =>

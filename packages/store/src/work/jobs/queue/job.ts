@@ -135,8 +135,8 @@ export interface JobOptions {
    * An id of 1 to 256 characters that deduplicates the job. Adding the id again has no effect for
    * the queue's `duplicateWindowMs` (one hour by default), and after that for as long as the queue
    * has the job. **Set an id if you may add a job twice**, for example after `UNKNOWN_OUTCOME`.
-   * A duplicate with another value logs a warning during the window. Default: a new, unique id that
-   * starts with the time.
+   * A duplicate with another value logs a warning. Default: a new, unique id that starts with
+   * the time.
    */
   readonly id?: string | undefined;
   /**

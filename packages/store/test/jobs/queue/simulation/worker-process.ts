@@ -112,7 +112,9 @@ export class WorkerProcess implements Program {
     const refused = readsAll ? undefined : dice.pick(refusedMultiples);
     // Once a job has run, the limits are stored. They must hold although every other worker omits them.
     const omitsLimits = journal.runs.length > 0 && journal.workers.length % 2 === 0;
-    const stated = omitsLimits ? { ...plan, rate: undefined, globalConcurrency: undefined, keys: undefined } : plan;
+    const stated = omitsLimits
+      ? { ...plan, rate: undefined, globalConcurrency: undefined, keys: undefined }
+      : plan;
     const queue = defineJobs(stated, false, refused).createHandle(process.node.data.client);
     this.#worker = queue.work((task, run) => this.#handle(task, run), { concurrency, leaseMs });
     void this.#restartWhenStuck();

@@ -8,7 +8,13 @@ import {
   type WorkloadRun,
 } from "@mosaik/simulator";
 import { jobStates, queueLimits } from "../../../../src/internal.ts";
-import { defineQueue, failureNoticeSchema, type JobOptions, type JobState, type Queue } from "../../../../src/work/jobs/index.ts";
+import {
+  defineQueue,
+  failureNoticeSchema,
+  type JobOptions,
+  type JobState,
+  type Queue,
+} from "../../../../src/work/jobs/index.ts";
 import { collect } from "../../setup.ts";
 import { watchCompletely } from "../../simulation/complete-watch.ts";
 import { affects, expectedCodes, hasDataNodeRestarted } from "../../simulation/expectations.ts";
@@ -71,6 +77,8 @@ class Story implements WorkloadRun {
   readonly #workers = new Map<Machine, WorkerProcess>();
   /** The calls that are under way. */
   readonly #pending: Promise<unknown>[] = [];
+  /** The ids that the application was warned of, until the call that has repeated each returns. */
+  readonly #warnedIds: unknown[] = [];
   #killers = 0;
   /** What the model has found, once all jobs have ended. Other workloads may cause more faults after that. */
   #verdict: string[] | undefined;
@@ -80,7 +88,16 @@ class Story implements WorkloadRun {
     this.#stage = stage;
     sim.sets.push({ collections: [defineJobs(plan).name, Ledger.name, Failures.name] });
     stage.journal.epochMs = sim.world.clock().now();
-    this.#application = sim.addMachine({ name: "queue application", isSpared: true });
+    this.#application = sim.addMachine({
+      name: "queue application",
+      isSpared: true,
+      program: () => ({
+        logged: (message, facts) => {
+          if (message.includes("left out as a duplicate"))
+            this.#warnedIds.push(...[facts?.["ids"]].flat());
+        },
+      }),
+    });
     const addWorker = (slot: number, readsAll: boolean): Machine =>
       sim.addMachine({
         name: `queue worker ${slot}`,
@@ -306,6 +323,12 @@ class Story implements WorkloadRun {
     addition.answeredMs = sim.now;
     if (job?.isNew === false && job.id !== id && isEnded(job.state))
       journal.violations.push(`a job that has ended has kept its unique name from add ${serial}`);
+    if (job?.isNew === false && job.id === id) {
+      // No two calls have the same value, because it contains the serial number.
+      const at = this.#warnedIds.indexOf(id);
+      if (at < 0) journal.violations.push(`add ${serial} has repeated an id without a warning`);
+      else this.#warnedIds.splice(at, 1);
+    }
     if (!job?.isNew) return;
     if (job.priority !== priority) journal.violations.push(`add ${serial} returned another job`);
     addition.id = job.id;

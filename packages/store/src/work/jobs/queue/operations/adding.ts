@@ -24,7 +24,13 @@ import {
   priorityLayout,
   signedUpTo,
 } from "./fields.ts";
-import { differsFrom, fingerprintOf, needsToCompare, otherValueWarning } from "./fingerprints.ts";
+import {
+  differsFrom,
+  type Fingerprint,
+  fingerprintOf,
+  needsToCompare,
+  otherValueWarning,
+} from "./fingerprints.ts";
 import {
   hasEnded,
   isCompensating,
@@ -95,7 +101,7 @@ const receiptLayout: Layout<AddReceipt> = layout.struct({
 /** What the producer of a duplicate is told: the id of the job that was there first. */
 export interface Duplicate {
   readonly original: Key;
-  /** Set if the original has the same id, but another value. This is known only during its duplicate window. */
+  /** Set if the original has the same id, but another value. */
   readonly hasOtherValue?: true | undefined;
 }
 
@@ -182,23 +188,25 @@ function enqueueAll(
   found?: Originals,
 ): (AddReceipt | Duplicate)[] {
   for (const job of jobs) checkIdOwner(job, collection, context);
-  const { queue, originals } = change(table, context, (queue) => ({
+  const { queue, duplicates } = change(table, context, (queue) => ({
     queue,
-    originals: jobs.map((job) => {
+    duplicates: jobs.map((job): Duplicate | undefined => {
       const original = enqueue(queue, job);
-      if (original !== undefined) found?.note(original, queue.job(original));
-      return original;
+      if (original === undefined) return undefined;
+      const record = queue.job(original);
+      found?.note(original, record);
+      // Jobs with one `unique` name are meant to have different values.
+      if (!job.opensWindow || original !== job.id) return { original };
+      const latest = record?.successorIn ? readSuccessor(table, original) : record;
+      const fingerprint = (latest ?? readWindow(table, original))?.fingerprint;
+      const differs = fingerprint && differsFrom(fingerprint, job.value, context);
+      return differs ? { original, hasOtherValue: true } : { original };
     }),
   }));
   // The states are read only now, because the end of the write may have started the jobs.
-  return jobs.map(({ id, value, opensWindow }, at) => {
-    const original = originals[at];
-    if (original !== undefined) {
-      // Jobs with one `unique` name are meant to have different values.
-      const window = opensWindow && original === id ? readWindow(table, id) : undefined;
-      const differs = window !== undefined && differsFrom(window.fingerprint, value, context);
-      return differs ? { original, hasOtherValue: true } : { original };
-    }
+  return jobs.map(({ id }, at) => {
+    const duplicate = duplicates[at];
+    if (duplicate !== undefined) return duplicate;
     const job = queue.indexedJob(id);
     const { state, atMs } = job.successorIn > 0 ? readSuccessor(table, id) : job;
     return { state, atMs, addedAtMs: context.now, version: context.version };
@@ -246,23 +254,22 @@ export function enqueue(queue: QueueWrite, given: NewJob): Key | undefined {
     throw new MosaikError("REJECTED", message, { data: { reason: "draining" } });
   }
   if (existing === undefined || hasEnded(existing.state)) checkRoom(queue, job.capacity);
+  const fingerprint = fingerprintOf(job.value, context);
   let record: JobRecord;
   if (existing === undefined) {
-    record = newRecord(job, placeOf(queue, job, undefined));
+    record = newRecord(job, placeOf(queue, job, undefined), fingerprint);
     queue.move(id, undefined, record);
   } else if (isUnderWay(existing)) {
-    record = addSuccessor(queue, job, existing);
+    record = addSuccessor(queue, job, existing, fingerprint);
   } else {
     const isPending = existing.attempt === 0 && !hasEnded(existing.state);
-    record = newRecord(job, placeOf(queue, job, isPending ? existing : undefined));
+    record = newRecord(job, placeOf(queue, job, isPending ? existing : undefined), fingerprint);
     queue.replace(id, existing, record);
   }
   // This comes last, because the job may have the order of the one that it replaces, whose value has just been deleted.
   if (record.value === null) table.put(valueKey(record), job.value);
-  if (opensWindow) {
-    const fingerprint = fingerprintOf(job.value, context);
+  if (opensWindow)
     openWindow(table, id, { addedIn: context.version, atMs: context.now, fingerprint });
-  }
   return undefined;
 }
 
@@ -272,7 +279,12 @@ function withKeyOf({ state, key }: JobRecord, job: NewJob): NewJob {
 }
 
 /** Makes a job the successor of a job that is under way, in place of any earlier successor. Returns its record. */
-function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): JobRecord {
+function addSuccessor(
+  queue: QueueWrite,
+  job: NewJob,
+  predecessor: JobRecord,
+  fingerprint: Fingerprint,
+): JobRecord {
   const { table, context } = queue;
   const { id } = job;
   if (hasEnded(predecessor.state)) {
@@ -290,7 +302,11 @@ function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): J
   }
   const place = placeOf(queue, job, earlier);
   // Those who wait for an earlier successor get the result of this one.
-  const successor = newRecord(job, { ...place, addedIn: earlier?.addedIn ?? place.addedIn });
+  const successor = newRecord(
+    job,
+    { ...place, addedIn: earlier?.addedIn ?? place.addedIn },
+    fingerprint,
+  );
   storeSuccessor(table, id, successor);
   return successor;
 }

@@ -47,47 +47,52 @@ const routeLayout: Layout<FailureRoute> = layout.struct({
  * Sets the route of a queue, or ends it. The target is created if it does not exist. The stored deadline stays if
  * `deadlineMs` is omitted, and `null` removes it.
  */
-export const routeFailures: WriteOperation<{ readonly target: CollectionRef; readonly deadlineMs?: number | null | undefined } | null, void> = defineWrite(
-  {
-    name: "queue.route-failures",
-    needs: (route, { collection }) => [
-      need(collection, "manage"),
-      // The right to add is not enough, because a route keeps its target from being dropped or moved.
-      ...(route === null ? [] : [need(route.target, "manage")]),
-    ],
-    // A process that makes this call when it starts may be the one that would drain a full key space.
-    allowance: "reserve",
-    input: layout.nullable(
-      layout.struct({
-        target: layout.checked(
-          definedCollectionLayout,
-          ({ kind, codec }) => kind === "queue" && codec === superjsonCodec.id,
-        ),
-        deadlineMs: layout.optional(layout.nullable(deadlineMsLayout)),
+export const routeFailures: WriteOperation<
+  { readonly target: CollectionRef; readonly deadlineMs?: number | null | undefined } | null,
+  void
+> = defineWrite({
+  name: "queue.route-failures",
+  needs: (route, { collection }) => [
+    need(collection, "manage"),
+    // The right to add is not enough, because a route keeps its target from being dropped or moved.
+    ...(route === null ? [] : [need(route.target, "manage")]),
+  ],
+  // A process that makes this call when it starts may be the one that would drain a full key space.
+  allowance: "reserve",
+  input: layout.nullable(
+    layout.struct({
+      target: layout.checked(
+        definedCollectionLayout,
+        ({ kind, codec }) => kind === "queue" && codec === superjsonCodec.id,
+      ),
+      deadlineMs: layout.optional(layout.nullable(deadlineMsLayout)),
+    }),
+  ),
+  output: layout.nothing,
+  run: (table, route, context, source) => {
+    if (route === null) return endRoute(table, context);
+    const stored = readFailureRoute(table);
+    const { target, deadlineMs = stored?.deadlineMs } = route;
+    if (stored !== undefined && stored.target.name !== target.name) {
+      const message = `it sends its failure notices to "${stored.target.name}", so nothing was changed; call sendFailuresTo(null) first`;
+      throw new MosaikError("REJECTED", message, { data: { reason: "failure-notices" } });
+    }
+    if (isConsumerGroup(source) || isConsumerGroup(target)) {
+      const message = "a consumer group can neither send nor receive failure notices";
+      throw new MosaikError("REJECTED", message, { data: { reason: "consumer-group" } });
+    }
+    table.put(
+      queueKeys.failureRoute,
+      layout.encode(routeLayout, {
+        source: source.name,
+        target,
+        deadlineMs: deadlineMs ?? undefined,
       }),
-    ),
-    output: layout.nothing,
-    run: (table, route, context, source) => {
-      if (route === null) return endRoute(table, context);
-      const stored = readFailureRoute(table);
-      const { target, deadlineMs = stored?.deadlineMs } = route;
-      if (stored !== undefined && stored.target.name !== target.name) {
-        const message = `it sends its failure notices to "${stored.target.name}", so nothing was changed; call sendFailuresTo(null) first`;
-        throw new MosaikError("REJECTED", message, { data: { reason: "failure-notices" } });
-      }
-      if (isConsumerGroup(source) || isConsumerGroup(target)) {
-        const message = "a consumer group can neither send nor receive failure notices";
-        throw new MosaikError("REJECTED", message, { data: { reason: "consumer-group" } });
-      }
-      table.put(
-        queueKeys.failureRoute,
-        layout.encode(routeLayout, { source: source.name, target, deadlineMs: deadlineMs ?? undefined }),
-      );
-      context.table(target).put(sourceKey(source.name), noValue);
-      for (const queue of [source, target]) refuseChain(context.table(queue), queue);
-    },
+    );
+    context.table(target).put(sourceKey(source.name), noValue);
+    for (const queue of [source, target]) refuseChain(context.table(queue), queue);
   },
-);
+});
 
 /** Reads the route of a queue that sends failure notices. */
 export function readFailureRoute(table: ReadonlyTable): FailureRoute | undefined {

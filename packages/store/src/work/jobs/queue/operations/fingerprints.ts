@@ -17,7 +17,7 @@ import { need } from "../../../../engine/rights.ts";
 import type { Key } from "../../../../engine/table.ts";
 import type { SentSignal } from "./fields.ts";
 
-/** What the record of an id keeps of the original, which the retention may remove before the id is free. */
+/** What is kept of an original for as long as its id is taken, even if the retention removes its value. */
 export interface Fingerprint {
   /** 32-bit hashes of its encoded value and of the peer that has added it. A collision costs only a warning. */
   readonly value: number;
@@ -35,7 +35,7 @@ export function fingerprintOf(value: Uint8Array, context: WriteContext): Fingerp
   return { value: hashBytes(value), peer: hashText(context.peer) >>> 0 };
 }
 
-/** Every data node hashes every value with an id. Two words at a time are six times as fast as single bytes. */
+/** Every data node hashes the value of every job. Two words at a time are six times as fast as single bytes. */
 function hashBytes(bytes: Uint8Array): number {
   const { length } = bytes;
   const view = new DataView(bytes.buffer, bytes.byteOffset, length);

@@ -10,6 +10,7 @@ import {
   priorityLayout,
   reasonLayout,
 } from "./fields.ts";
+import { type Fingerprint, fingerprintLayout } from "./fingerprints.ts";
 import { queueLimits } from "./limits.ts";
 import { isOutputKey, queueKeys, valueKey } from "./queue-keys.ts";
 
@@ -146,6 +147,8 @@ export interface JobRecord {
   readonly decline: Decline | null;
   /** It is missing until the job has a step, a wait or a signal. */
   readonly flow: Flow | null;
+  /** What a duplicate is compared with, so that a large value need not be loaded. The events of a consumer group have none. */
+  readonly fingerprint: Fingerprint | null;
   /** Its value; `null` if that is large, and has an entry of its own. */
   readonly value: Uint8Array | null;
 }
@@ -322,6 +325,7 @@ const jobFields = {
   holdsKey: layout.flag,
   decline: layout.nullable(declineLayout),
   flow: layout.nullable(flowLayout),
+  fingerprint: layout.nullable(fingerprintLayout),
   value: layout.nullable(layout.bytes()),
 };
 

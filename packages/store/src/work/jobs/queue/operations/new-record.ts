@@ -1,5 +1,6 @@
 import type { Key } from "../../../../engine/table.ts";
 import { deadlineFrom } from "./deadlines.ts";
+import type { Fingerprint } from "./fingerprints.ts";
 import type { JobRecord, JobSettings } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 
@@ -28,7 +29,11 @@ export type JobPlace = Pick<
 };
 
 /** The record of a new job. If its value is too large for the record, the caller stores that. */
-export function newRecord(job: JobContent, place: JobPlace): JobRecord {
+export function newRecord(
+  job: JobContent,
+  place: JobPlace,
+  fingerprint: Fingerprint | null = null,
+): JobRecord {
   return {
     state: place.state,
     priority: job.priority ?? 0,
@@ -62,6 +67,7 @@ export function newRecord(job: JobContent, place: JobPlace): JobRecord {
     holdsKey: false,
     decline: null,
     flow: null,
+    fingerprint,
     value: job.value.length <= queueLimits.inlineValueBytes ? job.value : null,
   };
 }

@@ -32,6 +32,7 @@ const withoutContents = {
   key: null,
   unique: null,
   decline: null,
+  fingerprint: null,
   value: null,
 } as const;
 

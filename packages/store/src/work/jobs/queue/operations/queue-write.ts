@@ -38,9 +38,9 @@ import {
   type QueueHead,
   type QueueMode,
   type QueueRules,
-  rulesOf,
   queueHeadLayout,
   readQueueHead,
+  rulesOf,
 } from "./queue-head.ts";
 import { noValue, queueKeys, valueKey } from "./queue-keys.ts";
 import { deleteSuccessor, isUnderWay, readSuccessor } from "./successors.ts";

@@ -36,7 +36,12 @@ export const registerWorker: WriteOperation<
     /** A worker without a profile is not listed. */
     readonly profile?: Pick<WorkerProfile, "name" | "concurrency"> | undefined;
   },
-  { readonly worker: number; readonly now: number; readonly before: StatedRules | null; readonly after: StatedRules | null }
+  {
+    readonly worker: number;
+    readonly now: number;
+    readonly before: StatedRules | null;
+    readonly after: StatedRules | null;
+  }
 > = defineWrite({
   name: "queue.register",
   keysOf: () => [],
@@ -52,8 +57,14 @@ export const registerWorker: WriteOperation<
       layout.struct({ name: profileFields.name, concurrency: profileFields.concurrency }),
     ),
   }),
-  output: layout.struct({ worker: counterLayout, now: counterLayout, before: layout.nullable(queueRulesLayout), after: layout.nullable(queueRulesLayout) }),
-  warning: (_, { before, after }) => before === null ? undefined : changedLimitsWarning(before, after),
+  output: layout.struct({
+    worker: counterLayout,
+    now: counterLayout,
+    before: layout.nullable(queueRulesLayout),
+    after: layout.nullable(queueRulesLayout),
+  }),
+  warning: (_, { before, after }) =>
+    before === null ? undefined : changedLimitsWarning(before, after),
   run: (table, { lease, state, rules, isNew, start, profile }, context, collection) => {
     const leaseMs = checkWorkerLease(lease, collection, context);
     return change(table, context, (queue) => {
@@ -107,13 +118,19 @@ function setRules(queue: QueueWrite, stated: StatedRules, isNew: boolean): void 
   queue.head.rules = rules;
 }
 
-function changedLimitsWarning(before: StatedRules, after: StatedRules | null): WriteWarning | undefined {
+function changedLimitsWarning(
+  before: StatedRules,
+  after: StatedRules | null,
+): WriteWarning | undefined {
   const [old, next] = [formatLimits(before), formatLimits(after)];
   const changes = Object.keys(old)
     .filter((name) => old[name] !== next[name])
     .map((name) => `${name} from ${old[name]} to ${next[name]}`);
   if (changes.length === 0) return undefined;
-  return { message: `this worker has changed the limits of its queue for all workers: ${changes.join(", ")}`, facts: {} };
+  return {
+    message: `this worker has changed the limits of its queue for all workers: ${changes.join(", ")}`,
+    facts: {},
+  };
 }
 
 /** Describes the limits under the names of their options. */
