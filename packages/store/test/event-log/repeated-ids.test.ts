@@ -52,6 +52,7 @@ test.for([
   { given: id, length: 1 },
   { given: id, length: 50_000 },
   { given: undefined, length: 1 },
+  { given: undefined, length: 50_000 },
 ])(
   "a job with the id $given and $length characters is still compared after its duplicate window",
   ({ given, length }) =>
@@ -126,4 +127,8 @@ test("a node that may only add cannot find out the value of another node's event
     expect(await client.run(call(Jobs, addEach, guess))).toMatchObject([
       { existing: { record: { fingerprint: null } } },
     ]);
+
+    const generated = encodeKey((await (await owner.open(Jobs)).add(1)).id);
+    const repeat = { id: generated, value: new Uint8Array(1), opensWindow: true };
+    expect(await client.run(call(Jobs, addJobs, [repeat]))).toEqual([{ original: generated }]);
   }));

@@ -1,5 +1,11 @@
 import { MosaikError } from "@mosaik/primitives";
-import { invariant, type Layout, layout, traceBytesMax } from "@mosaik/primitives/internal";
+import {
+  equalBytes,
+  invariant,
+  type Layout,
+  layout,
+  traceBytesMax,
+} from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import {
   type CollectionRef,
@@ -10,7 +16,7 @@ import {
   type WriteOperation,
 } from "../../../../engine/operation.ts";
 import { need } from "../../../../engine/rights.ts";
-import type { Key, Table } from "../../../../engine/table.ts";
+import { type Key, type Table, valueLength } from "../../../../engine/table.ts";
 import { findSchedule, scheduleId, schedulesCollection } from "../../schedule/record-operations.ts";
 import { change } from "./change.ts";
 import { holderOfName, openWindow, readWindow } from "./duplicates.ts";
@@ -32,6 +38,7 @@ import {
   otherValueWarning,
 } from "./fingerprints.ts";
 import {
+  findJobValue,
   hasEnded,
   isCompensating,
   type JobRecord,
@@ -196,10 +203,7 @@ function enqueueAll(
       const record = queue.job(original);
       found?.note(original, record);
       // Jobs with one `unique` name are meant to have different values.
-      if (!job.opensWindow || original !== job.id) return { original };
-      const latest = record?.successorIn ? readSuccessor(table, original) : record;
-      const fingerprint = (latest ?? readWindow(table, original))?.fingerprint;
-      const differs = fingerprint && differsFrom(fingerprint, job.value, context);
+      const differs = job.opensWindow && original === job.id && isOtherValue(queue, job, record);
       return differs ? { original, hasOtherValue: true } : { original };
     }),
   }));
@@ -211,6 +215,21 @@ function enqueueAll(
     const { state, atMs } = job.successorIn > 0 ? readSuccessor(table, id) : job;
     return { state, atMs, addedAtMs: context.now, version: context.version };
   });
+}
+
+/** Compares a duplicate with the latest job that was added with its id, or with what the retention has left of that job. */
+function isOtherValue(
+  { table, context }: QueueWrite,
+  { id, value }: NewJob,
+  record: JobRecord | undefined,
+): boolean {
+  const latest = record?.successorIn ? readSuccessor(table, id) : record;
+  const fingerprint = (latest ?? readWindow(table, id))?.fingerprint;
+  if (fingerprint) return differsFrom(fingerprint, value, context);
+  if (latest === undefined || !context.mayRead) return false;
+  // The lengths come first, so that a write loads no more bytes than it has brought.
+  const stored = findJobValue(table, latest);
+  return valueLength(stored) !== value.length || !equalBytes(stored.value, value);
 }
 
 /** If an id has the form that a schedule gives to its jobs, returns the name of that schedule. */
@@ -254,7 +273,7 @@ export function enqueue(queue: QueueWrite, given: NewJob): Key | undefined {
     throw new MosaikError("REJECTED", message, { data: { reason: "draining" } });
   }
   if (existing === undefined || hasEnded(existing.state)) checkRoom(queue, job.capacity);
-  const fingerprint = fingerprintOf(job.value, context);
+  const fingerprint = opensWindow ? fingerprintOf(job.value, context) : null;
   let record: JobRecord;
   if (existing === undefined) {
     record = newRecord(job, placeOf(queue, job, undefined), fingerprint);
@@ -268,7 +287,7 @@ export function enqueue(queue: QueueWrite, given: NewJob): Key | undefined {
   }
   // This comes last, because the job may have the order of the one that it replaces, whose value has just been deleted.
   if (record.value === null) table.put(valueKey(record), job.value);
-  if (opensWindow)
+  if (fingerprint !== null)
     openWindow(table, id, { addedIn: context.version, atMs: context.now, fingerprint });
   return undefined;
 }
@@ -283,7 +302,7 @@ function addSuccessor(
   queue: QueueWrite,
   job: NewJob,
   predecessor: JobRecord,
-  fingerprint: Fingerprint,
+  fingerprint: Fingerprint | null,
 ): JobRecord {
   const { table, context } = queue;
   const { id } = job;

@@ -4,7 +4,6 @@ import { encodeValue } from "../../../../engine/encoding/value-format.ts";
 import type { Key } from "../../../../engine/table.ts";
 import type { FailureNotice } from "../failure-notice.ts";
 import { readFailureRoute } from "./failure-routes.ts";
-import { fingerprintOf } from "./fingerprints.ts";
 import { type JobContent, newRecord } from "./new-record.ts";
 import { valueKey } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -39,8 +38,7 @@ function addNotice(target: QueueWrite, content: JobContent): void {
     id = encodeKey(`failure-${order}`);
   } while (target.job(id) !== undefined);
   const place = { ...target.dueIn(0), order, addedIn: context.version, dueByMs: 0 };
-  const fingerprint = fingerprintOf(content.value, context);
-  const record = newRecord(content, { ...place, addedAtMs: context.now }, fingerprint);
+  const record = newRecord(content, { ...place, addedAtMs: context.now });
   target.move(id, undefined, record);
   if (record.value === null) table.put(valueKey(record), content.value);
 }

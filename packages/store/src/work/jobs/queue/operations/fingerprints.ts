@@ -35,7 +35,7 @@ export function fingerprintOf(value: Uint8Array, context: WriteContext): Fingerp
   return { value: hashBytes(value), peer: hashText(context.peer) >>> 0 };
 }
 
-/** Every data node hashes the value of every job. Two words at a time are six times as fast as single bytes. */
+/** Every data node hashes every value with an id. Two words at a time are six times as fast as single bytes. */
 function hashBytes(bytes: Uint8Array): number {
   const { length } = bytes;
   const view = new DataView(bytes.buffer, bytes.byteOffset, length);

@@ -147,7 +147,7 @@ export interface JobRecord {
   readonly decline: Decline | null;
   /** It is missing until the job has a step, a wait or a signal. */
   readonly flow: Flow | null;
-  /** What a duplicate is compared with, so that a large value need not be loaded. The events of a consumer group have none. */
+  /** What a duplicate is compared with. Only jobs whose producer has chosen their id pay for it; the others are compared by value. */
   readonly fingerprint: Fingerprint | null;
   /** Its value; `null` if that is large, and has an entry of its own. */
   readonly value: Uint8Array | null;

@@ -103,6 +103,8 @@ export class QueueWrite {
   /** The jobs that have failed for good in this write, even if it has removed them since. */
   readonly deadLetters: { readonly id: Key; readonly job: JobRecord }[] = [];
   mode: QueueMode;
+  /** The rules of the head, with their defaults. */
+  rules: QueueRules;
   readonly #changedJobs = new Map<Key, JobRecord>();
   /** The jobs with a successor whose state this write has changed. */
   readonly #predecessors: Key[] = [];
@@ -112,6 +114,7 @@ export class QueueWrite {
     this.table = table;
     this.context = context;
     this.head = readQueueHead(table);
+    this.rules = rulesOf(this.head.rules);
     sampleQueue(table, this.head, context);
     this.mode = decodeMode(table.get(queueKeys.mode)?.value);
     this.index = new JobIndex(table);
@@ -136,10 +139,6 @@ export class QueueWrite {
   /** Whether an extension supplies its work, instead of clients. Such work has no results, and frees room when it is done. */
   get isSupplied(): boolean {
     return this.head.feed !== null;
-  }
-
-  get rules(): QueueRules {
-    return rulesOf(this.head.rules);
   }
 
   /** How many jobs in an end state are kept, and for how long. */

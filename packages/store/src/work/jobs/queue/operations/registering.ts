@@ -113,9 +113,11 @@ function checkWorkerLease(id: string, collection: CollectionRef, context: WriteC
 function setRules(queue: QueueWrite, stated: StatedRules, isNew: boolean): void {
   if (queue.isSupplied) return;
   const stored = queue.head.rules;
-  const rules = isNew ? { ...stored, ...stated } : { ...stated, ...stored };
-  queue.keys.changeRules(rulesOf(rules));
-  queue.head.rules = rules;
+  // Both were decoded, so neither has a field that is `undefined`.
+  queue.head.rules = isNew ? { ...stored, ...stated } : { ...stated, ...stored };
+  const rules = rulesOf(queue.head.rules);
+  queue.keys.changeRules(rules);
+  queue.rules = rules;
 }
 
 function changedLimitsWarning(

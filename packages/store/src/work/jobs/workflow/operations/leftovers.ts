@@ -19,7 +19,6 @@ import type { Key } from "../../../../engine/table.ts";
 import { type NewJob, newJobLayout, placeOf } from "../../queue/operations/adding.ts";
 import { failAttempt } from "../../queue/operations/attempts.ts";
 import { counterLayout } from "../../queue/operations/fields.ts";
-import { fingerprintOf } from "../../queue/operations/fingerprints.ts";
 import type { JobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { newRecord } from "../../queue/operations/new-record.ts";
@@ -79,11 +78,7 @@ export function settleOwedSignals(queue: QueueWrite, id: Key, job: JobRecord): J
   );
   const next = layout.decode(newJobLayout, entry.value);
   // The signals were accepted, so neither a full queue nor a draining one refuses this job.
-  const successor = newRecord(
-    next,
-    placeOf(queue, next, undefined),
-    fingerprintOf(next.value, context),
-  );
+  const successor = newRecord(next, placeOf(queue, next, undefined));
   if (successor.value === null) table.put(valueKey(successor), next.value);
   storeSuccessor(table, id, { ...successor, flow: { ...flowOf(successor), mustReceive: true } });
   return { ...job, successorIn: context.version };
