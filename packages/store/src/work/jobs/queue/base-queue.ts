@@ -692,7 +692,7 @@ export class BaseQueue<Value, Result, Input> {
       priority,
       overlap,
       capacity,
-      deadlineMs,
+      deadlineMs: deadlineMs ?? undefined,
     };
     await putSchedule(this.#client, { name, times, timeZone, missed, job }, { signal });
   }
