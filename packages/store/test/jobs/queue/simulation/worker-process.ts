@@ -110,8 +110,7 @@ export class WorkerProcess implements Program {
     journal.workers.push(this.facts);
     this.#trace(`works with ${JSON.stringify(this.facts)}`);
     const refused = readsAll ? undefined : dice.pick(refusedMultiples);
-    // Once a job has run, the limits are stored. They must hold although every other worker omits them.
-    const omitsLimits = journal.runs.length > 0 && journal.workers.length % 2 === 0;
+    const omitsLimits = journal.workers.length % 4 !== 0;
     const stated = omitsLimits
       ? { ...plan, rate: undefined, globalConcurrency: undefined, keys: undefined }
       : plan;

@@ -125,6 +125,11 @@ class Story implements WorkloadRun {
     const queue = await this.#node.open(defineJobs(plan));
     const strict = await this.#node.open(defineJobs(plan, true));
     await queue.sendFailuresTo(Failures);
+    if (plan.rate ?? plan.globalConcurrency ?? plan.keys) {
+      // This worker stores the limits, which must then hold although most later workers omit them.
+      await using _ = queue.work(() => Promise.reject(new Error("no job has been added yet")));
+      while ((await queue.status()).workers === 0) await sim.sleep(50);
+    }
     void this.#observe(queue);
     await queue.counts();
     sim.onFault((fault) => this.#react(strict, fault));
