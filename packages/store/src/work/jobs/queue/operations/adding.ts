@@ -1,5 +1,11 @@
 import { MosaikError } from "@mosaik/primitives";
-import { invariant, type Layout, layout, traceBytesMax } from "@mosaik/primitives/internal";
+import {
+  equalBytes,
+  invariant,
+  type Layout,
+  layout,
+  traceBytesMax,
+} from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import {
   type CollectionRef,
@@ -10,7 +16,7 @@ import {
   type WriteOperation,
 } from "../../../../engine/operation.ts";
 import { need } from "../../../../engine/rights.ts";
-import type { Key, Table } from "../../../../engine/table.ts";
+import { type Key, type Table, valueLength } from "../../../../engine/table.ts";
 import { findSchedule, scheduleId, schedulesCollection } from "../../schedule/record-operations.ts";
 import { change } from "./change.ts";
 import { holderOfName, openWindow, readWindow } from "./duplicates.ts";
@@ -24,8 +30,15 @@ import {
   priorityLayout,
   signedUpTo,
 } from "./fields.ts";
-import { differsFrom, fingerprintOf, needsToCompare, otherValueWarning } from "./fingerprints.ts";
 import {
+  differsFrom,
+  type Fingerprint,
+  fingerprintOf,
+  needsToCompare,
+  otherValueWarning,
+} from "./fingerprints.ts";
+import {
+  findJobValue,
   hasEnded,
   isCompensating,
   type JobRecord,
@@ -95,7 +108,7 @@ const receiptLayout: Layout<AddReceipt> = layout.struct({
 /** What the producer of a duplicate is told: the id of the job that was there first. */
 export interface Duplicate {
   readonly original: Key;
-  /** Set if the original has the same id, but another value. This is known only during its duplicate window. */
+  /** Set if the original has the same id, but another value. */
   readonly hasOtherValue?: true | undefined;
 }
 
@@ -182,27 +195,41 @@ function enqueueAll(
   found?: Originals,
 ): (AddReceipt | Duplicate)[] {
   for (const job of jobs) checkIdOwner(job, collection, context);
-  const { queue, originals } = change(table, context, (queue) => ({
+  const { queue, duplicates } = change(table, context, (queue) => ({
     queue,
-    originals: jobs.map((job) => {
+    duplicates: jobs.map((job): Duplicate | undefined => {
       const original = enqueue(queue, job);
-      if (original !== undefined) found?.note(original, queue.job(original));
-      return original;
+      if (original === undefined) return undefined;
+      const record = queue.job(original);
+      found?.note(original, record);
+      // Jobs with one `unique` name are meant to have different values.
+      const differs = job.opensWindow && original === job.id && isOtherValue(queue, job, record);
+      return differs ? { original, hasOtherValue: true } : { original };
     }),
   }));
   // The states are read only now, because the end of the write may have started the jobs.
-  return jobs.map(({ id, value, opensWindow }, at) => {
-    const original = originals[at];
-    if (original !== undefined) {
-      // Jobs with one `unique` name are meant to have different values.
-      const window = opensWindow && original === id ? readWindow(table, id) : undefined;
-      const differs = window !== undefined && differsFrom(window.fingerprint, value, context);
-      return differs ? { original, hasOtherValue: true } : { original };
-    }
+  return jobs.map(({ id }, at) => {
+    const duplicate = duplicates[at];
+    if (duplicate !== undefined) return duplicate;
     const job = queue.indexedJob(id);
     const { state, atMs } = job.successorIn > 0 ? readSuccessor(table, id) : job;
     return { state, atMs, addedAtMs: context.now, version: context.version };
   });
+}
+
+/** Compares a duplicate with the latest job that was added with its id, or with what the retention has left of that job. */
+function isOtherValue(
+  { table, context }: QueueWrite,
+  { id, value }: NewJob,
+  record: JobRecord | undefined,
+): boolean {
+  const latest = record?.successorIn ? readSuccessor(table, id) : record;
+  const fingerprint = (latest ?? readWindow(table, id))?.fingerprint;
+  if (fingerprint) return differsFrom(fingerprint, value, context);
+  if (latest === undefined || !context.mayRead) return false;
+  // The lengths come first, so that a write loads no more bytes than it has brought.
+  const stored = findJobValue(table, latest);
+  return valueLength(stored) !== value.length || !equalBytes(stored.value, value);
 }
 
 /** If an id has the form that a schedule gives to its jobs, returns the name of that schedule. */
@@ -246,23 +273,22 @@ export function enqueue(queue: QueueWrite, given: NewJob): Key | undefined {
     throw new MosaikError("REJECTED", message, { data: { reason: "draining" } });
   }
   if (existing === undefined || hasEnded(existing.state)) checkRoom(queue, job.capacity);
+  const fingerprint = opensWindow ? fingerprintOf(job.value, context) : null;
   let record: JobRecord;
   if (existing === undefined) {
-    record = newRecord(job, placeOf(queue, job, undefined));
+    record = newRecord(job, placeOf(queue, job, undefined), fingerprint);
     queue.move(id, undefined, record);
   } else if (isUnderWay(existing)) {
-    record = addSuccessor(queue, job, existing);
+    record = addSuccessor(queue, job, existing, fingerprint);
   } else {
     const isPending = existing.attempt === 0 && !hasEnded(existing.state);
-    record = newRecord(job, placeOf(queue, job, isPending ? existing : undefined));
+    record = newRecord(job, placeOf(queue, job, isPending ? existing : undefined), fingerprint);
     queue.replace(id, existing, record);
   }
   // This comes last, because the job may have the order of the one that it replaces, whose value has just been deleted.
   if (record.value === null) table.put(valueKey(record), job.value);
-  if (opensWindow) {
-    const fingerprint = fingerprintOf(job.value, context);
+  if (fingerprint !== null)
     openWindow(table, id, { addedIn: context.version, atMs: context.now, fingerprint });
-  }
   return undefined;
 }
 
@@ -272,7 +298,12 @@ function withKeyOf({ state, key }: JobRecord, job: NewJob): NewJob {
 }
 
 /** Makes a job the successor of a job that is under way, in place of any earlier successor. Returns its record. */
-function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): JobRecord {
+function addSuccessor(
+  queue: QueueWrite,
+  job: NewJob,
+  predecessor: JobRecord,
+  fingerprint: Fingerprint | null,
+): JobRecord {
   const { table, context } = queue;
   const { id } = job;
   if (hasEnded(predecessor.state)) {
@@ -290,7 +321,11 @@ function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): J
   }
   const place = placeOf(queue, job, earlier);
   // Those who wait for an earlier successor get the result of this one.
-  const successor = newRecord(job, { ...place, addedIn: earlier?.addedIn ?? place.addedIn });
+  const successor = newRecord(
+    job,
+    { ...place, addedIn: earlier?.addedIn ?? place.addedIn },
+    fingerprint,
+  );
   storeSuccessor(table, id, successor);
   return successor;
 }

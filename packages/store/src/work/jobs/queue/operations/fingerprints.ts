@@ -17,7 +17,7 @@ import { need } from "../../../../engine/rights.ts";
 import type { Key } from "../../../../engine/table.ts";
 import type { SentSignal } from "./fields.ts";
 
-/** What the record of an id keeps of the original, which the retention may remove before the id is free. */
+/** What is kept of an original for as long as its id is taken, even if the retention removes its value. */
 export interface Fingerprint {
   /** 32-bit hashes of its encoded value and of the peer that has added it. A collision costs only a warning. */
   readonly value: number;

@@ -31,7 +31,7 @@ import {
 import { holdKey } from "./key-holds.ts";
 import { indexByKey } from "./key-index.ts";
 import { KeyLines } from "./key-lines.ts";
-import { defaultQueueRules, queueLimits } from "./limits.ts";
+import { queueLimits } from "./limits.ts";
 import { postNotice } from "./mailbox.ts";
 import {
   decodeMode,
@@ -40,6 +40,7 @@ import {
   type QueueRules,
   queueHeadLayout,
   readQueueHead,
+  rulesOf,
 } from "./queue-head.ts";
 import { noValue, queueKeys, valueKey } from "./queue-keys.ts";
 import { deleteSuccessor, isUnderWay, readSuccessor } from "./successors.ts";
@@ -102,6 +103,8 @@ export class QueueWrite {
   /** The jobs that have failed for good in this write, even if it has removed them since. */
   readonly deadLetters: { readonly id: Key; readonly job: JobRecord }[] = [];
   mode: QueueMode;
+  /** The rules of the head, with their defaults. */
+  rules: QueueRules;
   readonly #changedJobs = new Map<Key, JobRecord>();
   /** The jobs with a successor whose state this write has changed. */
   readonly #predecessors: Key[] = [];
@@ -111,6 +114,7 @@ export class QueueWrite {
     this.table = table;
     this.context = context;
     this.head = readQueueHead(table);
+    this.rules = rulesOf(this.head.rules);
     sampleQueue(table, this.head, context);
     this.mode = decodeMode(table.get(queueKeys.mode)?.value);
     this.index = new JobIndex(table);
@@ -135,10 +139,6 @@ export class QueueWrite {
   /** Whether an extension supplies its work, instead of clients. Such work has no results, and frees room when it is done. */
   get isSupplied(): boolean {
     return this.head.feed !== null;
-  }
-
-  get rules(): QueueRules {
-    return this.head.rules ?? defaultQueueRules;
   }
 
   /** How many jobs in an end state are kept, and for how long. */
