@@ -179,7 +179,10 @@ const places: Record<string, (trial: Trial) => Promise<unknown>> = {
   },
   async "the outbox"({ node, name, schema, attempt }) {
     const inserted: string[] = [];
-    const query = async (sql: string) => inserted.push(...(sql.match(/(?<=decode\(')\w+/g) ?? []));
+    async function query(_sql: string, parameters: string[]) {
+      inserted.push(...parameters);
+      return [{ refusal: "" }];
+    }
     await attempt(createOutbox(node).add(query, defineQueue(name, { schema }), input));
     return /{"json":"?([^"}]*)/.exec(inserted.map((hex) => Buffer.from(hex, "hex")).join())?.[1];
   },

@@ -1,10 +1,13 @@
-/** Runs one SQL statement, which has no parameters. Its result is ignored. */
-export type RunQuery = (sql: string) => PromiseLike<unknown>;
+/**
+ * Runs one SQL statement, whose placeholders `$1`, `$2` and so on stand for the parameters. It must
+ * resolve with the rows, either as an array or as `{ rows }`.
+ */
+export type RunQuery = (sql: string, parameters: string[]) => PromiseLike<unknown>;
 
 /**
  * Anything that can run a query: an object of `pg`, TypeORM or PGlite (`query`), Drizzle
- * (`execute`), Kysely (`executeQuery`), knex (`raw`), Prisma 7 (`$executeRawUnsafe`) or Postgres.js
- * (`unsafe`). For another library, pass a function that runs the query, and await the call.
+ * (`execute`), Kysely (`executeQuery`), knex (`raw`), Prisma 7 (`$queryRawUnsafe`), Prisma 8
+ * (`raw.sql`) or Postgres.js (`unsafe`). For another library, pass a {@link RunQuery}.
  */
 export type Queryable =
   | RunQuery
@@ -12,168 +15,125 @@ export type Queryable =
   | { execute(sql: string): unknown }
   | { executeQuery(query: never): unknown }
   | { raw(sql: string): unknown }
-  | { $executeRawUnsafe(sql: string): unknown }
+  | { $queryRawUnsafe(sql: string): unknown }
+  | { readonly raw: { readonly sql: unknown } }
   | { unsafe(sql: string): unknown };
 
-/** The members through which the libraries are used. They say how to send a statement, and never prove a transaction. */
-interface DriverMembers {
-  readonly $executeRawUnsafe?: RunQuery;
-  readonly executeQuery?: (query: object) => Promise<unknown>;
-  readonly unsafe?: RunQuery;
-  readonly query?: RunQuery;
-  readonly execute?: RunQuery;
-  readonly raw?: RunQuery;
-  /** Drizzle's handle of the driver below it. */
-  readonly session?: { readonly client?: DriverMembers };
-  /** The connection of an entity manager of TypeORM. */
-  readonly queryRunner?: object;
-  /** How a transaction of knex commits, how it has ended, and the transaction around a savepoint. */
-  commit?: (value?: unknown) => Promise<unknown>;
-  readonly executionPromise?: Promise<unknown>;
-  readonly parentTransaction?: DriverMembers;
-  /** Prisma's engine, which begins and ends the transactions of all its clients. */
-  readonly _engine?: object;
-  readonly [prismaScope]?: { readonly txId?: string };
-  readonly [formerPrismaId]?: string;
+/** A statement that uses each of its parameters once, in their order. If it returns a row, that has only the text `refusal`. */
+export interface Statement {
+  readonly sql: string;
+  readonly parameters: string[];
 }
 
-const prismaScope: unique symbol = Symbol.for("prisma.client.transaction.scope_context");
-const formerPrismaId: unique symbol = Symbol.for("prisma.client.transaction.id");
-
-/** How to send statements through a {@link Queryable}. */
-export interface StatementSender {
-  send(sql: string): Promise<unknown>;
-  /** False if a later commit, rollback or savepoint might overtake a statement. */
-  readonly keepsOrder: boolean;
+/** The public methods through which the libraries are used. Each library has only some of them. */
+interface DriverMethods {
+  $queryRawUnsafe(sql: string, ...parameters: string[]): PromiseLike<unknown>;
+  executeQuery(query: object): PromiseLike<unknown>;
+  query(sqlOrPlan: unknown, parameters?: string[]): PromiseLike<unknown>;
+  execute(query: unknown): PromiseLike<unknown> & { getSQL(): { queryChunks: unknown[] } };
+  readonly unsafe: RunQuery;
+  readonly raw: RunQuery & {
+    sql(
+      texts: string[],
+      ...parameters: string[]
+    ): { returnsRow(columns: object): { build(): unknown } };
+  };
 }
 
 /**
- * Finds out how to send a statement so that a later commit cannot overtake it. pg, Postgres.js, Kysely and PGlite send
- * all statements of a transaction in order. In knex, TypeORM and Prisma, a commit or rollback can overtake a pending
- * statement, so those methods are wrapped to wait for it. Any other object is assumed not to keep the order.
+ * Returns a function that hands a statement to the library at once, and resolves with its result.
  *
- * @throws `TypeError` if the value cannot run a query.
+ * @throws `TypeError` if the value is neither a function nor an object of a known library.
  */
-export function senderOf(owner: string, queryable: Queryable): StatementSender {
-  const db: DriverMembers = Object(queryable);
-  const { $executeRawUnsafe, executeQuery, unsafe, query, execute, raw } = db;
-  if (typeof $executeRawUnsafe === "function") {
-    const id = db[prismaScope]?.txId ?? db[formerPrismaId];
-    const send = eagerly(db, $executeRawUnsafe);
-    if (id === undefined) return { send, keepsOrder: false };
-    return delayingMethods(Object(db._engine), ["transaction"], send, id);
-  }
-  if (typeof executeQuery === "function") {
-    const send = eagerly(db, (sql) => {
-      const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] };
-      return executeQuery.call(db, { sql, parameters: [], query, queryId: { queryId: "outbox" } });
-    });
-    return { send, keepsOrder: true };
-  }
-  if (typeof unsafe === "function") return { send: eagerly(db, unsafe), keepsOrder: true };
-  // The `query` of Prisma 8 takes no text, and nothing can make its commit wait.
-  if (typeof Object(raw).sql === "function") {
-    throw new TypeError(
-      `${owner} cannot use an object of Prisma 8, so nothing was added; await the call, and pass ` +
-        "(sql) => tx.execute(tx.raw.sql(Object.assign([sql], { raw: [sql] })).affectedCount().build())",
-    );
-  }
-  if (typeof query === "function") {
-    const send = eagerly(db, query);
-    // A pool of pg passes too, because the server refuses its rows.
-    const isPg = "escapeLiteral" in db || "idleCount" in db;
-    const isPGlite = "exec" in db && "listen" in db;
-    if (isPg || isPGlite) return { send, keepsOrder: true };
-    const methods = ["startTransaction", "commitTransaction", "rollbackTransaction"];
-    return delayingMethods(db.queryRunner ?? db, methods, send);
-  }
-  if (typeof execute === "function") {
-    // Drizzle passes a statement to its driver asynchronously, when Postgres.js or PGlite may have committed already.
-    // So the statement is sent to that driver directly.
-    const client = db.session?.client;
-    const below = client?.unsafe ?? client?.query;
-    if (typeof below === "function") return { send: eagerly(client, below), keepsOrder: true };
-    return { send: eagerly(db, execute), keepsOrder: false };
-  }
-  if (typeof raw === "function") {
-    const sender = delayingMethods(db, ["commit", "rollback"], eagerly(db, raw));
-    if (sender.keepsOrder) rejectFailedCommit(db);
-    return sender;
-  }
-  // This comes last, because the objects of Postgres.js and knex are functions too. The caller awaits such a call.
-  if (typeof queryable === "function")
-    return { send: eagerly(undefined, queryable), keepsOrder: true };
+export function senderOf(
+  owner: string,
+  queryable: Queryable,
+): (statement: Statement) => Promise<unknown> {
+  const run = driverOf(owner, queryable);
+  // Most libraries start a query when its `then` is called, which `await` would put off.
+  return ({ sql, parameters }) =>
+    new Promise((resolve, reject) => run(sql, parameters).then(resolve, reject));
+}
+
+/** Many libraries have a `query` or an `execute` with other arguments, so such a name alone identifies none. */
+function driverOf(owner: string, queryable: Queryable): RunQuery {
+  const db: DriverMethods = Object(queryable);
+  const has = (...names: string[]) => names.every((name) => Reflect.get(db, name) !== undefined);
+  // Prisma 7 comes first, because it has a member for each of the application's models.
+  if (has("$queryRawUnsafe")) return (sql, parameters) => db.$queryRawUnsafe(sql, ...parameters);
+  if (isPrisma8(db)) return onPrisma8(db);
+  if (has("execute", "$with")) return onDrizzle(db);
+  if (has("executeQuery", "selectFrom")) return onKysely(db);
+  const isKnex = has("raw", "queryBuilder");
+  if (isKnex)
+    return (sql, parameters) => db.raw(textsAround(sql, parameters).join("?"), parameters);
+  const isPostgresJs = typeof queryable === "function" && has("unsafe");
+  if (isPostgresJs) return (sql, parameters) => db.unsafe(sql, parameters);
+  const isPg = has("query", "escapeLiteral") || has("query", "idleCount");
+  const isPGlite = has("query", "exec", "listen");
+  const isTypeOrm = has("query", "getRepository") || has("query", "manager", "startTransaction");
+  if (isPg || isPGlite || isTypeOrm) return (sql, parameters) => db.query(sql, parameters);
+  // This comes last, because the objects of Postgres.js and knex are functions too.
+  if (typeof queryable === "function") return queryable;
   throw new TypeError(
     `the first argument of ${owner} must be an object of pg, Postgres.js, Drizzle, Kysely, knex, TypeORM, Prisma or PGlite, ` +
-      "or a function (sql) that runs a query",
+      "or a function (sql, parameters) that runs a query and resolves with its rows",
   );
 }
 
-/** Most libraries start a query when its `then` is called, which `await` would put off. */
-function eagerly(db: unknown, run: RunQuery): (sql: string) => Promise<unknown> {
-  return (sql) => new Promise((resolve, reject) => run.call(db, sql).then(resolve, reject));
+function isPrisma8(db: object): boolean {
+  return "raw" in db && typeof Object(db.raw).sql === "function";
 }
 
-/** The transactions of knex whose `commit` has been replaced. */
-const rejecting = new WeakSet<DriverMembers>();
-
-/** The `commit()` of knex resolves even if PostgreSQL refuses to commit, as it does after a failed call of the outbox. */
-function rejectFailedCommit(trx: DriverMembers): void {
-  const { commit, executionPromise, parentTransaction } = trx;
-  if (parentTransaction !== undefined) return rejectFailedCommit(parentTransaction);
-  if (commit === undefined || rejecting.has(trx)) return;
-  rejecting.add(trx);
-  trx.commit = (value) => {
-    const committed = Promise.all([commit(value), executionPromise]).then(([result]) => result);
-    // A caller who awaits the transaction instead gets the error there.
-    committed.catch(() => {});
-    return committed;
+function onPrisma8(db: DriverMethods): RunQuery {
+  return (sql, parameters) => {
+    const texts = textsAround(sql, parameters);
+    const statement = db.raw.sql(Object.assign([...texts], { raw: texts }), ...parameters);
+    return db.query(statement.returnsRow({ refusal: "pg/text@1" }).build());
   };
 }
 
-/** The pending statements of each object that ends transactions. For Prisma, each has the id of its transaction. */
-const unanswered = new WeakMap<object, Map<Promise<unknown>, string | undefined>>();
-
-/** Makes some methods of an object wait until the statements have been answered, if they can be replaced. */
-function delayingMethods(
-  owner: object,
-  methods: readonly string[],
-  send: StatementSender["send"],
-  transactionId?: string,
-): StatementSender {
-  const statements = unanswered.get(owner) ?? wrapMethods(owner, methods);
-  if (statements === undefined) return { send, keepsOrder: false };
-  return {
-    keepsOrder: true,
-    send(sql) {
-      const statement = send(sql);
-      statements.set(statement, transactionId);
-      return statement.finally(() => statements.delete(statement));
-    },
+function onDrizzle(db: DriverMethods): RunQuery {
+  // `execute` sends nothing until it is awaited. So it can stand in for `sql.raw`, which would make Drizzle a dependency.
+  const raw = (text: string) => db.execute(text).getSQL();
+  return (sql, parameters) => {
+    const [first = "", ...texts] = textsAround(sql, parameters);
+    const query = raw(first);
+    for (const [at, text] of texts.entries()) query.queryChunks.push(parameters[at], raw(text));
+    return db.execute(query).then(undefined, (error: unknown) => {
+      // Drizzle's own error lists the parameters, and lacks the code and the message of the server.
+      throw Object(error).cause ?? error;
+    });
   };
 }
 
-function wrapMethods(owner: object, methods: readonly string[]) {
-  const statements = new Map<Promise<unknown>, string | undefined>();
-  for (const name of methods) {
-    const method: unknown = Reflect.get(owner, name);
-    if (typeof method !== "function") return undefined;
-    const isReplaced = Reflect.set(
-      owner,
-      name,
-      function (this: unknown, ...given: unknown[]): unknown {
-        // Prisma names the transaction in its third argument. Waiting for the statements of another one could deadlock,
-        // so only an end that names none waits for all.
-        const { id, newTxId } = Object(given[2]);
-        const named: unknown = id ?? newTxId;
-        const isOwn = (of: unknown) => (named === undefined ? given[0] !== "start" : of === named);
-        const own = [...statements].flatMap(([one, of]) => (isOwn(of) ? [one] : []));
-        if (own.length === 0) return method.apply(this, given);
-        return Promise.allSettled(own).then(() => method.apply(this, given));
-      },
+function onKysely(db: DriverMethods): RunQuery {
+  return (sql, parameters) => {
+    const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] };
+    return db.executeQuery({ sql, parameters, query, queryId: { queryId: "outbox" } });
+  };
+}
+
+/** Splits a statement at its placeholders. Without parameters, a `$1` belongs to the body of a function. */
+function textsAround(sql: string, parameters: readonly string[]): string[] {
+  return parameters.length === 0 ? [sql] : sql.split(/\$\d+/);
+}
+
+/** @throws `TypeError` for the two databases whose rows cannot be left for the server to refuse. */
+export function checkNotDatabase(owner: string, queryable: Queryable): void {
+  // PGlite has one session, so the statement would wait for the end of the transaction, which waits for this call.
+  const isPGlite = "waitReady" in queryable;
+  // With its option `cursor`, the client of Prisma 8 runs a query in a transaction of its own, which would commit the row.
+  if (isPGlite || (isPrisma8(queryable) && "close" in queryable)) {
+    throw new TypeError(
+      `the first argument of ${owner} is a ${isPGlite ? "PGlite" : "Prisma"} database, so nothing was added. ` +
+        "Pass the open transaction: the `tx` of db.transaction((tx) => …)",
     );
-    if (!isReplaced) return undefined;
   }
-  unanswered.set(owner, statements);
-  return statements;
+}
+
+/** The first column of a result's first row, if there is one. Its name is not used, because libraries can rename columns. */
+export function firstValueOf(result: unknown): unknown {
+  const rows: unknown = Array.isArray(result) ? result : Object(result).rows;
+  return Array.isArray(rows) ? Object.values(Object(rows[0]))[0] : undefined;
 }

@@ -1,4 +1,5 @@
 import type { Discovery } from "@mosaik/discovery";
+import { MosaikError } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
@@ -24,7 +25,7 @@ import type {
 } from "@mosaik/store/jobs";
 import { tableDefault } from "./config.ts";
 import { checkRelayDatabase, type RelayDatabase } from "./connection.ts";
-import { type Queryable, senderOf } from "./drivers.ts";
+import { checkNotDatabase, firstValueOf, type Queryable, senderOf } from "./drivers.ts";
 import { type BindResult, bindTable } from "./ownership.ts";
 import { ElectedRelay, type OutboxRelay, type RelayOptions } from "./relay.ts";
 import { relayMonitorOf } from "./relay-monitor.ts";
@@ -57,17 +58,17 @@ const outboxOptions: OptionNames<OutboxOptions> = { table: true, notify: "boolea
 export interface Outbox {
   /**
    * Adds a job if, and only if, the PostgreSQL transaction commits. It needs no answer from the
-   * data nodes, so it also works while they are away. A call that is made before the commit, awaited
-   * or not, commits with the transaction or makes it fail. To go on after a failed call, make it
-   * under a savepoint, and roll back to that.
+   * data nodes, so it also works while they are away. Await the call, or the transaction may commit
+   * without the job, and the call then rejects. To go on after a failed call, make it under a
+   * savepoint, and roll back to that.
    *
    * @param transaction - the open transaction: a `pg` client after `BEGIN`, or the `tx` of another library.
    * @param options - as in `queue.add`. A `delayMs` counts from this call.
    * @returns The id of the job. The queue has the job a moment after the commit, unless it is a duplicate.
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, `TypeError` or `RangeError` for a bad
-   * option, and `TypeError` for an object that is no known transaction. Errors of PostgreSQL are
-   * passed on, such as `25P01` if no transaction is open. The commit throws `23514` after a bad value
-   * or option, even if you have caught that error, and if the table belongs to another network.
+   * option, and `WRONG_NETWORK` if the table belongs to another network. The commit then fails with
+   * `23514`, even if you have caught that error. An object of an unknown library is a `TypeError`.
+   * Errors of PostgreSQL are passed on, such as `25P01` if no transaction is open.
    * @example
    * ```ts
    * await db.transaction(async (tx) => {
@@ -218,42 +219,44 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
   const host = pollerHostOf(node, client.context.clock);
   const monitor = relayMonitorOf(host.node.discovery, host.node.data.client.context, table.text);
 
-  // Nothing is awaited before a statement is sent, so it keeps its place before later calls and before the commit.
+  // Nothing is awaited before a statement is sent, so it keeps its place before later calls.
   async function insert<Entry extends PreparedEntry>(
     owner: string,
     transaction: Queryable,
     target: { readonly name: string },
     prepare: () => Entry,
   ): Promise<Entry> {
-    const { send, keepsOrder } = senderOf(owner, transaction);
-    // PGlite has one session, so the statement would wait for the end of the transaction, which waits for this call.
-    if ("waitReady" in transaction) {
-      throw new TypeError(
-        `the first argument of ${owner} is a PGlite database, so nothing was added; pass the \`tx\` of db.transaction((tx) => …)`,
-      );
+    const send = senderOf(owner, transaction);
+    checkNotDatabase(owner, transaction);
+
+    // The caller may catch the error, and must not commit without its row.
+    async function failTransaction(error: unknown): Promise<never> {
+      const reason = error instanceof Error ? error.message : "its value could not be checked";
+      await send(failStatement(table, reason)).catch(() => {});
+      throw error;
     }
-    let entry: Entry;
-    let inserting: Promise<unknown>;
-    try {
-      if (!keepsOrder) {
-        throw new TypeError(
-          `the first argument of ${owner} is not a transaction whose commit can be made to wait, so nothing was added. ` +
-            "Pass the open transaction, not its pool. If it is one, of an unknown library or version, await the call, " +
-            "and pass a function (sql) that runs a statement in it",
-        );
+
+    async function checkResult(result: unknown): Promise<void> {
+      const refusal = firstValueOf(result);
+      if (typeof refusal !== "string") {
+        const message = `the first argument of ${owner} must resolve with the rows of its query, as an array or as { rows }`;
+        return failTransaction(new TypeError(message));
       }
+      if (refusal !== "") throw new MosaikError("WRONG_NETWORK", refusal);
+    }
+
+    let entry: Entry;
+    let inserting: Promise<void>;
+    try {
       entry = prepare();
       const { key = "", id: jobId = "", signal = "", bytes: payload, span } = entry;
       inserting = inSpan(span, () => {
         attachedName(target.name, receiptsName); // refuses a name that leaves no room for that of the receipts
         const row = { network, target: target.name, key, jobId, signal, payload };
-        return send(insertStatement(table, notify, row));
+        return send(insertStatement(table, notify, row)).then(checkResult);
       });
     } catch (error) {
-      // The caller may ignore this error or not be waiting for it, and must not commit without its row.
-      const reason = error instanceof Error ? error.message : "its value could not be checked";
-      await send(failStatement(table, reason)).catch(() => {});
-      throw error;
+      return failTransaction(error);
     }
     await inserting;
     monitor.scheduleCheck();
@@ -274,7 +277,8 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
       await insert("signal()", transaction, queue, prepare);
     },
     async createTable(database) {
-      await senderOf("createTable()", database).send(createStatement(table, network));
+      const send = senderOf("createTable()", database);
+      await send({ sql: createStatement(table, network), parameters: [] });
     },
     relay: (database, relayOptions) =>
       new ElectedRelay(

@@ -1,5 +1,6 @@
 import { checkType, encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
 import { errorLengthMax, tableDefault, tableNameLengthMax } from "./config.ts";
+import type { Statement } from "./drivers.ts";
 
 /** The name of an outbox table. Its parts need no escaping. */
 export interface TableName {
@@ -81,9 +82,8 @@ CREATE TABLE IF NOT EXISTS ${ownerTable} (
 ${guardStatements(name)}${failFunction(name)}${addFunction(name)}`;
 }
 
-/** The transaction-local setting that holds the first characters of the last statement that added a row. */
+/** The transaction-local setting that holds the last statement that added a row, in full, because a tracer may begin all statements alike. */
 const addingStatement = "mosaik.outbox_statement";
-const currentStatement = "left(current_query(), 200)";
 
 /**
  * The trigger that keeps a row from committing by itself. It is deferred, so it runs during the commit. In a transaction,
@@ -103,7 +103,7 @@ BEGIN
     RAISE check_violation USING MESSAGE = concat('the whole transaction has been rolled back, because a call of the outbox has failed in it: ', NEW.error),
       HINT = 'To go on after a failed call, make it under a savepoint, and roll back to that.';
   END IF;
-  IF coalesce(${currentStatement}, adding) = adding THEN
+  IF coalesce(current_query(), adding) = adding THEN
     RAISE no_active_sql_transaction USING MESSAGE = 'the outbox was called outside a transaction, so nothing was added: '
       'the transaction had ended, or a pool was passed in its place. Pass the open transaction, and call the outbox before it ends';
   END IF;
@@ -129,18 +129,22 @@ function deferGuard(name: TableName): string {
  * most libraries report as a success. A rollback to a savepoint removes the marker like any other row.
  */
 function failFunction(name: TableName): string {
-  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_fail")}(text) RETURNS void LANGUAGE plpgsql AS $fail$
+  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_fail")}(text) RETURNS text LANGUAGE plpgsql AS $fail$
 BEGIN
   ${deferGuard(name)};
   INSERT INTO ${name.sql} (target, payload, error) VALUES ('', '', $1);
+  RETURN $1;
 END $fail$;
 `;
 }
 
-/** The function that inserts a row for a network, or makes the commit fail if the table belongs to another network. */
+/**
+ * The function that inserts a row for a network, and returns an empty text. If the table belongs to another network, it
+ * makes the commit fail instead, and returns the reason.
+ */
 function addFunction(name: TableName): string {
-  const { sql, text, ownerTable } = name;
-  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_add")}(text, text, text, text, text, bytea) RETURNS void LANGUAGE plpgsql AS $add$
+  const { sql, text, bare, ownerTable } = name;
+  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_add")}(text, text, text, text, text, bytea, boolean) RETURNS text LANGUAGE plpgsql AS $add$
 DECLARE bound text := (SELECT network FROM ${ownerTable});
 BEGIN
   IF bound IS NULL THEN
@@ -148,13 +152,15 @@ BEGIN
     bound := (SELECT network FROM ${ownerTable});
   END IF;
   IF bound IS DISTINCT FROM $1 THEN
-    PERFORM ${inSchema(name, "_fail")}(format('${text} belongs to the network "%s", so nothing was added for "%s". '
+    RETURN ${inSchema(name, "_fail")}(format('${text} belongs to the network "%s", so nothing was added for "%s". '
       'Give each application its own table with the option "table", or hand this one over with: mosaik outbox bind', bound, $1));
-    RETURN;
   END IF;
   ${deferGuard(name)};
-  PERFORM set_config('${addingStatement}', ${currentStatement}, true);
+  PERFORM set_config('${addingStatement}', current_query(), true);
   INSERT INTO ${sql} (target, key, job_id, signal, payload) VALUES ($2, nullif($3, ''), nullif($4, ''), nullif($5, ''), $6);
+  PERFORM ${waitForDisk};
+  IF $7 THEN PERFORM pg_notify('${bare}', ''); END IF;
+  RETURN '';
 END $add$;
 `;
 }
@@ -195,20 +201,23 @@ export interface NewRow {
   readonly payload: Uint8Array;
 }
 
-/** The statement that inserts a row. Its values stand in its text, because libraries disagree on placeholders. */
-export function insertStatement(name: TableName, notify: boolean, row: NewRow): string {
-  const texts = [row.network, row.target, row.key, row.jobId, row.signal]
-    .map(textLiteral)
-    .join(", ");
-  const adding = `${inSchema(name, "_add")}(${texts}, decode('${encodeHex(row.payload)}', 'hex'))`;
-  return `/* outbox insert */ SELECT ${adding}, ${waitForDisk}${notify ? `, pg_notify('${name.bare}', '')` : ""}`;
+/** The statement that inserts a row. The payload is a text too, because libraries disagree on how to pass bytes. */
+export function insertStatement(name: TableName, notify: boolean, row: NewRow): Statement {
+  const texts = [row.network, row.target, row.key, row.jobId, row.signal].map(storableText);
+  return {
+    sql: `/* outbox insert */ SELECT ${inSchema(name, "_add")}($1, $2, $3, $4, $5, decode($6, 'hex'), ${notify}) AS refusal`,
+    parameters: [...texts, encodeHex(row.payload)],
+  };
 }
 
 /** The statement that takes the place of an insert whose arguments were refused, and makes the commit fail. */
-export function failStatement(name: TableName, reason: string): string {
+export function failStatement(name: TableName, reason: string): Statement {
   // A character that the encoding of the database lacks would abort the transaction.
-  const ascii = reason.slice(0, errorLengthMax).replace(/\P{ASCII}/gu, "?");
-  return `/* outbox fail */ SELECT ${inSchema(name, "_fail")}(${textLiteral(ascii)})`;
+  const ascii = storableText(reason.slice(0, errorLengthMax)).replace(/\P{ASCII}/gu, "?");
+  return {
+    sql: `/* outbox fail */ SELECT ${inSchema(name, "_fail")}($1) AS refusal`,
+    parameters: [ascii],
+  };
 }
 
 /** PostgreSQL cannot store the character U+0000, so that is replaced. */

@@ -95,49 +95,57 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
       expect(job).toMatchObject({ key: text, value: text });
     });
 
-    it("commit: calls that are not awaited commit with the transaction, in their order", async () => {
+    it("commit: calls that are awaited together keep their order", async () => {
       const keys = [..."abcdefgh"];
-      await library.transaction(async (tx) => {
-        await order(tx);
-        for (const key of keys) forget(add(tx, key));
-      });
-      expect(await stored()).toEqual({ orders: 1, rows: keys, calls: keys.map(() => "added") });
+      await library.transaction((tx) => Promise.all(keys.map((key) => add(tx, key))));
+      expect(await stored()).toMatchObject({ rows: keys });
     });
 
-    it("commit: a call that is not awaited commits, although the connection is busy", async () => {
+    it.each(["idle", "busy"])(
+      "commit: a call that is not awaited commits or rejects, if the connection is %s",
+      async (state) => {
+        const keys = [..."abc"];
+        await library.transaction(async (tx) => {
+          if (state === "busy") tx.query("SELECT pg_sleep(0.01)::text").then(null, () => {});
+          for (const key of keys) forget(add(tx, key));
+        });
+        const { rows, calls } = await stored();
+        expect(rows).toEqual(keys.filter((_, at) => calls[at] === "added"));
+      },
+    );
+
+    it("commit: no method of the transaction is replaced", async () => {
       await library.transaction(async (tx) => {
-        tx.query("SELECT pg_sleep(0.01)::text").then(null, () => {});
-        forget(add(tx, "a"));
+        const { queryRunner = tx.handle } = Object(tx.handle);
+        const methods = () =>
+          ["commit", "rollback", "commitTransaction"].map((name) => queryRunner[name]);
+        const before = methods();
+        await add(tx, "a");
+        expect(methods()).toEqual(before);
       });
-      expect(await stored()).toMatchObject({ rows: ["a"], calls: ["added"] });
     });
 
-    describe.each(["caught", "not awaited"])("failed call that is %s", (how) => {
-      it.each<[string, (tx: Transaction) => Promise<unknown>, string, string]>([
-        ["an invalid value", (tx) => add(tx, "a", 7 as never), "refused", "expected string"],
-        [
-          "the table of another network",
-          (tx) => {
-            const { data, elect, discovery } = node;
-            const blog = createOutbox({ name: "blog", data, elect, discovery });
-            return blog.add(tx.handle, Shipments, "a");
-          },
-          "added",
-          "belongs to the network",
-        ],
-      ])("the commit throws for %s", async (_, call, outcome, reason) => {
+    it.each([
+      { code: "INVALID_VALUE", name: "outbox", value: 7, reason: "expected string" },
+      { code: "WRONG_NETWORK", name: "blog", value: "a", reason: "belongs to the network" },
+    ])(
+      "failed call: it rejects with $code, and the commit throws too",
+      async ({ code, name, value, reason }) => {
+        const { data, elect, discovery } = node;
+        const mistaken = createOutbox({ name, data, elect, discovery });
         const committing = library.transaction(async (tx) => {
           await order(tx);
           await add(tx, "good");
-          forget(call(tx));
-          if (how === "caught") await Promise.all(outcomes);
+          await expect(mistaken.add(tx.handle, Shipments, value as never)).rejects.toMatchObject({
+            code,
+          });
         });
         expect(await messageOf(committing)).toMatch(
           new RegExp(`rolled back, because a call of the outbox has failed in it: .*${reason}`),
         );
-        expect(await stored()).toEqual({ orders: 0, rows: [], calls: [outcome] });
-      });
-    });
+        expect(await stored()).toMatchObject({ orders: 0, rows: [] });
+      },
+    );
 
     it("rollback: no row stays, whether or not its call was awaited", async () => {
       const failing = library.transaction(async (tx) => {
@@ -182,24 +190,19 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
       expect(await stored()).toMatchObject({ rows: [] });
     });
 
-    it.each(["awaited", "not awaited"])(
-      "savepoint: its rollback undoes only its own rows, whose calls are %s",
-      async (how) => {
-        const call =
-          how === "awaited" ? add : (tx: Transaction, key: string) => forget(add(tx, key));
-        await library.transaction(async (tx) => {
-          await call(tx, "before");
-          const failing = tx.nested(async (inner) => {
-            await call(inner, "undone");
-            throw soldOut;
-          });
-          await expect(failing).rejects.toThrow(soldOut);
-          await tx.nested(async (inner) => call(inner, "released"));
-          await call(tx, "after");
+    it("savepoint: its rollback undoes only its own rows", async () => {
+      await library.transaction(async (tx) => {
+        await add(tx, "before");
+        const failing = tx.nested(async (inner) => {
+          await add(inner, "undone");
+          throw soldOut;
         });
-        expect(await stored()).toMatchObject({ rows: ["before", "released", "after"] });
-      },
-    );
+        await expect(failing).rejects.toThrow(soldOut);
+        await tx.nested(async (inner) => add(inner, "released"));
+        await add(tx, "after");
+      });
+      expect(await stored()).toMatchObject({ rows: ["before", "released", "after"] });
+    });
 
     it("savepoint: the transaction can go on after a call has failed under it", async () => {
       await library.transaction(async (tx) => {

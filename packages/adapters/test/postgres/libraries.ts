@@ -36,6 +36,7 @@ export interface Library {
 const heavyPackages = [
   "@prisma/adapter-pg@7.10.1",
   "@prisma/client@7.10.1",
+  "@prisma/orm-postgres@8.0.1",
   "knex@3.3.0",
   "pg@8.23.1",
   "prisma@7.10.1",
@@ -127,7 +128,11 @@ export const libraries: Record<string, (url: string) => Library | Promise<Librar
         client.release();
       }
     }
-    return { wrongHandles: [pool, (sql) => pool.query(sql)], transaction, close: () => pool.end() };
+    return {
+      wrongHandles: [pool, (sql: string, parameters: string[]) => pool.query(sql, parameters)],
+      transaction,
+      close: () => pool.end(),
+    };
   },
   "Postgres.js"(url) {
     const db = postgres(url, { onnotice: () => {} });
@@ -177,7 +182,8 @@ export const libraries: Record<string, (url: string) => Library | Promise<Librar
       const nested = nesting<"transaction", Runs<"raw">>("transaction", trx, query);
       try {
         await work({ handle: trx, query: (sql) => query(trx, sql), nested });
-        await trx.commit();
+        // `commit()` resolves even if PostgreSQL has refused.
+        await Promise.all([trx.commit(), trx.executionPromise]);
       } catch (error) {
         await trx.rollback();
         throw error;
@@ -193,17 +199,25 @@ export const libraries: Record<string, (url: string) => Library | Promise<Librar
     );
     return { wrongHandles: [db, db.manager], transaction, close: () => db.destroy() };
   },
-  Prisma(url) {
+  "Prisma 7"(url) {
     const [{ PrismaClient }, { PrismaPg }] = [load("@prisma/client"), load("@prisma/adapter-pg")];
     const db = new PrismaClient({
       adapter: new PrismaPg({ connectionString: url }),
       transactionOptions: { maxWait: 60_000, timeout: 60_000 },
     });
-    const transaction = nesting<"$transaction", Runs<"$executeRawUnsafe">>(
+    const transaction = nesting<"$transaction", Runs<"$queryRawUnsafe">>(
       "$transaction",
       db,
-      (tx, sql) => tx.$executeRawUnsafe(sql),
+      (tx, sql) => tx.$queryRawUnsafe(sql),
     );
     return { wrongHandles: [db], transaction, close: () => db.$disconnect() };
+  },
+  "Prisma 8"(url) {
+    const contract = load("@prisma/orm-postgres/contract-builder").defineContract({});
+    const db = load("@prisma/orm-postgres/runtime").default({ contract, url });
+    const transaction = nesting<"transaction", Runs<"execute">>("transaction", db, (tx, sql) =>
+      tx.execute(db.raw.sql([sql]).affectedCount().build()),
+    );
+    return { wrongHandles: [db], transaction, close: () => db.close() };
   },
 };

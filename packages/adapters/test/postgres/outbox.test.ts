@@ -156,55 +156,49 @@ describe("adding in a transaction", () => {
     },
   );
 
-  it("adds no row outside a transaction, with a driver that prepares its statements or with one that does not", async () => {
-    await using node = await createTestNode(quiet);
-    const outbox = createOutbox(node);
-    const refusal = { code: "25P01", message: expect.stringMatching(/outside a transaction/) };
-    for (const run of [(sql: string) => db.query(sql), (sql: string) => db.exec(sql)])
+  it.each([0, 5_000])(
+    "tells a transaction from none behind a tracer's comment of %i characters",
+    async (length) => {
+      await using node = await createTestNode(quiet);
+      const outbox = createOutbox(node);
+      const run: RunQuery = (sql, parameters) =>
+        db.query(`/* ${"x".repeat(length)} */ ${sql}`, parameters);
+      const refusal = { code: "25P01", message: expect.stringMatching(/outside a transaction/) };
       await expect(outbox.add(run, Mails, "alone")).rejects.toMatchObject(refusal);
-    expect(await rowsLeft()).toEqual([]);
-  });
+      await run("BEGIN", []);
+      await outbox.add(run, Bills, "inside").finally(() => run("COMMIT", []));
+      expect(await rowsLeft()).toMatchObject([{ target: "bills" }]);
+    },
+  );
 
-  it("commits with a transaction of Drizzle on PGlite that does not wait for it", async () => {
-    await using node = await createTestNode(quiet);
-    let adding: Promise<unknown> | undefined;
-    await drizzle(db).transaction(async (tx) => {
-      adding = createOutbox(node).add(tx, Mails, "ann");
-    });
-    await adding;
-    expect(await rowsLeft()).toHaveLength(1);
-  });
-
-  it("refuses a transaction whose commit it cannot make wait, and fails that transaction", async () => {
+  it("sends the same statement for all values, and another for all mistakes", async () => {
     await using node = await createTestNode(quiet);
     const outbox = createOutbox(node);
-    const prismaId = Symbol.for("prisma.client.transaction.id");
-    const handles: ((run: RunQuery) => Queryable)[] = [
-      ($executeRawUnsafe) => ({ $executeRawUnsafe, _engine: { transaction() {} } }),
-      ($executeRawUnsafe) => ({ $executeRawUnsafe, [prismaId]: "7" }),
-      (query) => ({ query }),
-      (query) => ({ query, queryRunner: { commitTransaction() {} } }),
-      (execute) => ({ execute }),
-      (raw) => ({ raw }),
-      (raw) => Object.freeze({ raw, commit() {}, rollback() {} }),
-    ];
-    for (const handleOf of handles) {
-      const committing = db.transaction(async (tx) => {
-        const adding = outbox.add(
-          handleOf((sql) => tx.query(sql)),
-          Mails,
-          "ann",
-        );
-        await expect(adding).rejects.toThrow(/whose commit can be made to wait/);
-      });
-      await expect(committing).rejects.toThrow(/rolled back.*whose commit can be made to wait/);
-    }
+    const statements = new Set<string>();
+    const logger = { logQuery: (sql: string) => void statements.add(sql) };
+    const committing = drizzle(db, { logger }).transaction(async (tx) => {
+      for (const name of ["ann", "bob"]) {
+        await outbox.add(tx, Mails, name, { id: name, key: name });
+        await expect(outbox.add(tx, Mails, name, { [name]: 1 } as never)).rejects.toThrow(name);
+      }
+    });
+    await expect(committing).rejects.toMatchObject({ code: "23514" });
+    expect(statements.size).toBe(2);
+  });
+
+  it("fails the call and the transaction of a function that does not return its rows", async () => {
+    await using node = await createTestNode(quiet);
+    const committing = db.transaction(async (tx) => {
+      const run: RunQuery = async (sql, parameters) => void (await tx.query(sql, parameters));
+      await expect(createOutbox(node).add(run, Mails, "ann")).rejects.toThrow(TypeError);
+    });
+    await expect(committing).rejects.toThrow(/rolled back.*must resolve with the rows/);
   });
 
   it("says what is wrong with a call", async () => {
     await using node = await createTestNode(quiet);
     const outbox = createOutbox(node);
-    const tx = (sql: string) => db.query(sql);
+    const tx: RunQuery = (sql, parameters) => db.query(sql, parameters);
     const handle = await node.open(Mails);
     await expect(outbox.add(tx, Mails, 7 as never)).rejects.toMatchObject({
       code: "INVALID_VALUE",
@@ -217,8 +211,6 @@ describe("adding in a transaction", () => {
     await expect(outbox.append(tx, Mails as never, "a")).rejects.toThrow(/made by defineEventLog/);
     await expect(outbox.add(db, Mails, "a")).rejects.toThrow(/is a PGlite database/);
     await expect(outbox.add({} as never, Mails, "a")).rejects.toThrow(/must be an object of pg/);
-    const prisma8 = { query: tx, execute: tx, raw: { sql: tx } };
-    await expect(outbox.add(prisma8, Mails, "a")).rejects.toThrow(/Prisma 8.*tx.raw.sql/);
     expect(() => createOutbox(node, { table: 'a"; --' })).toThrow(RangeError);
     await db.transaction(async (open) => {
       expect(() => outbox.relay(open as never)).toThrow(/must be a Pool of pg/);

@@ -47,7 +47,7 @@ it("the first insert gives the table to its network, and the data nodes are not 
   for (const dataNode of cluster.dataNodes) cluster.crash(dataNode);
   await send(renamed(node, "shop's"));
   await expect(send(renamed(node, "blog"))).rejects.toMatchObject({
-    code: "23514",
+    code: "WRONG_NETWORK",
     message: expect.stringMatching(
       /belongs to the network "shop's", so nothing was added for "blog"/,
     ),

@@ -154,7 +154,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
         (await pool.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount;
       await vi.waitUntil(isWaiting, patiently);
     });
-    expect(await second).toBe("23514");
+    expect(await second).toBe("WRONG_NETWORK");
   });
 
   it.skipIf(findPgBouncer() === undefined)(

@@ -25,9 +25,8 @@ export const context = {
   async prisma() {
     const db = await createDatabase();
     const clientOf = (tx: Transaction) => ({
-      [Symbol.for("prisma.client.transaction.id")]: "example",
-      _engine: { transaction() {} },
-      $executeRawUnsafe: (sql: string) => tx.query(sql),
+      $queryRawUnsafe: async (sql: string, ...parameters: string[]) =>
+        (await tx.query(sql, parameters)).rows,
       user: {
         create: ({ data }: { data: { email: string } }) =>
           tx.query("INSERT INTO users VALUES ($1)", [data.email]),

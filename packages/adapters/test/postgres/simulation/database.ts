@@ -48,6 +48,8 @@ export class ModelDatabase {
   readonly #dice: Dice;
   readonly #number: number;
   readonly #rows = new Map<string, StoredRow>();
+  /** The texts that applications have sent, which a tracer would export: one to insert, and one to fail. */
+  readonly #statements = new Set<string>();
   readonly #listeners = new Set<() => void>();
   #owner: { id: string; network: string; clusterIds: string } | undefined;
   #owners = 0;
@@ -72,13 +74,18 @@ export class ModelDatabase {
   begin(): ModelTransaction {
     const inserted: StoredRow[] = [];
     let hasFailed = false;
+    let hasEnded = false;
     return {
-      run: async (sql) => {
+      run: async (sql, parameters) => {
         const [network = "", target = "", key = "", jobId = "", signal = "", payload = ""] =
-          hexValuesOf(sql);
-        hasFailed ||=
-          sql.includes("outbox fail") || this.#ownerFor(network).network !== textOf(network);
-        if (hasFailed) return;
+          parameters;
+        if (this.#statements.add(sql).size > 2)
+          this.#sim.violation("the text of a statement depends on its values");
+        if (hasEnded) throw new Error("the outbox was called outside a transaction");
+        if (sql.includes("outbox fail") || this.#ownerFor(textToHex(network)).network !== network) {
+          hasFailed = true;
+          return [{ refusal: "the row was refused" }];
+        }
         const position = ++this.#lastPosition;
         const id = `${this.#number}-${position}`.padStart(36, "0");
         const isSignal = signal !== "";
@@ -86,17 +93,19 @@ export class ModelDatabase {
         inserted.push({
           id,
           position,
-          target: textOf(target),
-          key: textOf(key),
-          jobId: textOf(jobId),
+          target,
+          key,
+          jobId,
           isSignal,
           line,
           payload,
           attempts: 0,
           retryAt: undefined,
         });
+        return [{ refusal: "" }];
       },
       commit: () => {
+        hasEnded = true;
         if (this.isDown || hasFailed) return false;
         for (const row of inserted) this.#rows.set(row.id, row);
         if (inserted.some(({ position }) => position < this.#lastRead))

@@ -107,6 +107,18 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
         if (!tx.commit()) return sim.count("rollbacks");
         if (isMistaken) sim.violation("a transaction has committed although a call had failed");
         for (const [at, item] of items.entries()) item.isCommitted ||= own.includes(at);
+        if (own.some((value) => value % 40 === 19))
+          await expectRejection(
+            calls.append(tx.run, Events, -1),
+            "a call has resolved although the commit had overtaken it",
+          );
+      }
+
+      async function expectRejection(call: Promise<void>, violation: string): Promise<void> {
+        await call.then(
+          () => sim.violation(violation),
+          () => {},
+        );
       }
 
       /** Runs a stranger for a while. It has new data in each of its lives. */
@@ -123,7 +135,10 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
             const adding = calls.append(tx.run, Events, -1);
             if (tx.commit()) sim.violation(`a row of the ${machine.name} has been committed`);
             else sim.count("refusedRows");
-            await adding;
+            await expectRejection(
+              adding,
+              "a call has resolved although it has doomed its transaction",
+            );
           }
           await sim.sleep(dice.between(300, 1_000));
         }
