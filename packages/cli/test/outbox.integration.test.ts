@@ -61,5 +61,11 @@ test.skipIf(postgresVersion() === undefined)(
     const site = { nodes: [], join: command.slice(2) };
     const again = { args: ["outbox", "bind", "--yes"], env: { DATABASE_URL: server.url } };
     await golden(site, "outbox-bind", again, ["outbox", "bind"]);
+
+    await pool.query(`UPDATE mosaik.outbox_owner SET location = 'another server';
+      INSERT INTO mosaik.outbox (target, payload) VALUES ('mails', 'x')`);
+    expect((await bind("--yes")).err).toContain("--waiting-rows");
+    expect((await bind("--yes", "--waiting-rows", "discard")).out).toContain("discarded rows: 1");
+    expect((await pool.query("SELECT FROM mosaik.outbox")).rowCount).toBe(0);
   },
 );

@@ -2,7 +2,7 @@ import type { BackoffPolicy } from "@mosaik/primitives/internal";
 
 const KiB = 1_024;
 
-/** The table has a schema of its own, where the migration tools of Prisma and Drizzle leave it alone. */
+/** The table has a schema of its own, so that migration tools can leave it alone. */
 export const tableDefault = "mosaik.outbox";
 /** The longest name of the table or its schema. PostgreSQL cuts names at 63 bytes, and the indexes add a suffix. */
 export const tableNameLengthMax = 48;

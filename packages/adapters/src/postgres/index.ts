@@ -9,6 +9,6 @@
 export type { PGliteDatabase, PgConnection, PgPool, RelayDatabase } from "./connection.ts";
 export type { Queryable, RunQuery } from "./drivers.ts";
 export { createOutbox, type Outbox, type OutboxNode, type OutboxOptions } from "./outbox.ts";
-export type { BindResult } from "./ownership.ts";
+export type { BindOptions, BindResult } from "./ownership.ts";
 export type { OutboxRelay, RelayOptions } from "./relay.ts";
 export { outboxSql } from "./table.ts";

@@ -25,7 +25,7 @@ import type {
 import { tableDefault } from "./config.ts";
 import { checkRelayDatabase, type RelayDatabase } from "./connection.ts";
 import { type Queryable, senderOf } from "./drivers.ts";
-import { type BindResult, bindTable } from "./ownership.ts";
+import { type BindOptions, type BindResult, bindTable } from "./ownership.ts";
 import { ElectedRelay, type OutboxRelay, type RelayOptions } from "./relay.ts";
 import { relayMonitorOf } from "./relay-monitor.ts";
 import { createStatement, failStatement, insertStatement, parseTableName } from "./table.ts";
@@ -152,6 +152,7 @@ export interface Outbox {
    * needs no definitions. It retries after every failure, and reports the problems
    * `outbox.stalled` and `outbox.held` in `node.status`. If the table belongs to another network,
    * or to other data under the same name, it leaves the rows alone and reports `outbox.refused`.
+   * In a logical copy of the database, it reports `outbox.copied` and waits for {@link bind}.
    *
    * @param database - a `Pool` of `pg`, or a PGlite database.
    * @throws `TypeError` for anything else, and `RangeError` for a pool with only one connection.
@@ -168,17 +169,15 @@ export interface Outbox {
    *
    * @param database - a `Pool` of `pg`, or a PGlite database.
    * @throws `NOT_FOUND` if the table does not exist, `UNAVAILABLE` or `NO_QUORUM` if a space does
-   * not answer, and the errors of PostgreSQL.
+   * not answer, `INVALID_CONFIG` for a logical copy of the database without the option `waitingRows`,
+   * `TypeError` for a bad option, and the errors of PostgreSQL.
    * @example
    * ```ts
-   * const { formerNetwork, waitingRows } = await outbox.bind(db);
+   * const { formerNetwork, waitingRows } = await outbox.bind(db, { waitingRows: "run" });
    * console.log(`${waitingRows} rows of ${formerNetwork} now go to ${node.name}`);
    * ```
    */
-  bind(
-    database: RelayDatabase,
-    options?: { readonly signal?: AbortSignal | undefined },
-  ): Promise<BindResult>;
+  bind(database: RelayDatabase, options?: BindOptions): Promise<BindResult>;
 }
 
 /**
@@ -284,9 +283,11 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
       ),
     async bind(database, bindOptions) {
       checkRelayDatabase("bind()", database);
-      checkOptions("bind()", bindOptions, { signal: true });
-      const { signal = client.context.signal } = bindOptions ?? {};
-      return bindTable({ client, host, network, database, table }, signal);
+      checkOptions("bind()", bindOptions, { waitingRows: true, signal: true });
+      const { waitingRows, signal = client.context.signal } = bindOptions ?? {};
+      if (![undefined, "run", "discard"].includes(waitingRows))
+        throw new TypeError(`waitingRows must be "run" or "discard", got "${waitingRows}"`);
+      return bindTable({ client, host, network, database, table }, waitingRows, signal);
     },
   };
 }

@@ -5,6 +5,8 @@
  *
  * A space gets its cluster id when it first starts. Backups contain that id, so restored data still owns the table.
  *
+ * The row also records where the table is, because a logical copy of the database has the same owner and the same rows.
+ *
  * @module
  */
 
@@ -26,16 +28,32 @@ export interface OwnershipParts {
   readonly table: TableName;
 }
 
+/** Options of `outbox.bind`. */
+export interface BindOptions {
+  /**
+   * What becomes of all rows that are in the table. `"run"` delivers them, even if the original of
+   * a copied database has done so too. `"discard"` deletes them, which is **data loss** unless they
+   * are delivered elsewhere. A logical copy requires this option. Otherwise the default is `"run"`.
+   */
+  readonly waitingRows?: "run" | "discard" | undefined;
+  /** Stops the wait. The table may have been bound all the same. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 /** What `outbox.bind` has found. */
 export interface BindResult {
   /** The name of the network to which the table belonged, or this network's name if it belonged to none. */
   readonly formerNetwork: string;
-  /** The number of rows that were waiting in the table. They are now delivered to this network. */
+  /** The number of rows that were waiting in the table. Unless they were discarded, they now go to this network. */
   readonly waitingRows: number;
 }
 
 /** Gives a table to the data that this network has now. */
-export async function bindTable(parts: OwnershipParts, signal: AbortSignal): Promise<BindResult> {
+export async function bindTable(
+  parts: OwnershipParts,
+  decision: BindOptions["waitingRows"],
+  signal: AbortSignal,
+): Promise<BindResult> {
   const { client, network } = parts;
   await client.meetNetwork({ signal });
   const clusterIds = Object.fromEntries(
@@ -47,7 +65,14 @@ export async function bindTable(parts: OwnershipParts, signal: AbortSignal): Pro
     await rows.identify(); // its error explains a missing table
     for (;;) {
       const [owner, waitingRows] = [await rows.readOwner(network), await rows.count()];
-      if (await rows.changeOwner(owner, { network, clusterIds }, "replace"))
+      if (owner.state === "copy" && decision === undefined) {
+        throw new MosaikError(
+          "INVALID_CONFIG",
+          `${parts.table.text} was not bound, because it is a copy whose waiting rows (${waitingRows}) may have been delivered ` +
+            'from the original. Set the option waitingRows (--waiting-rows on the command line) to "run" or "discard"',
+        );
+      }
+      if (await rows.changeOwner(owner, { network, clusterIds }, "replace", decision))
         return { formerNetwork: owner.network, waitingRows };
     }
   });
@@ -82,13 +107,24 @@ export class OwnershipCheck {
     return this.#clusterIds.has(clusterId);
   }
 
-  /** @throws `CONFLICT` if the table has got another owner since the spaces were checked. */
+  /** @throws `CONFLICT` if the table has got another owner, or has become a copy, since the spaces were checked. */
   checkOwnerId(id: string | null): void {
     if (id !== this.#ownerId)
       throw new MosaikError(
         "CONFLICT",
-        "the table has been bound anew, which the relay now checks",
+        "the table has been bound anew or replaced by a copy, which the relay now checks",
       );
+  }
+
+  /** Waits while the table is a logical copy that nobody has bound, and reports a problem meanwhile. */
+  async waitWhileCopy(signal: AbortSignal): Promise<void> {
+    const { client, network } = this.#parts;
+    for (;;) {
+      const { state } = await withRows(this.#parts, signal, (rows) => rows.readOwner(network));
+      this.#report.copied(state === "copy");
+      if (state === "bound") return;
+      await sleep(client.context.clock, relayBackoff.longestMs, signal);
+    }
   }
 
   /** Waits until the table belongs to the data of a space, and reports a problem meanwhile. */
@@ -112,6 +148,8 @@ export class OwnershipCheck {
     const { network } = this.#parts;
     for (;;) {
       const owner = await withRows(this.#parts, signal, (rows) => rows.readOwner(network));
+      if (owner.state === "copy")
+        throw new MosaikError("CONFLICT", "the table has been replaced by a copy");
       if (owner.network === network && owner.clusterIds[space] === clusterId) {
         this.#takeOver?.formerOwners.add(clusterId);
         this.#ownerId ??= owner.id;

@@ -15,6 +15,13 @@ export const OutboxRefused = defineProblem<{ table: string; space: string }>("ou
   logLevel: "warn", // The rows are safe in the table.
 });
 
+export const OutboxCopied = defineProblem<{ table: string }>("outbox.copied", {
+  severity: "error",
+  title: ({ table }) => `A relay of the outbox ${table} cannot deliver`,
+  remedy: "its database is a copy; to use it, run `mosaik outbox bind` with --waiting-rows",
+  logLevel: "warn", // The rows are safe in the table.
+});
+
 export const OutboxUnattended = defineProblem<{ table: string }>("outbox.unattended", {
   severity: "error",
   title: ({ table }) => `The outbox ${table} has no relay`,

@@ -38,6 +38,7 @@ export interface RelayOptions {
    * For development, where the data nodes often start empty: the relay takes the table and its
    * rows, even if they belong to another network or to other data. **If the database is that of
    * production, this takes its jobs away.** Default: `false`, and such a relay is refused.
+   * A logical copy of a database needs `bind` even with this option.
    */
   readonly takeOver?: boolean | undefined;
 }
@@ -139,6 +140,8 @@ export class ElectedRelay implements OutboxRelay {
     await client.meetNetwork({ signal: this.#stop.signal });
     const parts = { client, host, network, table, database: this.#database };
     const ownership = new OwnershipCheck(parts, this.#report, this.#takeOver);
+    // A copy may share its election with the original, whose relays it must not keep from leading.
+    await ownership.waitWhileCopy(this.#stop.signal);
     await using elections = new SpaceElections(node, name, ownership, this.#stop.signal);
     using _syncing = { [Symbol.dispose]: every(clock, endCheckMs, () => elections.syncSpaces()) };
     for (;;) {

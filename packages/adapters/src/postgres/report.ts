@@ -1,7 +1,7 @@
 import { defineMetric, type LogFacts } from "@mosaik/primitives";
 import { inspectable } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, ProblemReporter } from "@mosaik/store/internal";
-import { OutboxHeld, OutboxRefused, OutboxStalled } from "./problems.ts";
+import { OutboxCopied, OutboxHeld, OutboxRefused, OutboxStalled } from "./problems.ts";
 
 const metrics = {
   delivered: defineMetric("mosaik_outbox_delivered_total", {
@@ -86,6 +86,16 @@ export class RelayReport implements Disposable {
       "or restore the table's data. To give the table and its rows to this network, run `mosaik outbox bind`, " +
       "or in development pass { takeOver: true } to relay()";
     this.#problems.set(OutboxRefused, { table: this.#table, space }, message);
+  }
+
+  copied(isCopy: boolean): void {
+    if (!isCopy) return this.#problems.clear(OutboxCopied);
+    this.recovered(); // the database answers
+    const message =
+      `the relay delivers nothing from ${this.#table}, because its database was restored from a dump, logically replicated, ` +
+      "upgraded or renamed, so its rows may have been delivered from the original. To use this database from now on, " +
+      "run `mosaik outbox bind` with `--waiting-rows run` or `--waiting-rows discard`";
+    this.#problems.set(OutboxCopied, { table: this.#table }, message);
   }
 
   tookOver(reason: string): void {

@@ -2,7 +2,14 @@ import { digest, MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
 import { errorLengthMax, heldCount, pageLimits, statementTimeoutMs } from "./config.ts";
 import type { RelayConnection } from "./connection.ts";
-import { type TableName, textFromHex, textLiteral, textToHex, waitForDisk } from "./table.ts";
+import {
+  locationOf,
+  type TableName,
+  textFromHex,
+  textLiteral,
+  textToHex,
+  waitForDisk,
+} from "./table.ts";
 
 /** The id of a row. Ids are written into SQL, so nothing else may pass for an id. */
 export const RowId: v.GenericSchema<string> = v.pipe(v.string(), v.regex(/^[0-9a-f-]{36}$/));
@@ -27,7 +34,7 @@ export interface OutboxRow {
   readonly ageMs: number;
   readonly attempts: number;
   readonly state: "new" | "held";
-  /** The id of the table's owner at the moment at which the row was read. */
+  /** The id of the table's owner at the moment at which the row was read, or `null` in a logical copy. */
   readonly ownerId: string | null;
 }
 
@@ -51,12 +58,15 @@ export interface TableOwner {
   readonly network: string;
   /** The cluster id of each space, by the name of the space. It is empty until the first relay has run. */
   readonly clusterIds: Readonly<Record<string, string>>;
+  /** A `"copy"` is a logical copy of the table that has not been bound since. */
+  readonly state: "bound" | "copy";
 }
 
 const TableOwner: v.GenericSchema<unknown, TableOwner> = v.object({
   id: RowId,
   network: v.string(),
   clusterIds: v.pipe(v.string(), v.parseJson(), v.record(v.string(), v.string())),
+  state: v.picklist(["bound", "copy"]),
 });
 
 /** A row that stays in the table for now. */
@@ -123,27 +133,41 @@ export class OutboxRows {
   /** Reads the owner. A table that has no owner is given to `network`. */
   async readOwner(network: string): Promise<TableOwner> {
     const { ownerTable } = this.#table;
+    // A restore creates the primary key after the rows, so naming that key makes the insert fail until the owner is back.
+    // A subscriber loses its location, so that it is still a copy when its subscription has been dropped.
     const [row] = await this.#run(
       "owner",
-      `INSERT INTO ${ownerTable} (network) VALUES (${textLiteral(network)}) ON CONFLICT DO NOTHING;
-      SELECT id::text, network, cluster_ids::text AS "clusterIds" FROM ${ownerTable}`,
+      `INSERT INTO ${ownerTable} (network) VALUES (${textLiteral(network)}) ON CONFLICT (is_only_row) DO NOTHING;
+      UPDATE ${ownerTable} SET location = NULL WHERE location IS NOT NULL AND NOT subscriptions @> ${subscriptionsOf(this.#table)};
+      SELECT id::text, network, cluster_ids::text AS "clusterIds",
+        CASE WHEN ${isBoundHere(this.#table)} THEN 'bound' ELSE 'copy' END AS state FROM ${ownerTable}`,
     );
     return v.parse(TableOwner, row);
   }
 
-  /** Changes the owner by compare-and-set, and returns false if the owner is no longer `before`. */
+  /**
+   * Changes the owner by compare-and-set, and returns false if the owner is no longer `before`.
+   *
+   * @param waitingRows - what becomes of the rows. Without it, they stay, and a copy remains a copy.
+   */
   async changeOwner(
     before: TableOwner,
-    { network, clusterIds }: Omit<TableOwner, "id">,
+    { network, clusterIds }: Pick<TableOwner, "network" | "clusterIds">,
     how: "extend" | "replace",
+    waitingRows?: "run" | "discard",
   ): Promise<boolean> {
+    const table = this.#table;
+    const bindHere = `, location = ${locationOf(table)}, subscriptions = ${subscriptionsOf(table)}`;
+    const discard = `, discarded AS (DELETE FROM ${table.sql} WHERE EXISTS (SELECT FROM changed))`;
     const json = (value: object): string => `${textLiteral(JSON.stringify(value))}::jsonb`;
     const changed = await this.#run(
       how,
       `SELECT ${waitForDisk};
-      UPDATE ${this.#table.ownerTable} SET id = ${how === "extend" ? "id" : "gen_random_uuid()"},
-        network = ${textLiteral(network)}, cluster_ids = ${json(clusterIds)}
-      WHERE id = '${before.id}' AND cluster_ids = ${json(before.clusterIds)} RETURNING true`,
+      WITH changed AS (
+        UPDATE ${table.ownerTable} SET id = ${how === "extend" ? "id" : "gen_random_uuid()"},
+          network = ${textLiteral(network)}, cluster_ids = ${json(clusterIds)}${waitingRows === undefined ? "" : bindHere}
+        WHERE id = '${before.id}' AND cluster_ids = ${json(before.clusterIds)} RETURNING id
+      )${waitingRows === "discard" ? discard : ""} SELECT true FROM changed`,
     );
     return changed.length > 0;
   }
@@ -187,7 +211,8 @@ export class OutboxRows {
     const rows = await this.#run(
       "read",
       `SET LOCAL synchronous_commit = off;
-      ${waiting} SELECT id::text, target, key, attempts::text, (SELECT id::text FROM ${ownerTable}) AS "ownerId",
+      ${waiting} SELECT id::text, target, key, attempts::text,
+        (SELECT id::text FROM ${ownerTable} WHERE ${isBoundHere(this.#table)}) AS "ownerId",
         CASE WHEN retry_at IS NULL THEN 'new' ELSE 'held' END AS state,
         CASE WHEN length(payload) <= ${pageLimits.payloadBytes} THEN encode(payload, 'hex') END AS payload,
         floor(1000 * greatest(0, extract(epoch FROM now()) - extract(epoch FROM created_at)))::text AS "ageMs",
@@ -259,6 +284,19 @@ export class OutboxRows {
   #run(purpose: string, sql: string): Promise<readonly unknown[]> {
     return this.#connection.run(`/* outbox ${purpose} */ ${preamble}\n${sql}`);
   }
+}
+
+/** The SQL expression for the subscriptions of logical replication that write into a table. */
+function subscriptionsOf({ sql }: TableName): string {
+  return `ARRAY(SELECT srsubid FROM pg_subscription_rel WHERE srrelid = to_regclass('${sql}'))`;
+}
+
+/**
+ * The condition on the owner's row that a logical copy fails. The location is not enough, because a replica may have
+ * begun as a physical copy, or have got an owner of its own before it subscribed.
+ */
+function isBoundHere(table: TableName): string {
+  return `location = ${locationOf(table)} AND subscriptions @> ${subscriptionsOf(table)}`;
 }
 
 function idArray(ids: readonly string[]): string {

@@ -52,6 +52,14 @@ export function outboxSql(table: string = tableDefault): string {
   return schema + tableStatements(name);
 }
 
+/**
+ * The SQL expression for where a table is, which a failover keeps and a logical copy does not. The table's OID reveals a
+ * dump that was restored under the same name on the same server. None of this needs a privilege.
+ */
+export function locationOf({ sql }: TableName): string {
+  return `concat_ws('/', (pg_control_system()).system_identifier, current_database(), to_regclass('${sql}')::oid)`;
+}
+
 // Receipts name rows by `id`, because a `position` is used again after TRUNCATE, and in every other database.
 function tableStatements(name: TableName): string {
   const { sql, bare, ownerTable } = name;
@@ -76,7 +84,9 @@ CREATE TABLE IF NOT EXISTS ${ownerTable} (
   is_only_row boolean PRIMARY KEY DEFAULT true CHECK (is_only_row),
   id uuid NOT NULL DEFAULT gen_random_uuid(),
   network text NOT NULL,
-  cluster_ids jsonb NOT NULL DEFAULT '{}'
+  cluster_ids jsonb NOT NULL DEFAULT '{}',
+  location text DEFAULT ${locationOf(name)},
+  subscriptions oid[] NOT NULL DEFAULT '{}'
 );
 ${guardStatements(name)}${failFunction(name)}${addFunction(name)}`;
 }

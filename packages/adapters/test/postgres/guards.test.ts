@@ -154,7 +154,13 @@ describe("a relay stops delivering", () => {
     let connections = 0;
     await append();
     outbox.relay(
-      intercepted((sql) => db.exec(sql.replace("current_database()", () => `'${++connections}'`))),
+      intercepted((sql) =>
+        db.exec(
+          sql.includes("outbox identify")
+            ? sql.replace("current_database()", `'${++connections}'`)
+            : sql,
+        ),
+      ),
     );
     await node.advance(1_000);
     expect(await counts()).toEqual({ events: 0, rows: 1 });

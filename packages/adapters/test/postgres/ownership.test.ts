@@ -223,3 +223,57 @@ it("bind tries again if the owner changes just before its update", async () => {
   const { formerNetwork } = await node.advanceUntil(createOutbox(node).bind(racing));
   expect([formerNetwork, await recordedSpaces()]).toEqual(["blog", ["default"]]);
 });
+
+/** Replaces the tables by new tables with the same rows, as restoring a dump into the same database does. */
+async function restoreDump(): Promise<void> {
+  await db.exec(`ALTER SCHEMA mosaik RENAME TO dumped; ${outboxSql()}
+    INSERT INTO mosaik.outbox OVERRIDING SYSTEM VALUE SELECT * FROM dumped.outbox;
+    INSERT INTO mosaik.outbox_owner SELECT * FROM dumped.outbox_owner;
+    DROP SCHEMA dumped CASCADE`);
+}
+
+it.each([
+  ["run", 2],
+  ["discard", 1],
+] as const)(
+  "a logical copy delivers nothing, even with takeOver, until bind says %s",
+  async (waitingRows, jobs) => {
+    await using node = await startWithData(1);
+    const outbox = createOutbox(node);
+    await send(node);
+    await restoreDump();
+    outbox.relay(db, { takeOver: true });
+    await expect(node.advanceUntil(outbox.bind(db))).rejects.toMatchObject({
+      code: "INVALID_CONFIG",
+    });
+    await expect(outbox.bind(db, { waitingRows: "drop" as never })).rejects.toThrow(TypeError);
+    await node.advance(3_000);
+    expect([problemsOf(node), await waitingIn(node)]).toEqual([["outbox.copied"], 0]);
+
+    await node.advanceUntil(outbox.bind(db, { waitingRows }));
+    await send(node);
+    await node.advance(3_000);
+    expect([problemsOf(node), await waitingIn(node), await rowsLeft()]).toEqual([[], jobs, []]);
+  },
+);
+
+it("a leading relay stops when a dump is restored into its database", async () => {
+  await using node = await startWithData(1);
+  createOutbox(node).relay(db);
+  await node.advance(3_000);
+  await restoreDump();
+  await send(node);
+  await node.advance(3_000);
+  expect([problemsOf(node), await waitingIn(node)]).toEqual([["outbox.copied"], 0]);
+});
+
+it("a relay does not claim a table whose restore has not yet reached the owner", async () => {
+  await using node = await startWithData(1);
+  await send(node);
+  await db.exec(
+    "DELETE FROM mosaik.outbox_owner; ALTER TABLE mosaik.outbox_owner DROP CONSTRAINT outbox_owner_pkey",
+  );
+  await bindTo(node);
+  expect((await db.query("SELECT id FROM mosaik.outbox_owner")).rows).toEqual([]);
+  expect(await waitingIn(node)).toBe(0);
+});

@@ -279,6 +279,22 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
     await expect.poll(async () => (await mails()).sort(), patiently).toEqual(["here", "there"]);
   });
 
+  it("takes a subscriber for a copy although it has its own owner, also after the subscription", async () => {
+    const replica = connect(await createDatabase());
+    await outbox.createTable(replica);
+    await send("a", replica);
+    await pool.query("CREATE PUBLICATION everything FOR ALL TABLES");
+    await replica.query(`CREATE SUBSCRIPTION replica CONNECTION '${url}' PUBLICATION everything
+      WITH (enabled = false, create_slot = false, slot_name = NONE, copy_data = false)`);
+    outbox.relay(replica);
+    await expect.poll(problems, patiently).toEqual([expect.stringMatching(/logically replicated/)]);
+    await replica.query("DROP SUBSCRIPTION replica");
+    await expect(outbox.bind(replica)).rejects.toMatchObject({ code: "INVALID_CONFIG" });
+    expect(await mails()).toEqual([]);
+    await outbox.bind(replica, { waitingRows: "run" });
+    await expect.poll(mails, patiently).toEqual(["a"]);
+  });
+
   it("listens again after its connection was ended", async () => {
     outbox.relay(connect(url, { application_name: "relay" }), rarely);
     await send("before");

@@ -790,6 +790,12 @@ export function createCommands(environment: Environment): AnyCommand[] {
           ),
         )
         .addOption(new CommandLineOption("--table <name>", "the table (default: mosaik.outbox)"))
+        .addOption(
+          new CommandLineOption(
+            "--waiting-rows <action>",
+            "what to do with the rows in the table; required for a logical copy of a database",
+          ).choices(["run", "discard"] as const),
+        )
         .addHelpText("after", examples("mosaik outbox bind -n shop -s db-1:4180"))
         .action(run(async () => (await import("./outbox.ts")).bindOutbox)),
     ]),

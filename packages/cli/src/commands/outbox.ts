@@ -1,4 +1,4 @@
-import { createOutbox } from "@mosaik/adapters/postgres";
+import { type BindOptions, createOutbox } from "@mosaik/adapters/postgres";
 import { isMosaikError } from "@mosaik/primitives";
 import type { ActFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -11,6 +11,7 @@ import { Printer } from "../output/printer.ts";
 export type BindFlags = ActFlags & {
   readonly databaseUrl?: string | undefined;
   readonly table?: string | undefined;
+  readonly waitingRows?: BindOptions["waitingRows"];
 };
 
 /** Gives an outbox table to the data of the network. */
@@ -28,12 +29,14 @@ export async function bindOutbox(environment: Environment, options: BindFlags): 
   await withNode(environment, options, async (session) => {
     const { name: network } = session.node;
     const outbox = createOutbox(session.node, { table });
-    const question = `give ${place} to the network '${network}'? Its waiting rows will be delivered there, and every other network will be refused`;
+    const { waitingRows } = options;
+    const discards = waitingRows === "discard";
+    const question = `give ${place} to the network '${network}'? Its waiting rows will be ${discards ? "deleted for good" : "delivered there"}, and every other network will be refused`;
     await confirm(environment, options, question);
     const pool = new pg.Pool({ connectionString: databaseUrl });
     try {
-      const found = await outbox.bind(pool, { signal: session.deadline });
-      const text = `${place} now belongs to the data of '${network}' (before: '${found.formerNetwork}'; waiting rows: ${found.waitingRows})`;
+      const found = await outbox.bind(pool, { waitingRows, signal: session.deadline });
+      const text = `${place} now belongs to the data of '${network}' (before: '${found.formerNetwork}'; ${discards ? "discarded" : "waiting"} rows: ${found.waitingRows})`;
       printer.one({ table, network, ...found }, () => [[{ text }]]);
     } catch (cause) {
       if (isMosaikError(cause)) throw cause;

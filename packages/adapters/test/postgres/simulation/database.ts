@@ -50,6 +50,7 @@ export class ModelDatabase {
   readonly #rows = new Map<string, StoredRow>();
   readonly #listeners = new Set<() => void>();
   #owner: { id: string; network: string; clusterIds: string } | undefined;
+  #state: "bound" | "copy" = "bound";
   #owners = 0;
   #lastPosition = 0;
   #lastRead = 0;
@@ -107,6 +108,15 @@ export class ModelDatabase {
     };
   }
 
+  /** Makes this database a logical copy of another. */
+  restoreDumpOf(original: ModelDatabase): void {
+    for (const [id, row] of original.#rows) this.#rows.set(id, { ...row });
+    this.#owner = original.#owner;
+    this.#owners = original.#owners;
+    this.#lastPosition = original.#lastPosition;
+    this.#state = "copy";
+  }
+
   poolOf(process: Process): PgPool {
     return { idleCount: 0, connect: async () => this.#connect(process) };
   }
@@ -136,7 +146,8 @@ export class ModelDatabase {
 
   #execute(sql: string): object[] {
     if (sql.includes("outbox identify")) return [{ place: `database ${this.#number}` }];
-    if (sql.includes("outbox owner")) return [{ ...this.#ownerFor(hexValuesOf(sql)[0] ?? "") }];
+    if (sql.includes("outbox owner"))
+      return [{ ...this.#ownerFor(hexValuesOf(sql)[0] ?? ""), state: this.#state }];
     if (/outbox (extend|replace)/.test(sql)) return this.#changeOwner(sql);
     if (sql.includes("outbox read")) return this.#read(sql);
     if (sql.includes("outbox settle")) {
@@ -161,6 +172,8 @@ export class ModelDatabase {
     if (owner === undefined || !sql.includes(owner.id) || owner.clusterIds !== before) return [];
     const id = sql.includes("outbox extend") ? owner.id : this.#nextOwnerId();
     this.#owner = { id, network, clusterIds };
+    if (sql.includes("location =")) this.#state = "bound";
+    if (sql.includes("DELETE")) this.#rows.clear();
     return [{}];
   }
 

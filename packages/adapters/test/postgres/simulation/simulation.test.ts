@@ -20,6 +20,7 @@ it.each([2, 3, 4].slice(0, inject("seedsMax")))(
       "lockedDeletions",
       "refusedRows",
       "refusedRelays",
+      "copiedRows",
     ]) {
       expect(counts[name], name).toBeGreaterThan(0);
     }

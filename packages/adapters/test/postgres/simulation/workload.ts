@@ -33,6 +33,7 @@ interface Item {
  *
  * A second application with another network name, and a laptop with the same name and data of its own, use the same
  * tables. Their relays must get nothing. The rows of the laptop belong to the cluster, and the others must be refused.
+ * A logical copy of one database must deliver nothing until it is bound, and then none of the rows that were discarded.
  */
 export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly stormMs: number }> =
   {
@@ -48,6 +49,7 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
     plantedBugs,
     create(sim, _plan, dice) {
       const databases = [1, 2].map((number) => new ModelDatabase(sim, dice, number));
+      const copy = new ModelDatabase(sim, dice, 3);
       const items: Item[] = [];
       let actedUntil = 0;
       const arrived = { job: [] as number[], event: [] as number[] };
@@ -135,6 +137,16 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
         await machine.stop();
       }
 
+      async function relayFromCopy(calls: Outbox): Promise<void> {
+        const original = dice.pick(databases);
+        await sim.sleep(dice.between(500, 4_000));
+        while (sim.isStormy && original.size === 0) await sim.sleep(5);
+        copy.restoreDumpOf(original);
+        sim.count("copiedRows", copy.size);
+        copy.onRead = () => sim.violation("a relay has read the rows of a copy before bind");
+        calls.relay(copy.poolOf(running()));
+      }
+
       /** A database fails, or a relay is paused for longer than its lease just after it has read some rows. */
       async function disturb(database: ModelDatabase): Promise<void> {
         await sim.sleep(dice.between(500, 6_000));
@@ -201,6 +213,7 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
               ...[1, 2, 3].map(() => repeat(() => transact(calls, database))),
             ]),
             ...strangers.map((machine) => repeat(() => intrude(machine))),
+            relayFromCopy(calls),
           ]);
           actedUntil = sim.now;
         },
@@ -225,8 +238,13 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
             ...sim.faults.map(({ to }) => Math.min(to, sim.now)),
           );
           await sim.sleep(Math.max(0, calmSince + 20_000 - sim.now));
+          if (!node.status.value.problems.some(({ name }) => name === "outbox.copied"))
+            sim.violation("the relay of a copy reports no problem");
+          await createOutbox(node).bind(copy.poolOf(running()), { waitingRows: "discard" });
+          copy.onRead = () => {};
+          if (copy.size > 0) sim.violation("bind has not discarded the rows of a copy");
           // The receipts of an earlier term stay until their target's next row.
-          for (const database of databases) {
+          for (const database of [...databases, copy]) {
             const tx = database.begin();
             const next = (target: Item["target"]) =>
               items.push({ target, key: undefined, after: [], isCommitted: true }) - 1;
