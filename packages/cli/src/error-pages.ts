@@ -105,7 +105,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     hint: "give the node the ticket that `allow` asks for",
   },
   WRONG_NETWORK: {
-    meaning: "The peer or the folder has another network name or secret.",
+    meaning: "The peer, folder or outbox table has another network name or secret.",
     hint: "use the same network name and secret on all nodes, and at every start",
   },
   VERIFICATION_FAILED: {

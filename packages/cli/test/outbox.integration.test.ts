@@ -65,7 +65,7 @@ test.skipIf(postgresVersion() === undefined)(
     await pool.query(`UPDATE mosaik.outbox_owner SET location = 'another server';
       INSERT INTO mosaik.outbox (target, payload) VALUES ('mails', 'x')`);
     expect((await bind("--yes")).err).toContain("--waiting-rows");
-    expect((await bind("--yes", "--waiting-rows", "discard")).out).toContain("discarded rows: 1");
+    expect((await bind("--yes", "--waiting-rows", "discard")).out).toContain('"waitingRows":1');
     expect((await pool.query("SELECT FROM mosaik.outbox")).rowCount).toBe(0);
   },
 );

@@ -106,7 +106,7 @@ export type ErrorCode =
   | "ALREADY_EXISTS"
   /** This node lacks the ticket or the key that the request needs. Obtain it, then try again. */
   | "NOT_ALLOWED"
-  /** The peer has another network name or another secret, or the folder belongs to another network. Correct the options. */
+  /** The peer has another network name or another secret, or the folder or outbox table belongs to another network. Correct the options. */
   | "WRONG_NETWORK"
   /**
    * A signature, ticket or attestation did not pass its check. Do not trust it, and

@@ -46,3 +46,6 @@ export const rowBackoff: BackoffPolicy = { firstMs: 250, longestMs: 30_000 };
 export const errorLengthMax = 1_000;
 /** How often the held rows are counted while there are any, in milliseconds, and the number at which counting stops. */
 export const heldCount = { everyMs: 5_000, rowsMax: 10_000 } as const;
+
+/** How long a relay waits for the session of a closed connection to end, before it concludes that a proxy has kept it. */
+export const sessionEnd = { pauseMs: 20, checksMax: 50 } as const;

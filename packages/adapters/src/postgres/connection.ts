@@ -1,6 +1,7 @@
 import { type Clock, MosaikError } from "@mosaik/primitives";
 import { abortable, checkType, Deadline, type PollerHost } from "@mosaik/primitives/internal";
-import { answerTimeoutMs } from "./config.ts";
+import { answerTimeoutMs, sessionEnd } from "./config.ts";
+import { firstValueOf } from "./drivers.ts";
 
 /** What the relay needs of a `Pool` of `pg`, or of a pool that is compatible with it. */
 export interface PgPool {
@@ -14,8 +15,6 @@ export interface PgPool {
 
 /** What the relay needs of a client from a {@link PgPool}. */
 export interface PgConnection {
-  /** The process id that the other side has named when the client connected. */
-  readonly processID?: number | null | undefined;
   /** Runs one or more statements. */
   query(sql: string): Promise<unknown>;
   /** Listens for the notifications of `LISTEN`, or for the error that ends the connection. */
@@ -43,8 +42,6 @@ export type RelayDatabase = PgPool | PGliteDatabase;
 export interface RelayConnection extends Disposable {
   /** Runs statements as one transaction, and resolves with the rows of the last statement. */
   run(sql: string): Promise<readonly unknown[]>;
-  /** Whether the connection leads straight to a session of the server, rather than to a proxy such as PgBouncer. */
-  isDirect(): Promise<boolean>;
   /** Calls `wake` for each notification, and when the connection breaks. */
   listen(channel: string, wake: () => void): Promise<void>;
 }
@@ -88,6 +85,20 @@ export async function connect(
     : usePGlite(database, withTimeout);
 }
 
+/** Whether a session of the server outlives its connection, as behind PgBouncer, where other clients would inherit a `LISTEN`. */
+export async function sharesSessions(open: () => Promise<RelayConnection>): Promise<boolean> {
+  let pid: number;
+  {
+    using first = await open();
+    pid = Number(firstValueOf(await first.run("SELECT pg_backend_pid()")));
+  }
+  using second = await open();
+  const pauseIfAlive = `SELECT pg_sleep(${sessionEnd.pauseMs / 1_000}) FROM pg_stat_get_activity(${pid})`;
+  for (let checks = 0; checks < sessionEnd.checksMax; checks++)
+    if ((await second.run(pauseIfAlive)).length === 0) return false;
+  return true;
+}
+
 type WithTimeout = <Value>(start: () => Promise<Value>) => Promise<Value>;
 
 async function connectToPool(pool: PgPool, withTimeout: WithTimeout): Promise<RelayConnection> {
@@ -110,9 +121,6 @@ async function connectToPool(pool: PgPool, withTimeout: WithTimeout): Promise<Re
   };
   return {
     run,
-    // A proxy names a process of its own, because it must receive the requests to cancel a statement.
-    isDirect: async () =>
-      (await run(`SELECT WHERE pg_backend_pid() = ${Number(client.processID ?? 0)}`)).length > 0,
     async listen(channel, wake) {
       onBroken = wake;
       client.on("notification", wake);
@@ -134,7 +142,6 @@ function usePGlite(database: PGliteDatabase, withTimeout: WithTimeout): RelayCon
   let listening: Promise<() => Promise<void>> | undefined;
   return {
     run: async (sql) => lastRows(await withTimeout(() => database.exec(sql))),
-    isDirect: async () => true,
     async listen(channel, wake) {
       const started = database.listen(`"${channel}"`, wake);
       listening = started;

@@ -30,7 +30,7 @@ interface DriverMethods {
   $queryRawUnsafe(sql: string, ...parameters: string[]): PromiseLike<unknown>;
   executeQuery(query: object): PromiseLike<unknown>;
   query(sqlOrPlan: unknown, parameters?: string[]): PromiseLike<unknown>;
-  execute(query: unknown): PromiseLike<unknown> & { getSQL(): { queryChunks: unknown[] } };
+  execute(query: unknown): PromiseLike<unknown>;
   readonly unsafe: RunQuery;
   readonly raw: RunQuery & {
     sql(
@@ -93,13 +93,13 @@ function onPrisma8(db: DriverMethods): RunQuery {
   };
 }
 
+/**
+ * Passes an `SQLWrapper` whose query is compiled already. Importing Drizzle's `sql` on demand would send the first call
+ * later than the others, perhaps into the next transaction, and would depend on how the application is bundled.
+ */
 function onDrizzle(db: DriverMethods): RunQuery {
-  // `execute` sends nothing until it is awaited. So it can stand in for `sql.raw`, which would make Drizzle a dependency.
-  const raw = (text: string) => db.execute(text).getSQL();
-  return (sql, parameters) => {
-    const [first = "", ...texts] = textsAround(sql, parameters);
-    const query = raw(first);
-    for (const [at, text] of texts.entries()) query.queryChunks.push(parameters[at], raw(text));
+  return (sql, params) => {
+    const query = { getSQL: () => ({ toQuery: () => ({ sql, params }) }) };
     return db.execute(query).then(undefined, (error: unknown) => {
       // Drizzle's own error lists the parameters, and lacks the code and the message of the server.
       throw Object(error).cause ?? error;

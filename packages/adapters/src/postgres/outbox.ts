@@ -241,7 +241,8 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
         const message = `the first argument of ${owner} must resolve with the rows of its query, as an array or as { rows }`;
         return failTransaction(new TypeError(message));
       }
-      if (refusal !== "") throw new MosaikError("WRONG_NETWORK", refusal);
+      if (refusal !== "")
+        throw new MosaikError("WRONG_NETWORK", refusal, { detail: "different-network" });
     }
 
     let entry: Entry;

@@ -12,7 +12,14 @@ import {
 } from "@mosaik/primitives/internal";
 import type { KeyspaceServices } from "@mosaik/store";
 import { endCheckMs, pollMsDefault, relayBackoff } from "./config.ts";
-import { checkRelayDatabase, connect, isDatabaseClosed, type RelayDatabase } from "./connection.ts";
+import {
+  checkRelayDatabase,
+  connect,
+  isDatabaseClosed,
+  type RelayConnection,
+  type RelayDatabase,
+  sharesSessions,
+} from "./connection.ts";
 import { SpaceElections } from "./elections.ts";
 import { OwnershipCheck, type TakeOverState } from "./ownership.ts";
 import { RelayLoop } from "./relay-loop.ts";
@@ -142,32 +149,45 @@ export class ElectedRelay implements OutboxRelay {
     const ownership = new OwnershipCheck(parts, this.#report, this.#takeOver);
     // A copy may share its election with the original, whose relays it must not keep from leading.
     await ownership.waitWhileCopy(this.#stop.signal);
+    const listens = await this.#shouldListen();
     await using elections = new SpaceElections(node, name, ownership, this.#stop.signal);
     using _syncing = { [Symbol.dispose]: every(clock, endCheckMs, () => elections.syncSpaces()) };
     for (;;) {
       // A relay that has failed may never lead again, so it clears its problem after a while as a healthy standby.
       const standingBy = clock.after(2 * relayBackoff.longestMs, () => this.#report.recovered());
       const leadership = await elections.waitForLeadership().finally(() => standingBy.cancel());
-      await this.#lead(name, elections, ownership, leadership).catch((error: unknown) => {
+      await this.#lead(name, elections, ownership, listens, leadership).catch((error: unknown) => {
         if (!leadership.aborted) throw error;
       });
     }
   }
 
+  #connect(signal = this.#stop.signal): Promise<RelayConnection> {
+    const { node, host } = this.#outbox;
+    return connect(this.#database, node.data.client.context.clock, host, signal);
+  }
+
   async #identify(): Promise<string> {
-    const { node, host, table } = this.#outbox;
-    const { clock } = node.data.client.context;
-    using connection = await connect(this.#database, clock, host, this.#stop.signal);
-    return await new OutboxRows(connection, table).identify();
+    using connection = await this.#connect();
+    return await new OutboxRows(connection, this.#outbox.table).identify();
+  }
+
+  async #shouldListen(): Promise<boolean> {
+    if (!this.#outbox.notify) return false;
+    if (this.#listen !== undefined) return this.#listen;
+    const isShared = "connect" in this.#database && (await sharesSessions(() => this.#connect()));
+    if (isShared) this.#report.polls();
+    return !isShared;
   }
 
   async #lead(
     name: string,
     elections: SpaceElections,
     ownership: OwnershipCheck,
+    listens: boolean,
     leadership: AbortSignal,
   ): Promise<never> {
-    const { node, host, table, notify } = this.#outbox;
+    const { node, host, table } = this.#outbox;
     const { client } = node.data;
     const report = this.#report;
     // The publishers must stop with the loop, whether the relay has lost its leadership or PostgreSQL has failed.
@@ -177,7 +197,7 @@ export class ElectedRelay implements OutboxRelay {
     const { signal } = ending;
     if ([...elections.led].some((space) => client.inSpace(space).isDurable === false))
       report.inMemory();
-    using connection = await connect(this.#database, client.context.clock, host, signal);
+    using connection = await this.#connect(signal);
     const rows = new OutboxRows(connection, table);
     if ((await rows.identify()) !== name)
       throw new MosaikError("UNAVAILABLE", "the pool now connects to another database");
@@ -193,9 +213,7 @@ export class ElectedRelay implements OutboxRelay {
       pollMs,
       signal,
     });
-    const listens = notify && (this.#listen ?? (await connection.isDirect()));
     if (listens) await connection.listen(table.bare, loop.wake);
-    else if (notify && this.#listen === undefined) report.polls();
     return await loop.run();
   }
 }

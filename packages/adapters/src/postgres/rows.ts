@@ -3,6 +3,7 @@ import * as v from "valibot";
 import { errorLengthMax, heldCount, pageLimits, statementTimeoutMs } from "./config.ts";
 import type { RelayConnection } from "./connection.ts";
 import {
+  locationInServer,
   locationOf,
   type TableName,
   textFromHex,
@@ -138,6 +139,7 @@ export class OutboxRows {
     const [row] = await this.#run(
       "owner",
       `INSERT INTO ${ownerTable} (network) VALUES (${textLiteral(network)}) ON CONFLICT (is_only_row) DO NOTHING;
+      UPDATE ${ownerTable} SET location = ${locationOf(this.#table)} WHERE location = ${locationInServer(this.#table)};
       UPDATE ${ownerTable} SET location = NULL WHERE location IS NOT NULL AND NOT subscriptions @> ${subscriptionsOf(this.#table)};
       SELECT id::text, network, cluster_ids::text AS "clusterIds",
         CASE WHEN ${isBoundHere(this.#table)} THEN 'bound' ELSE 'copy' END AS state FROM ${ownerTable}`,

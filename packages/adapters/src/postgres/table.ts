@@ -55,10 +55,25 @@ export function outboxSql(table: string = tableDefault): string {
 
 /**
  * The SQL expression for where a table is, which a failover keeps and a logical copy does not. The table's OID reveals a
- * dump that was restored under the same name on the same server. None of this needs a privilege.
+ * dump that was restored under the same name on the same server.
  */
-export function locationOf({ sql }: TableName): string {
-  return `concat_ws('/', (pg_control_system()).system_identifier, current_database(), to_regclass('${sql}')::oid)`;
+export function locationOf(name: TableName): string {
+  return `concat_ws('/', (pg_control_system()).system_identifier, ${locationInServer(name)})`;
+}
+
+/** The part of {@link locationOf} that needs no privilege. The first relay adds the rest. */
+export function locationInServer({ sql }: TableName): string {
+  return `concat_ws('/', current_database(), to_regclass('${sql}')::oid)`;
+}
+
+/** Gives a table without an owner to a network. Unlike `IF`, a `CASE` would need the privileges of both branches. */
+function claimStatement(name: TableName, network: string): string {
+  const insert = (location: string): string =>
+    `INSERT INTO ${name.ownerTable} (network, location) VALUES (${network}, ${location}) ON CONFLICT DO NOTHING;`;
+  return `IF has_function_privilege('pg_control_system()', 'EXECUTE')
+      THEN ${insert(locationOf(name))}
+      ELSE ${insert("DEFAULT")}
+    END IF;`;
 }
 
 // Receipts name rows by `id`, because a `position` is used again after TRUNCATE, and in every other database.
@@ -86,7 +101,7 @@ CREATE TABLE IF NOT EXISTS ${ownerTable} (
   id uuid NOT NULL DEFAULT gen_random_uuid(),
   network text NOT NULL,
   cluster_ids jsonb NOT NULL DEFAULT '{}',
-  location text DEFAULT ${locationOf(name)},
+  location text DEFAULT ${locationInServer(name)},
   subscriptions oid[] NOT NULL DEFAULT '{}'
 );
 ${guardStatements(name)}${failFunction(name)}${addFunction(name)}`;
@@ -158,7 +173,7 @@ function addFunction(name: TableName): string {
 DECLARE bound text := (SELECT network FROM ${ownerTable});
 BEGIN
   IF bound IS NULL THEN
-    INSERT INTO ${ownerTable} (network) VALUES ($1) ON CONFLICT DO NOTHING;
+    ${claimStatement(name, "$1")}
     bound := (SELECT network FROM ${ownerTable});
   END IF;
   IF bound IS DISTINCT FROM $1 THEN
@@ -180,7 +195,7 @@ END $add$;
  * once, needs the right to create even if there is nothing to do, and waits for every open transaction with a row.
  */
 export function createStatement(name: TableName, network: string): string {
-  const { schema, sql, ownerTable } = name;
+  const { schema, sql } = name;
   const createSchema = `IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '${schema}') THEN
   CREATE SCHEMA IF NOT EXISTS "${schema}";
 END IF;`;
@@ -188,7 +203,7 @@ END IF;`;
 IF to_regclass('${sql}') IS NOT NULL THEN RETURN; END IF;
 PERFORM pg_advisory_xact_lock(hashtext('mosaik outbox'));
 ${schema === undefined ? "" : createSchema}
-${tableStatements(name)}INSERT INTO ${ownerTable} (network) VALUES (${textLiteral(network)}) ON CONFLICT DO NOTHING;
+${tableStatements(name)}${claimStatement(name, textLiteral(network))}
 END $create$`;
 }
 

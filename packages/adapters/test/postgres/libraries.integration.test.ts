@@ -190,6 +190,12 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
       expect(await stored()).toMatchObject({ rows: [] });
     });
 
+    it("wrong handle: no row commits although the calls share their connections", async () => {
+      for (const handle of library.wrongHandles)
+        for (let call = 0; call < 25; call++) forget(outbox.add(handle, Shipments, "alone"));
+      expect(await stored()).toMatchObject({ rows: [], calls: outcomes.map(() => "refused") });
+    });
+
     it("savepoint: its rollback undoes only its own rows", async () => {
       await library.transaction(async (tx) => {
         await add(tx, "before");

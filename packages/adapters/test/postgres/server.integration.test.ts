@@ -10,6 +10,7 @@ import { z } from "zod";
 import { createOutbox, type Outbox } from "../../src/postgres/index.ts";
 import { countReceipts } from "./receipts.ts";
 import {
+  dumpAndRestore,
   findPgBouncer,
   type Postgres,
   postgresVersion,
@@ -292,6 +293,31 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
     await expect(outbox.bind(replica)).rejects.toMatchObject({ code: "INVALID_CONFIG" });
     expect(await mails()).toEqual([]);
     await outbox.bind(replica, { waitingRows: "run" });
+    await expect.poll(mails, patiently).toEqual(["a"]);
+  });
+
+  it.each(["another", "the same"])("takes a dump in %s database for a copy", async (which) => {
+    const copyUrl = which === "another" ? await createDatabase() : url;
+    await send("dumped");
+    dumpAndRestore(url, copyUrl);
+    const copy = connect(copyUrl);
+    outbox.relay(copy);
+    await expect.poll(problems, patiently).toEqual([expect.stringMatching(/from a dump/)]);
+    await outbox.bind(copy, { waitingRows: "discard" });
+    await send("new", copy);
+    await expect.poll(mails, patiently).toEqual(["new"]);
+  });
+
+  it("accepts rows where pg_control_system() is denied, which only the relay needs", async () => {
+    await pool.query(`CREATE ROLE tenant LOGIN; GRANT CREATE ON DATABASE test_${databases} TO tenant;
+      REVOKE EXECUTE ON FUNCTION pg_control_system FROM PUBLIC; DROP SCHEMA mosaik CASCADE`);
+    const tenant = connect(url.replace("admin", "tenant"));
+    await outbox.createTable(tenant);
+    await pool.query("DELETE FROM mosaik.outbox_owner"); // as after a migration
+    await send("a", tenant);
+    outbox.relay(tenant);
+    await expect.poll(problems, patiently).toEqual([expect.stringMatching(/pg_control_system/)]);
+    await pool.query("GRANT EXECUTE ON FUNCTION pg_control_system TO tenant");
     await expect.poll(mails, patiently).toEqual(["a"]);
   });
 

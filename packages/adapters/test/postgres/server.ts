@@ -116,6 +116,14 @@ export async function startPostgres(folder: string, reaper: ProcessReaper): Prom
   };
 }
 
+/** Dumps a database, and restores the dump over what another database, or the same one, contains. */
+export function dumpAndRestore(fromUrl: string, toUrl: string): void {
+  const programs = findPostgres() ?? "";
+  const input = execFileSync(join(programs, "pg_dump"), ["--format=custom", fromUrl]);
+  const options = ["--clean", "--if-exists", "--dbname", toUrl];
+  execFileSync(join(programs, "pg_restore"), options, { input });
+}
+
 /** The program of PgBouncer, if it is installed. Debian keeps it off the PATH of ordinary users. */
 export function findPgBouncer(): string | undefined {
   const path = (process.env["PATH"] ?? "").split(delimiter);

@@ -39,6 +39,10 @@ export async function bindOutbox(environment: Environment, options: BindFlags): 
       const text = `${place} now belongs to the data of '${network}' (before: '${found.formerNetwork}'; ${discards ? "discarded" : "waiting"} rows: ${found.waitingRows})`;
       printer.one({ table, network, ...found }, () => [[{ text }]]);
     } catch (cause) {
+      if (isMosaikError(cause, "INVALID_CONFIG")) {
+        const hint = "discard the rows only if the original database delivers them";
+        throw new CliError(cause.code, cause.message, { hint });
+      }
       if (isMosaikError(cause)) throw cause;
       // A connection that was refused at several addresses fails with an `AggregateError` that has no message.
       const reason = messageOf(cause instanceof AggregateError ? cause.errors[0] : cause);

@@ -154,6 +154,7 @@ export class ModelDatabase {
   }
 
   #execute(sql: string): object[] {
+    if (sql.includes("pg_stat_get_activity")) return [];
     if (sql.includes("outbox identify")) return [{ place: `database ${this.#number}` }];
     if (sql.includes("outbox owner"))
       return [{ ...this.#ownerFor(hexValuesOf(sql)[0] ?? ""), state: this.#state }];
