@@ -213,7 +213,9 @@ export const libraries: Record<string, (url: string) => Library | Promise<Librar
     return { wrongHandles: [db], transaction, close: () => db.$disconnect() };
   },
   "Prisma 8"(url) {
-    const { defineContract, postgres15, postgresDriver } = load("@prisma/orm-postgres/contract-builder");
+    const { defineContract, postgres15, postgresDriver } = load(
+      "@prisma/orm-postgres/contract-builder",
+    );
     const contract = defineContract({ requiredCapabilities: [...postgres15, ...postgresDriver] });
     const db = load("@prisma/orm-postgres/runtime").default({ contract, url });
     const transaction = nesting<"transaction", Runs<"execute">>("transaction", db, (tx, sql) =>
