@@ -1,5 +1,6 @@
 import { checkType, encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
 import { errorLengthMax, tableDefault, tableNameLengthMax } from "./config.ts";
+import type { Statement } from "./drivers.ts";
 
 /** The name of an outbox table. Its parts need no escaping. */
 export interface TableName {
@@ -52,6 +53,29 @@ export function outboxSql(table: string = tableDefault): string {
   return schema + tableStatements(name);
 }
 
+/**
+ * The SQL expression for where a table is, which a failover keeps and a logical copy does not. The table's OID reveals a
+ * dump that was restored under the same name on the same server.
+ */
+export function locationOf(name: TableName): string {
+  return `concat_ws('/', (pg_control_system()).system_identifier, ${locationInServer(name)})`;
+}
+
+/** The part of {@link locationOf} that needs no privilege. The first relay adds the rest. */
+export function locationInServer({ sql }: TableName): string {
+  return `concat_ws('/', current_database(), to_regclass('${sql}')::oid)`;
+}
+
+/** Gives a table without an owner to a network. Unlike `IF`, a `CASE` would need the privileges of both branches. */
+function claimStatement(name: TableName, network: string): string {
+  const insert = (location: string): string =>
+    `INSERT INTO ${name.ownerTable} (network, location) VALUES (${network}, ${location}) ON CONFLICT DO NOTHING;`;
+  return `IF has_function_privilege('pg_control_system()', 'EXECUTE')
+      THEN ${insert(locationOf(name))}
+      ELSE ${insert("DEFAULT")}
+    END IF;`;
+}
+
 // Receipts name rows by `id`, because a `position` is used again after TRUNCATE, and in every other database.
 function tableStatements(name: TableName): string {
   const { sql, bare, ownerTable } = name;
@@ -76,14 +100,15 @@ CREATE TABLE IF NOT EXISTS ${ownerTable} (
   is_only_row boolean PRIMARY KEY DEFAULT true CHECK (is_only_row),
   id uuid NOT NULL DEFAULT gen_random_uuid(),
   network text NOT NULL,
-  cluster_ids jsonb NOT NULL DEFAULT '{}'
+  cluster_ids jsonb NOT NULL DEFAULT '{}',
+  location text DEFAULT ${locationInServer(name)},
+  subscriptions oid[] NOT NULL DEFAULT '{}'
 );
 ${guardStatements(name)}${failFunction(name)}${addFunction(name)}`;
 }
 
-/** The transaction-local setting that holds the first characters of the last statement that added a row. */
+/** The transaction-local setting that holds the last statement that added a row, in full, because a tracer may begin all statements alike. */
 const addingStatement = "mosaik.outbox_statement";
-const currentStatement = "left(current_query(), 200)";
 
 /**
  * The trigger that keeps a row from committing by itself. It is deferred, so it runs during the commit. In a transaction,
@@ -103,7 +128,7 @@ BEGIN
     RAISE check_violation USING MESSAGE = concat('the whole transaction has been rolled back, because a call of the outbox has failed in it: ', NEW.error),
       HINT = 'To go on after a failed call, make it under a savepoint, and roll back to that.';
   END IF;
-  IF coalesce(${currentStatement}, adding) = adding THEN
+  IF coalesce(current_query(), adding) = adding THEN
     RAISE no_active_sql_transaction USING MESSAGE = 'the outbox was called outside a transaction, so nothing was added: '
       'the transaction had ended, or a pool was passed in its place. Pass the open transaction, and call the outbox before it ends';
   END IF;
@@ -129,32 +154,38 @@ function deferGuard(name: TableName): string {
  * most libraries report as a success. A rollback to a savepoint removes the marker like any other row.
  */
 function failFunction(name: TableName): string {
-  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_fail")}(text) RETURNS void LANGUAGE plpgsql AS $fail$
+  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_fail")}(text) RETURNS text LANGUAGE plpgsql AS $fail$
 BEGIN
   ${deferGuard(name)};
   INSERT INTO ${name.sql} (target, payload, error) VALUES ('', '', $1);
+  RETURN $1;
 END $fail$;
 `;
 }
 
-/** The function that inserts a row for a network, or makes the commit fail if the table belongs to another network. */
+/**
+ * The function that inserts a row for a network, and returns an empty text. If the table belongs to another network, it
+ * makes the commit fail instead, and returns the reason.
+ */
 function addFunction(name: TableName): string {
-  const { sql, text, ownerTable } = name;
-  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_add")}(text, text, text, text, text, bytea) RETURNS void LANGUAGE plpgsql AS $add$
+  const { sql, text, bare, ownerTable } = name;
+  return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_add")}(text, text, text, text, text, bytea, boolean) RETURNS text LANGUAGE plpgsql AS $add$
 DECLARE bound text := (SELECT network FROM ${ownerTable});
 BEGIN
   IF bound IS NULL THEN
-    INSERT INTO ${ownerTable} (network) VALUES ($1) ON CONFLICT DO NOTHING;
+    ${claimStatement(name, "$1")}
     bound := (SELECT network FROM ${ownerTable});
   END IF;
   IF bound IS DISTINCT FROM $1 THEN
-    PERFORM ${inSchema(name, "_fail")}(format('${text} belongs to the network "%s", so nothing was added for "%s". '
+    RETURN ${inSchema(name, "_fail")}(format('${text} belongs to the network "%s", so nothing was added for "%s". '
       'Give each application its own table with the option "table", or hand this one over with: mosaik outbox bind', bound, $1));
-    RETURN;
   END IF;
   ${deferGuard(name)};
-  PERFORM set_config('${addingStatement}', ${currentStatement}, true);
+  PERFORM set_config('${addingStatement}', current_query(), true);
   INSERT INTO ${sql} (target, key, job_id, signal, payload) VALUES ($2, nullif($3, ''), nullif($4, ''), nullif($5, ''), $6);
+  PERFORM ${waitForDisk};
+  IF $7 THEN PERFORM pg_notify('${bare}', ''); END IF;
+  RETURN '';
 END $add$;
 `;
 }
@@ -164,7 +195,7 @@ END $add$;
  * once, needs the right to create even if there is nothing to do, and waits for every open transaction with a row.
  */
 export function createStatement(name: TableName, network: string): string {
-  const { schema, sql, ownerTable } = name;
+  const { schema, sql } = name;
   const createSchema = `IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '${schema}') THEN
   CREATE SCHEMA IF NOT EXISTS "${schema}";
 END IF;`;
@@ -172,7 +203,7 @@ END IF;`;
 IF to_regclass('${sql}') IS NOT NULL THEN RETURN; END IF;
 PERFORM pg_advisory_xact_lock(hashtext('mosaik outbox'));
 ${schema === undefined ? "" : createSchema}
-${tableStatements(name)}INSERT INTO ${ownerTable} (network) VALUES (${textLiteral(network)}) ON CONFLICT DO NOTHING;
+${tableStatements(name)}${claimStatement(name, textLiteral(network))}
 END $create$`;
 }
 
@@ -195,20 +226,23 @@ export interface NewRow {
   readonly payload: Uint8Array;
 }
 
-/** The statement that inserts a row. Its values stand in its text, because libraries disagree on placeholders. */
-export function insertStatement(name: TableName, notify: boolean, row: NewRow): string {
-  const texts = [row.network, row.target, row.key, row.jobId, row.signal]
-    .map(textLiteral)
-    .join(", ");
-  const adding = `${inSchema(name, "_add")}(${texts}, decode('${encodeHex(row.payload)}', 'hex'))`;
-  return `/* outbox insert */ SELECT ${adding}, ${waitForDisk}${notify ? `, pg_notify('${name.bare}', '')` : ""}`;
+/** The statement that inserts a row. The payload is a text too, because libraries disagree on how to pass bytes. */
+export function insertStatement(name: TableName, notify: boolean, row: NewRow): Statement {
+  const texts = [row.network, row.target, row.key, row.jobId, row.signal].map(storableText);
+  return {
+    sql: `/* outbox insert */ SELECT ${inSchema(name, "_add")}($1, $2, $3, $4, $5, decode($6, 'hex'), ${notify}) AS refusal`,
+    parameters: [...texts, encodeHex(row.payload)],
+  };
 }
 
 /** The statement that takes the place of an insert whose arguments were refused, and makes the commit fail. */
-export function failStatement(name: TableName, reason: string): string {
+export function failStatement(name: TableName, reason: string): Statement {
   // A character that the encoding of the database lacks would abort the transaction.
-  const ascii = reason.slice(0, errorLengthMax).replace(/\P{ASCII}/gu, "?");
-  return `/* outbox fail */ SELECT ${inSchema(name, "_fail")}(${textLiteral(ascii)})`;
+  const ascii = storableText(reason.slice(0, errorLengthMax)).replace(/\P{ASCII}/gu, "?");
+  return {
+    sql: `/* outbox fail */ SELECT ${inSchema(name, "_fail")}($1) AS refusal`,
+    parameters: [ascii],
+  };
 }
 
 /** PostgreSQL cannot store the character U+0000, so that is replaced. */

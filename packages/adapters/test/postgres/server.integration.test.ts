@@ -10,6 +10,7 @@ import { z } from "zod";
 import { createOutbox, type Outbox } from "../../src/postgres/index.ts";
 import { countReceipts } from "./receipts.ts";
 import {
+  dumpAndRestore,
   findPgBouncer,
   type Postgres,
   postgresVersion,
@@ -154,7 +155,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
         (await pool.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount;
       await vi.waitUntil(isWaiting, patiently);
     });
-    expect(await second).toBe("23514");
+    expect(await second).toBe("WRONG_NETWORK");
   });
 
   it.skipIf(findPgBouncer() === undefined)(
@@ -277,6 +278,47 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
     await Promise.all([send("here"), send("there", other)]);
     for (const each of [pool, other]) outbox.relay(each);
     await expect.poll(async () => (await mails()).sort(), patiently).toEqual(["here", "there"]);
+  });
+
+  it("takes a subscriber for a copy although it has its own owner, also after the subscription", async () => {
+    const replica = connect(await createDatabase());
+    await outbox.createTable(replica);
+    await send("a", replica);
+    await pool.query("CREATE PUBLICATION everything FOR ALL TABLES");
+    await replica.query(`CREATE SUBSCRIPTION replica CONNECTION '${url}' PUBLICATION everything
+      WITH (enabled = false, create_slot = false, slot_name = NONE, copy_data = false)`);
+    outbox.relay(replica);
+    await expect.poll(problems, patiently).toEqual([expect.stringMatching(/logically replicated/)]);
+    await replica.query("DROP SUBSCRIPTION replica");
+    await expect(outbox.bind(replica)).rejects.toMatchObject({ code: "INVALID_CONFIG" });
+    expect(await mails()).toEqual([]);
+    await outbox.bind(replica, { waitingRows: "run" });
+    await expect.poll(mails, patiently).toEqual(["a"]);
+  });
+
+  it.each(["another", "the same"])("takes a dump in %s database for a copy", async (which) => {
+    const copyUrl = which === "another" ? await createDatabase() : url;
+    await send("dumped");
+    dumpAndRestore(url, copyUrl);
+    const copy = connect(copyUrl);
+    outbox.relay(copy);
+    await expect.poll(problems, patiently).toEqual([expect.stringMatching(/from a dump/)]);
+    await outbox.bind(copy, { waitingRows: "discard" });
+    await send("new", copy);
+    await expect.poll(mails, patiently).toEqual(["new"]);
+  });
+
+  it("accepts rows where pg_control_system() is denied, which only the relay needs", async () => {
+    await pool.query(`CREATE ROLE tenant LOGIN; GRANT CREATE ON DATABASE test_${databases} TO tenant;
+      REVOKE EXECUTE ON FUNCTION pg_control_system FROM PUBLIC; DROP SCHEMA mosaik CASCADE`);
+    const tenant = connect(url.replace("admin", "tenant"));
+    await outbox.createTable(tenant);
+    await pool.query("DELETE FROM mosaik.outbox_owner"); // as after a migration
+    await send("a", tenant);
+    outbox.relay(tenant);
+    await expect.poll(problems, patiently).toEqual([expect.stringMatching(/pg_control_system/)]);
+    await pool.query("GRANT EXECUTE ON FUNCTION pg_control_system TO tenant");
+    await expect.poll(mails, patiently).toEqual(["a"]);
   });
 
   it("listens again after its connection was ended", async () => {

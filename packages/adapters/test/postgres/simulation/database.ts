@@ -48,8 +48,11 @@ export class ModelDatabase {
   readonly #dice: Dice;
   readonly #number: number;
   readonly #rows = new Map<string, StoredRow>();
+  /** The texts that applications have sent, which a tracer would export: one to insert, and one to fail. */
+  readonly #statements = new Set<string>();
   readonly #listeners = new Set<() => void>();
   #owner: { id: string; network: string; clusterIds: string } | undefined;
+  #state: "bound" | "copy" = "bound";
   #owners = 0;
   #lastPosition = 0;
   #lastRead = 0;
@@ -72,13 +75,18 @@ export class ModelDatabase {
   begin(): ModelTransaction {
     const inserted: StoredRow[] = [];
     let hasFailed = false;
+    let hasEnded = false;
     return {
-      run: async (sql) => {
+      run: async (sql, parameters) => {
         const [network = "", target = "", key = "", jobId = "", signal = "", payload = ""] =
-          hexValuesOf(sql);
-        hasFailed ||=
-          sql.includes("outbox fail") || this.#ownerFor(network).network !== textOf(network);
-        if (hasFailed) return;
+          parameters;
+        if (this.#statements.add(sql).size > 2)
+          this.#sim.violation("the text of a statement depends on its values");
+        if (hasEnded) throw new Error("the outbox was called outside a transaction");
+        if (sql.includes("outbox fail") || this.#ownerFor(textToHex(network)).network !== network) {
+          hasFailed = true;
+          return [{ refusal: "the row was refused" }];
+        }
         const position = ++this.#lastPosition;
         const id = `${this.#number}-${position}`.padStart(36, "0");
         const isSignal = signal !== "";
@@ -86,17 +94,19 @@ export class ModelDatabase {
         inserted.push({
           id,
           position,
-          target: textOf(target),
-          key: textOf(key),
-          jobId: textOf(jobId),
+          target,
+          key,
+          jobId,
           isSignal,
           line,
           payload,
           attempts: 0,
           retryAt: undefined,
         });
+        return [{ refusal: "" }];
       },
       commit: () => {
+        hasEnded = true;
         if (this.isDown || hasFailed) return false;
         for (const row of inserted) this.#rows.set(row.id, row);
         if (inserted.some(({ position }) => position < this.#lastRead))
@@ -105,6 +115,15 @@ export class ModelDatabase {
         return true;
       },
     };
+  }
+
+  /** Makes this database a logical copy of another. */
+  restoreDumpOf(original: ModelDatabase): void {
+    for (const [id, row] of original.#rows) this.#rows.set(id, { ...row });
+    this.#owner = original.#owner;
+    this.#owners = original.#owners;
+    this.#lastPosition = original.#lastPosition;
+    this.#state = "copy";
   }
 
   poolOf(process: Process): PgPool {
@@ -135,8 +154,10 @@ export class ModelDatabase {
   }
 
   #execute(sql: string): object[] {
+    if (sql.includes("pg_stat_get_activity")) return [];
     if (sql.includes("outbox identify")) return [{ place: `database ${this.#number}` }];
-    if (sql.includes("outbox owner")) return [{ ...this.#ownerFor(hexValuesOf(sql)[0] ?? "") }];
+    if (sql.includes("outbox owner"))
+      return [{ ...this.#ownerFor(hexValuesOf(sql)[0] ?? ""), state: this.#state }];
     if (/outbox (extend|replace)/.test(sql)) return this.#changeOwner(sql);
     if (sql.includes("outbox read")) return this.#read(sql);
     if (sql.includes("outbox settle")) {
@@ -161,6 +182,8 @@ export class ModelDatabase {
     if (owner === undefined || !sql.includes(owner.id) || owner.clusterIds !== before) return [];
     const id = sql.includes("outbox extend") ? owner.id : this.#nextOwnerId();
     this.#owner = { id, network, clusterIds };
+    if (sql.includes("location =")) this.#state = "bound";
+    if (sql.includes("DELETE")) this.#rows.clear();
     return [{}];
   }
 
