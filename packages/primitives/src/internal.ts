@@ -87,6 +87,13 @@ export { sanitizeJson, sanitizeText } from "./sanitize.ts";
 export { summarizeValue } from "./summarize-value.ts";
 export { TokenBucket, type TokenBucketInit } from "./token-bucket.ts";
 export { inSpan, messagingSpan, traceBytesMax } from "./tracer.ts";
-export { findUnknownFields, type Reading, restoreUnknownFields } from "./unknown-fields.ts";
+export {
+  findUnknownFields,
+  type Lineage,
+  ObjectOrigins,
+  type Reading,
+  restoreUnknownFields,
+  type UnknownField,
+} from "./unknown-fields.ts";
 export { copyValue, hasSameContent, isPlainData, isSameValue, looksTheSame } from "./value-tree.ts";
 export { checkPlainName, nameInZone, nameWithoutZone } from "./zone-names.ts";

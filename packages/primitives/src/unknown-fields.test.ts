@@ -18,8 +18,8 @@ function find(schema: Schema, stored: unknown, converted?: string[]): string[] {
 
 /** The value that is stored in the end, or the fields for which the write is refused. */
 function restore(schema: Schema, stored: unknown, next: unknown): unknown {
-  const restored = restoreUnknownFields(readingOf(schema, stored), next);
-  return restored.ok ? restored.value : { refused: restored.error };
+  const restored = restoreUnknownFields(next, readingOf(schema, stored));
+  return restored.ok ? restored.value.value : { refused: restored.error };
 }
 
 const strip = { "+": "delete" } as const;
@@ -113,10 +113,9 @@ describe.each(Object.entries(libraries))("with %s", (_, { order }) => {
     ["reordered", [pin, nail]],
     ["shortened", [pin]],
     ["edited", [{ ...nail, sku: "bolt" }, pin]],
-  ])("they have no place in an array that was %s", (_, changed) => {
-    expect(restore(order, stored, { ...read, lines: changed })).toEqual({
-      refused: ["lines[0].isGift"],
-    });
+  ])("copies are new objects in an array that was %s", (_, lines) => {
+    const restored = restoreUnknownFields({ ...read, lines }, readingOf(order, stored));
+    expect(restored).toMatchObject({ value: { hasNewObject: true } });
   });
 });
 
@@ -135,7 +134,8 @@ it("the values of a Map are treated like the items of an array", () => {
   const schema = z.map(z.string(), z.object({ count: z.number() }));
   const stored = new Map([["nail", { count: 1, shelf: 7 }]]);
   expect(restore(schema, stored, new Map([["nail", { count: 1 }]]))).toEqual(stored);
-  expect(restore(schema, stored, new Map([["pin", { count: 1 }]]))).toHaveProperty("refused");
+  const renamed = restoreUnknownFields(new Map([["pin", { count: 1 }]]), readingOf(schema, stored));
+  expect(renamed).toMatchObject({ value: { hasNewObject: true } });
 });
 
 const Status = z.enum(["open", "paid"]).catch("open");
@@ -160,19 +160,15 @@ describe.each<[string, z.ZodType, stored: unknown, changed: unknown, path: strin
   const schema = z.object({ field, note: z.string() });
   const before = { field: stored, note: "" };
 
-  it("keeps its stored value if it is left as it was read", () => {
+  it("forbids a write even if it is left as it was read", () => {
     const next = { ...schema.parse(before), note: "called" };
-    expect(restore(schema, before, next)).toEqual({ field: stored, note: "called" });
+    expect(restore(schema, before, next)).toEqual({ refused: [path] });
   });
 
   it("cannot be changed, unless it is converted on purpose", () => {
     expect(restore(schema, before, { field: changed, note: "" })).toEqual({ refused: [path] });
     expect(find(schema, before, ["field"])).toEqual([]);
   });
-});
-
-it("an item can be appended behind one with a fallback", () => {
-  expect(restore(z.array(Status), ["refunded"], ["open", "paid"])).toEqual(["refunded", "paid"]);
 });
 
 it("a field that was stripped cannot be written unseen", () => {
@@ -190,18 +186,28 @@ describe("an object with unknown fields", () => {
   const schema = z.record(z.string(), z.union([Address, z.array(Address)]));
   const [elm, oak] = [{ street: "Elm" }, { street: "Oak" }];
   const stored = { home: { ...elm, flat: 1 }, work: oak, former: [{ ...oak, flat: 2 }] };
-  const restore = (next: unknown) => restoreUnknownFields(readingOf(schema, stored), next);
+  const restore = (next: unknown) => restoreUnknownFields(next, readingOf(schema, stored));
+
+  it("cannot be swapped with another as a copy", () => {
+    expect(restore({ home: oak, work: elm, former: [oak] })).toEqual({
+      ok: false,
+      error: ["home.flat"],
+    });
+  });
 
   it.each([
-    ["swapped with another", { home: oak, work: elm, former: [oak] }, "home.flat"],
-    ["given another name", { office: elm, work: oak, former: [oak] }, "home.flat"],
-    ["moved to another list", { home: elm, work: oak, former: [], next: [oak] }, "former[0].flat"],
-  ])("cannot be %s", (_, next, field) => {
-    expect(restore(next)).toEqual({ ok: false, error: [field] });
+    ["under another name", { office: elm, work: oak, former: [oak] }],
+    ["in the place of another", { work: elm, former: [oak] }],
+    ["in another list", { home: elm, work: oak, former: [], next: [oak] }],
+  ])("is new as a copy %s", (_, next) => {
+    expect(restore(next)).toMatchObject({ value: { hasNewObject: true } });
   });
 
   it("can be removed although its like stays elsewhere", () => {
     const value = { home: stored.home, work: oak };
-    expect(restore({ home: elm, work: oak })).toEqual({ ok: true, value });
+    expect(restore({ home: elm, work: oak })).toEqual({
+      ok: true,
+      value: { value, hasNewObject: false },
+    });
   });
 });

@@ -1,6 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import { MosaikError } from "@mosaik/primitives";
-import { abortable, backoffMs, onAbort, sleep } from "@mosaik/primitives/internal";
+import { abortable, backoffMs, sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { moveBackoff, requestTimeoutMs } from "../config.ts";
 import { inventoryCollection } from "../engine/common-operations.ts";
@@ -279,29 +279,6 @@ export class KeyspaceClient implements Executor {
   }
 
   /**
-   * Carries out a write once `check` has resolved, or rejects with the error of `check`. The write keeps its place
-   * meanwhile, so later writes of this client wait for the check, which must therefore make only unordered reads.
-   */
-  async runAfterCheck<Output>(
-    call: Call<Output>,
-    check: (signal: AbortSignal) => Promise<void>,
-    options?: OrderOptions,
-  ): Promise<Output> {
-    const refusal = new AbortController();
-    using _aborting = onAbort(options?.signal, (reason) => refusal.abort(reason));
-    let isChecking = true;
-    void check(refusal.signal)
-      .catch((error: unknown) => refusal.abort(error))
-      .then(() => {
-        isChecking = false;
-        for (const client of this.#clients.values()) client.resume();
-      });
-    const order = { signal: refusal.signal, turn: options?.turn };
-    const { outputs } = await this.#write([call], order, () => isChecking);
-    return outputs[0] as Output; // the output of that call
-  }
-
-  /**
    * Makes a linearizable read, or a read at the `point` of an earlier read. It first waits for the earlier writes of
    * this client to the keys that it reads.
    *
@@ -331,8 +308,36 @@ export class KeyspaceClient implements Executor {
    * @throws `INVALID_VALUE` if all calls only read; `TOO_LARGE` if together they exceed the budget of a request;
    * `REJECTED` if their collections are in different spaces.
    */
-  write(calls: readonly Call[], options?: OrderOptions): Promise<Written> {
-    return this.#write(calls, options);
+  async write(calls: readonly Call[], options?: OrderOptions): Promise<Written> {
+    const { signal, deadline, turn, isUnordered } = options ?? {};
+    this.#gatherer.flush();
+    signal?.throwIfAborted();
+    const bytes = encodeCheckedWrite(calls);
+    const outcome = new Promise<Uint8Array>((answered, failed) => {
+      const { isSeries = false, position = ++this.#lastPosition } = turn ?? {};
+      const isHeld = turn ? turn.isHeld : this.#unfinished.holdOnCalls(calls);
+      this.#submit({
+        calls,
+        bytes,
+        signal,
+        deadline,
+        isSeries,
+        isHeld,
+        position,
+        answered,
+        failed,
+      });
+    });
+    const writes = isUnordered ? [] : this.#unfinished.begin(calls);
+    try {
+      const answer = await (signal === undefined ? outcome : abortable(outcome, signal));
+      const written = decodeWriteOutcome(answer, calls);
+      this.usage.wrote(calls);
+      logWarnings(this.context.log, calls, written.outputs);
+      return written;
+    } finally {
+      this.#unfinished.end(writes);
+    }
   }
 
   /**
@@ -414,43 +419,6 @@ export class KeyspaceClient implements Executor {
     const closeAll = () => Promise.all([...this.#clients.values()].map((one) => one.close()));
     this.#closing ??= closeAll().then(() => {});
     return this.#closing;
-  }
-
-  async #write(
-    calls: readonly Call[],
-    options: OrderOptions | undefined,
-    isChecking?: () => boolean,
-  ): Promise<Written> {
-    const { signal, deadline, turn, isUnordered } = options ?? {};
-    this.#gatherer.flush();
-    signal?.throwIfAborted();
-    const bytes = encodeCheckedWrite(calls);
-    const outcome = new Promise<Uint8Array>((answered, failed) => {
-      const { isSeries = false, position = ++this.#lastPosition } = turn ?? {};
-      const isBehind = turn ? turn.isHeld : this.#unfinished.holdOnCalls(calls);
-      const isHeld = isChecking ? () => isChecking() || isBehind?.() === true : isBehind;
-      this.#submit({
-        calls,
-        bytes,
-        signal,
-        deadline,
-        isSeries,
-        isHeld,
-        position,
-        answered,
-        failed,
-      });
-    });
-    const writes = isUnordered ? [] : this.#unfinished.begin(calls);
-    try {
-      const answer = await (signal === undefined ? outcome : abortable(outcome, signal));
-      const written = decodeWriteOutcome(answer, calls);
-      this.usage.wrote(calls);
-      logWarnings(this.context.log, calls, written.outputs);
-      return written;
-    } finally {
-      this.#unfinished.end(writes);
-    }
   }
 
   #submit(write: RoutedWrite): void {

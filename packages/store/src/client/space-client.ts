@@ -331,8 +331,8 @@ export class SpaceClient {
     }
   }
 
-  /** Sends the writes that have waited for a held write, or for the call at this position, which has now ended. */
-  resume(position?: number): void {
+  /** Sends the writes that have waited for the call at this position, which has now ended. */
+  resume(position: number): void {
     this.#writes.resume(position);
   }
 

@@ -23,10 +23,13 @@ const Other = defineMap("other", { schema });
 /** Keeps all writes of a node from being sent, as a very slow disk would, until the returned function is called. */
 function holdWrites({ data }: Client): () => Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
-  const held = data.client.runAfterCheck(call(Other, createCollection, null), () => promise);
-  return () => {
+  // A write waits for the steps on its collection, and all later writes wait behind it.
+  const Gate = defineMap("gate", { schema });
+  const steps = data.client.runSteps("start", Gate, undefined, () => promise);
+  const held = Gate.createHandle(data.client).set("held", 1);
+  return async () => {
     resolve();
-    return held;
+    await Promise.all([steps, held]);
   };
 }
 
@@ -276,19 +279,6 @@ describe("a write does not overtake a call that takes several requests", () => {
         handles.other.set("done", 1).then(() => ended.push("later")),
       ]);
       expect(ended).toEqual(["batch", "later"]);
-    }));
-
-  test("a batch whose parts are checked for unknown fields", () =>
-    withClients(async (node) => {
-      const raw = await node.open(defineMap("points", { schema: z.unknown() }));
-      const points = await node.open(defineMap("points", { schema: z.object({ x: schema }) }));
-      await raw.set("newer", { x: 1, y: 2 });
-      await points.get("newer");
-      await Promise.all([
-        points.setMany(numbers.map((x) => [`${x}`, { x }])),
-        points.delete("1000"),
-      ]);
-      expect(await points.getMany(["999", "1000"])).toEqual([{ x: 999 }, undefined]);
     }));
 
   test("calls of compareAndSet for different indexes do not wait for each other", () =>

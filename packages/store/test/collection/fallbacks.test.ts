@@ -13,7 +13,6 @@ const raw = { schema: z.unknown() };
 const stored = { status: "refunded", note: "", currency: "USD" };
 const read: Old = { status: "open", note: "" };
 const noted: Old = { ...read, note: "called" };
-const kept = { ...stored, note: "called" };
 
 const refusal = { code: "REJECTED", data: { reason: "unknown-fields", fields: ["status"] } };
 
@@ -27,30 +26,25 @@ const ways: Record<string, (node: Client, next: Old) => Promise<unknown>> = {
     }),
 };
 
-test.each(Object.entries(ways))(
-  "%s keeps a field with a fallback, and cannot change it",
-  (_, write) =>
-    withClients(async (node) => {
-      const current = await node.open(defineMap("orders", raw));
-      await current.set("7", stored);
-      await write(node, noted);
-      expect(await current.get("7")).toEqual(kept);
-      await current.set("7", stored);
-      await expect(write(node, { ...read, status: "paid" })).rejects.toMatchObject(refusal);
-      expect(await current.get("7")).toEqual(stored);
-    }),
+test.each(Object.entries(ways))("%s is refused if a field was read with a fallback", (_, write) =>
+  withClients(async (node) => {
+    const current = await node.open(defineMap("orders", raw));
+    await current.set("7", stored);
+    await expect(write(node, noted)).rejects.toMatchObject(refusal);
+    await expect(write(node, { ...read, status: "paid" })).rejects.toMatchObject(refusal);
+    expect(await current.get("7")).toEqual(stored);
+  }),
 );
 
-test('a plain set after a get is refused, unless the definition says "drop"', () =>
+test('a plain set overwrites it, and so does an update whose definition says "drop"', () =>
   withClients(async (node) => {
     const current = await node.open(defineMap("orders", raw));
     await current.set("7", { status: "refunded", note: "" });
     const orders = await node.open(Orders);
     await orders.get("7");
-    await expect(orders.set("7", noted)).rejects.toMatchObject({
-      code: "REJECTED",
-      data: { reason: "unknown-fields", fields: ["status"] },
-    });
+    await orders.set("7", noted);
+    expect(await current.get("7")).toEqual(noted);
+    await current.set("7", stored);
     const cache = await node.open(defineMap("orders", { schema: Old, unknownFields: "drop" }));
     await cache.update("7", () => noted);
     expect(await current.get("7")).toEqual(noted);
@@ -66,14 +60,15 @@ test("the fallback of an object is not mixed into a stored object with other fie
     expect(await current.get("7")).toEqual({ ...noted, size: { radius: 3 } });
   }));
 
-test("a removed object keeps a field that the schema has replaced in place", () =>
+test("a transaction cannot move an object with a field that the schema has replaced in place", () =>
   withClients(async (node) => {
     const reopen = (order: unknown) => Object.assign(order as object, { status: "open" });
     const schema = z.preprocess(reopen, Old.loose());
     const current = await node.open(defineList("orders", raw));
-    const old = await node.open(defineList("orders", { schema }));
+    const List = defineList("orders", { schema });
     await current.push(stored);
-    await old.push(await old.shift());
+    const moving = node.transaction(async (tx) => tx.open(List).push(await tx.open(List).shift()));
+    await expect(moving).rejects.toMatchObject(refusal);
     expect(await current.at(0)).toEqual(stored);
   }));
 
@@ -123,14 +118,14 @@ test("a migration names the fields that it converts, and the others stay protect
       })),
     ]);
     const current = await node.open(defineMap("orders", raw));
-    await current.set("7", { ...stored, version: 1, euros: 9 });
+    await current.set("7", { ...stored, status: "paid", version: 1, euros: 9 });
     const discount = async (convertedFields?: string[]) => {
       const orders = await node.open(defineMap("orders", { schema, convertedFields }));
       return orders.update("7", (order) => ({ ...order, cents: order.cents - 1 }));
     };
-    await expect(discount()).rejects.toThrow(/version, euros.*convertedFields/);
+    await expect(discount()).rejects.toThrow(/version.*convertedFields/);
     await discount(["version", "euros"]);
-    expect(await current.get("7")).toEqual({ ...stored, version: 2, cents: 899 });
+    expect(await current.get("7")).toEqual({ ...stored, status: "paid", version: 2, cents: 899 });
     expect(() => defineMap("orders", { schema, convertedFields: "euros" as never })).toThrow(
       TypeError,
     );
@@ -145,16 +140,20 @@ test("compareAndSet ignores the order of a Set or a Map", () =>
     expect(await cell.compareAndSet(of(2, 1), "next")).toBe(true);
   }));
 
-test("cells, lists and priority queues keep such a field too", () =>
+test("cells, lists and priority queues refuse such a write too", () =>
   withClients(async (node) => {
     const old = { schema: Old };
     const cell = await node.open(defineCell("cell", raw));
     const list = await node.open(defineList("list", raw));
     const ranks = await node.open(definePriorityQueue("ranks", raw));
     await Promise.all([cell.set(stored), list.push(stored), ranks.set(1, "a", stored)]);
-    await (await node.open(defineCell("cell", old))).update(() => noted);
-    await (await node.open(defineList("list", old))).compareAndSet(0, read, noted);
-    await (await node.open(definePriorityQueue("ranks", old))).compareAndSet("a", read, noted);
+    const writes = [
+      async () => (await node.open(defineCell("cell", old))).update(() => noted),
+      async () => (await node.open(defineList("list", old))).compareAndSet(0, read, noted),
+      async () =>
+        (await node.open(definePriorityQueue("ranks", old))).compareAndSet("a", read, noted),
+    ];
+    for (const write of writes) await expect(write()).rejects.toMatchObject(refusal);
     const values = [await cell.get(), await list.at(0), (await ranks.get("a"))?.value];
-    expect(values).toEqual([kept, kept, kept]);
+    expect(values).toEqual([stored, stored, stored]);
   }));

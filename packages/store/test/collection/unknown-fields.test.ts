@@ -97,8 +97,7 @@ describe("an old release keeps the fields that it does not know", () => {
   );
 
   test("and a refused removal has no effect if the transaction goes on", () =>
-    withReleases(async ({ node, old, current }) => {
-      await old.get("7");
+    withReleases(async ({ node, current }) => {
       await node.transaction(async (tx) => {
         await tx.open(OldOrders).set("8", paid);
         await expect(tx.open(OldOrders).delete("7")).rejects.toMatchObject(refusal);
@@ -131,18 +130,67 @@ describe("an old release keeps the fields that it does not know", () => {
     }));
 });
 
-describe("a plain set", () => {
-  test("reads nothing as long as its node has read no unknown field", () =>
-    withReleases(async ({ node, old, current }) => {
-      await old.set("8", read);
-      await old.get("8");
-      const reads = vi.spyOn(node.data.client, "read");
-      await old.set("7", paid);
-      await node.transaction((tx) => tx.open(OldOrders).set("8", paid));
-      expect(reads).not.toHaveBeenCalled();
-      expect(await current.get("7")).toEqual({ ...paid, currency: "EUR" });
-    }));
+describe("the items of an array", () => {
+  const [gift, plain, pin] = [
+    { sku: "nail", isGift: true },
+    { sku: "nail" },
+    { sku: "pin", isGift: false },
+  ];
+  type Lines = Old["lines"];
 
+  test.each<[string, (lines: Lines) => Lines, unknown[]]>([
+    ["filtered", (lines) => lines.filter((_, at) => at > 0), [plain, pin]],
+    ["reversed", (lines) => lines.reverse(), [pin, plain, gift]],
+    [
+      "put behind a new item",
+      (lines) => [{ sku: "nut" }, ...lines],
+      [{ sku: "nut" }, gift, plain, pin],
+    ],
+    [
+      "changed in place",
+      (lines) => lines.map((line) => Object.assign(line, plain)),
+      [gift, plain, { ...pin, ...plain }],
+    ],
+  ])("keep their own fields when they are %s", (_, change, lines) =>
+    withReleases(async ({ node, old, current }) => {
+      for (const key of "78") await current.set(key, { ...stored, lines: [gift, plain, pin] });
+      const edit = (order: Old): Old => ({ ...order, lines: change(order.lines) });
+      await old.update("7", edit);
+      await node.transaction(async (tx) => {
+        await tx.open(OldOrders).set("8", edit((await tx.open(OldOrders).get("8")) as Old));
+      });
+      for (const key of "78") expect(await current.get(key)).toEqual({ ...stored, lines });
+    }),
+  );
+
+  test("move to another key as the same objects, but not as copies", () =>
+    withReleases(async ({ node, current }) => {
+      const move = (pass: (lines: Lines) => Lines) =>
+        node.transaction(async (tx) => {
+          const orders = tx.open(OldOrders);
+          const empty = { ...read, lines: [] };
+          const { lines } = (await orders.get("7")) as Old;
+          await orders.set("7", empty);
+          await orders.update("8", (order) => ({ ...order, lines: pass(lines) }), {
+            initial: empty,
+          });
+        });
+      await expect(move((lines) => lines.map((line) => ({ ...line })))).rejects.toThrow("isGift");
+      await move((lines) => lines);
+      expect((await current.get("8"))?.lines).toEqual(stored.lines);
+    }));
+});
+
+test("a definition that has declared the fields does not warn of them", () =>
+  withReleases(async ({ node }) => {
+    const warn = vi.spyOn(node.data.client.context.log, "warn").mockClear();
+    const convertedFields = ["currency", "lines[].isGift"];
+    for (const declared of [{ convertedFields }, { unknownFields: "drop" as const }])
+      await (await node.open(defineMap("orders", { schema: Old, ...declared }))).get("7");
+    expect(warn).not.toHaveBeenCalled();
+  }));
+
+describe("a plain set", () => {
   const sources: Record<string, (releases: Releases) => Promise<unknown>> = {
     get: ({ old }) => old.get("7"),
     getMany: ({ old }) => old.getMany(["7"]),
@@ -156,43 +204,20 @@ describe("a plain set", () => {
       await Promise.all([current.set("7", stored), next]);
     },
   };
-  test.each(Object.entries(sources))("refuses to erase what %s has stripped", (_, source) =>
+  test.each(Object.entries(sources))("erases what %s has stripped with one warning", (_, source) =>
     withReleases(async (releases) => {
       const { node, old, current } = releases;
+      const warn = vi.spyOn(node.data.client.context.log, "warn").mockClear();
+      await current.set("8", stored);
       await source(releases);
-      await expect(old.set("7", paid, { keepTtl: true })).rejects.toMatchObject(refusal);
-      await expect(old.set("7", paid)).rejects.toThrow(/"7".*isGift, currency.*update\(\)/);
-      await expect(old.setMany(Object.entries({ 6: paid, 7: paid }))).rejects.toMatchObject(
-        refusal,
-      );
-      const blind = node.transaction((tx) => tx.open(OldOrders).set("7", paid));
-      await expect(blind).rejects.toMatchObject(refusal);
-      expect(await all(current)).toEqual([["7", stored]]);
+      expect(warn.mock.calls).toMatchObject([[expect.any(String), refusal.data]]);
+      await old.get("8");
+      expect(warn).toHaveBeenCalledOnce();
+      await old.set("7", paid);
+      await node.transaction((tx) => tx.open(OldOrders).set("8", paid));
+      for (const key of "78") expect(await current.get(key)).toEqual({ ...paid, currency: "EUR" });
     }),
   );
-
-  test("that has to look first still writes other values, and keeps its place among the writes", () =>
-    withReleases(async ({ node, old }) => {
-      await (await node.open(defineMap("orders", { schema: z.string() }))).set("9", "unreadable");
-      await old.get("7");
-      using events = old.watch();
-      const abort = new AbortController();
-      const writes = Promise.allSettled([
-        old.set("8", read),
-        old.set("7", paid),
-        old.set("6", paid, { signal: abort.signal }),
-        old.delete("8"),
-        old.set("9", paid),
-      ]);
-      abort.abort();
-      expect((await writes).map(({ status }) => status[0]).join("")).toBe("frrff");
-      const next = async () => (await events.next()).value.changes[0];
-      expect([await next(), await next(), await next()]).toMatchObject([
-        { kind: "set", key: "8" },
-        { kind: "deleted", key: "8" },
-        { kind: "set", key: "9" },
-      ]);
-    }));
 
   test("is not refused for a field that the schema hides in an instance", () =>
     withClients(async (node) => {
@@ -216,54 +241,18 @@ describe("a plain set", () => {
         expect((await letters.get("ann"))?.open()).toBe(content);
       }
     }));
-
-  test("that was refused does not delay the closing of its node", () =>
-    withReleases(async ({ node, old, cluster }) => {
-      await old.get("7");
-      const refused = expect(old.set("7", paid)).rejects.toMatchObject(refusal);
-      await cluster.within(200, node.data.client.close());
-      await refused;
-    }));
 });
 
 describe("an object that is removed and added again", () => {
   const OldList = defineList("orders", { schema: Old });
   const NewList = defineList("orders", { schema: New });
 
-  test("keeps its unknown fields in a list, while a copy is the caller's own value", () =>
+  test("loses its unknown fields outside a transaction", () =>
     withClients(async (node) => {
       const [old, current] = [await node.open(OldList), await node.open(NewList)];
-      await current.pushMany([stored, stored, stored, stored]);
+      await current.push(stored);
       await old.push((await old.shift()) as Old);
-      await old.unshift(Object.assign((await old.pop()) as Old, { state: "paid" }));
-      const taken = (await old.remove(1)) as Old;
-      await node.transaction((tx) => tx.open(OldList).pushMany([taken]));
-      await old.push({ ...((await old.remove(1)) as Old) });
-      expect(await all(current)).toEqual([kept, stored, stored, { ...read, currency: "EUR" }]);
-    }));
-
-  test("is refused after a change that would lose them, until that is undone", () =>
-    withClients(async (node) => {
-      const [old, current] = [await node.open(OldList), await node.open(NewList)];
-      await current.push(stored);
-      const order = (await old.shift()) as Old;
-      order.lines.unshift({ sku: "pin" });
-      const data = { fields: ["lines[0].isGift"], bytes: expect.any(Uint8Array) };
-      await expect(old.push(order)).rejects.toMatchObject({ code: "REJECTED", data });
-      order.lines.shift();
-      await old.push(order);
-      expect(await all(current)).toEqual([stored]);
-    }));
-
-  test("keeps a field with a generated fallback", () =>
-    withClients(async (node) => {
-      let count = 0;
-      const schema = z.object({ state: z.number().catch(() => ++count) });
-      const old = await node.open(defineList("orders", { schema }));
-      const current = await node.open(NewList);
-      await current.push(stored);
-      await old.push((await old.shift()) as { state: number });
-      expect(await all(current)).toEqual([stored]);
+      expect(await all(current)).toEqual([{ ...read, currency: "EUR" }]);
     }));
 
   test("keeps them in a transaction, which refuses a copy", () =>
@@ -287,7 +276,9 @@ describe("an object that is removed and added again", () => {
       const old = await node.open(OldQueue);
       const current = await node.open(definePriorityQueue("orders", { schema: New }));
       await current.set(1, "a", stored);
-      await old.set(2, "b", (await old.popMin())?.value as Old);
+      await node.transaction(async (tx) => {
+        await tx.open(OldQueue).set(2, "b", (await tx.open(OldQueue).popMin())?.value as Old);
+      });
       expect(await all(current)).toEqual([{ priority: 2, key: "b", value: stored }]);
       await node.transaction((tx) => tx.open(OldQueue).set(3, "c", paid));
       expect(await all(old)).toEqual([{ priority: 3, key: "c", value: paid }]);
@@ -301,7 +292,6 @@ describe("the same holds for", () => {
       const old = await node.open(defineCell("order", { schema: Old }));
       await current.set(stored);
       expect(await old.update(() => paid)).toEqual(paid);
-      await expect(old.set(read)).rejects.toMatchObject(refusal);
       expect(await current.get()).toEqual(kept);
     }));
 
@@ -312,7 +302,6 @@ describe("the same holds for", () => {
       const old = await node.open(OldList);
       await current.pushMany([stored, stored]);
       expect(await old.compareAndSet(0, read, paid)).toBe(true);
-      await expect(old.set(1, paid)).rejects.toMatchObject(refusal);
       await node.transaction(async (tx) => {
         await tx.open(OldList).at(1);
         await tx.open(OldList).set(1, paid);
@@ -329,8 +318,6 @@ describe("the same holds for", () => {
       await current.set(1, "a", stored);
       await current.set(2, "b", stored);
       expect(await old.compareAndSet("a", read, paid)).toBe(true);
-      await expect(old.set(3, "b", paid)).rejects.toMatchObject(refusal);
-      await expect(old.setValue("b", paid)).rejects.toMatchObject({ data: { key: "b" } });
       await node.transaction(async (tx) => {
         await tx.open(OldQueue).max();
         await tx.open(OldQueue).set(0, "b", paid);

@@ -8,7 +8,7 @@ import type { ValueOptions } from "./options.ts";
 
 /**
  * Returns a function that gives all handles of a definition on one node the same parts, which `create` builds around
- * the values. Nodes do not share them, because the values remember whether their node has read unknown fields.
+ * the values. Nodes do not share them, because each node warns of unknown fields in its own log.
  * With a transaction, it gives the parts that the handles of that attempt share.
  *
  * @throws `TypeError` if `unknownFields` or `convertedFields` is invalid.
@@ -31,8 +31,9 @@ export function partsPerClient<Value, Parts extends { readonly values: Values<Va
   return (client, transaction) => {
     let parts = created.get(client);
     if (parts === undefined) {
-      const unknown =
-        unknownFields === "keep" ? new UnknownFields(name, schema, codec, converted) : undefined;
+      const { log } = client.context;
+      const reader = { collection: name, schema, codec, converted, log, hasWarned: false };
+      const unknown = unknownFields === "keep" ? new UnknownFields(reader) : undefined;
       parts = create(new Values(name, schema, codec, "value", unknown));
       created.set(client, parts);
     }

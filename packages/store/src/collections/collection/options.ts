@@ -30,15 +30,15 @@ export interface ValueOptions<Value, Input = Value> extends SpaceOptions {
    */
   readonly codec?: Codec | undefined;
   /**
-   * What a write does to the fields of a stored value that this schema strips or reads as something else, as with
-   * `catch()`. Default: `"keep"`, with which a write preserves them or fails with `REJECTED`. `"drop"` writes the value
-   * as this schema has read it, which suits caches, and a deliberate overwrite.
+   * What `update`, `compareAndSet` and transactions do to the stored fields that this schema strips or reads as
+   * something else, as with `catch()`. Default: `"keep"`, with which they keep the former and fail with `REJECTED` for
+   * the latter, and the first read of either logs a warning. `"drop"` overwrites both in silence, which suits caches.
    */
   readonly unknownFields?: "keep" | "drop" | undefined;
   /**
    * The paths of the stored fields that this schema converts or removes on purpose, such as `"euros"`, `"address.zip"` or
-   * `"lines[].euros"`. Writes may replace them and all that they contain, while the other fields stay protected. The
-   * path of the whole value is `""`. Default: none.
+   * `"lines[].euros"`. Reading them logs no warning. Writes overwrite them and all that they contain, while the
+   * other fields stay protected. The path of the whole value is `""`. Default: none.
    */
   readonly convertedFields?: readonly string[] | undefined;
 }

@@ -1,10 +1,8 @@
-import { isMosaikError } from "@mosaik/primitives";
-import { concatBytes } from "@mosaik/primitives/internal";
-import { type Executor, KeyspaceClient, type OrderOptions } from "../../client/client.ts";
-import { Attempt } from "../../client/transaction/attempt.ts";
+import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
+import type { Executor, OrderOptions } from "../../client/client.ts";
 import { DraftTable } from "../../client/transaction/draft-table.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
-import type { UnknownFields } from "../../engine/encoding/unknown-fields.ts";
+import type { FieldChange, UnknownFields } from "../../engine/encoding/unknown-fields.ts";
 import type { Call, WriteOperation } from "../../engine/operation.ts";
 import type { Key, Table } from "../../engine/table.ts";
 
@@ -25,9 +23,8 @@ export interface Protection {
 type WriteKind = "replaces" | "other";
 
 /**
- * Carries out a write without losing unknown fields. A transaction restores those of a key that it has read, and must not
- * both remove a value that has any and write a new one. A plain write is blind until this node has read a value with
- * unknown fields. From then on, it looks first at a value that it replaces, and is refused if that has any.
+ * Carries out a write. In a transaction, it keeps the stripped fields of the keys and objects that the attempt has read,
+ * or is refused. A plain write stores what it is given.
  */
 export function runProtected<Output>(
   executor: Executor,
@@ -38,28 +35,30 @@ export function runProtected<Output>(
 ): Promise<Output> {
   const { unknownFields, headerBytes = 0, keyOf } = protection;
   const { operation } = write;
-  const isClient = executor instanceof KeyspaceClient;
-  if (unknownFields === undefined || (isClient && (kind === "other" || !unknownFields.wereRead))) {
-    return executor.run(write, options);
-  }
-
-  const protect = (table: Table, key: Key, entry: Uint8Array): Uint8Array => {
-    const hasSeen = table instanceof DraftTable && table.hasSeen(key);
-    // Reading the entry without a reason would make a blind write conflict with other writes.
-    if (entry.length <= headerBytes || !(hasSeen || unknownFields.wereRead)) return entry;
-    const stored = table.get(key)?.value.subarray(headerBytes);
-    if (stored === undefined) return entry;
-    if (!hasSeen) {
-      unknownFields.checkOverwrite(stored, keyOf?.(key));
-      return entry;
-    }
-    const value = unknownFields.restore(stored, entry.subarray(headerBytes), keyOf?.(key));
-    return headerBytes === 0 ? value : concatBytes(entry.subarray(0, headerBytes), value);
-  };
+  if (!unknownFields?.isOfAttempt) return executor.run(write, options);
+  let undo: (() => void) | undefined;
 
   // Data nodes have no schema, but a transaction runs operations here, where each of their changes can be examined.
-  const run: WriteOperation<unknown, Output>["run"] = (table, ...rest) => {
+  const run: WriteOperation<unknown, Output>["run"] = (table, _input, ...rest) => {
+    // An operation runs again once the entries that it needs have been fetched.
+    undo?.();
+    undo = undefined;
+    const given = unknownFields.encodedIn(write.input);
+    const changes: FieldChange[] = [];
     const removed = new Set<Uint8Array>();
+    const protect = (key: Key, entry: Uint8Array): Uint8Array => {
+      const at = given.findIndex((value) =>
+        headerBytes === 0 ? value === entry : equalBytes(value, entry.subarray(headerBytes)),
+      );
+      const [next] = at < 0 ? [] : given.splice(at, 1);
+      if (next === undefined) return entry;
+      // Reading the entry without a reason would make a blind write conflict with other writes.
+      const hasSeen = kind === "replaces" && table instanceof DraftTable && table.hasSeen(key);
+      const stored = hasSeen ? table.get(key)?.value.subarray(headerBytes) : undefined;
+      const { bytes, change } = unknownFields.restore(stored, next, keyOf?.(key));
+      changes.push(change);
+      return headerBytes === 0 ? bytes : concatBytes(entry.subarray(0, headerBytes), bytes);
+    };
     const guarded: Table = {
       get: (key) => table.get(key),
       scan: (range) => table.scan(range),
@@ -67,7 +66,7 @@ export function runProtected<Output>(
       bound: (name) => table.bound(name),
       put: (key, entry, expiresAt) => {
         removed.delete(entry); // a list moves items to make room
-        table.put(key, kind === "replaces" ? protect(table, key, entry) : entry, expiresAt);
+        table.put(key, entry.length > headerBytes ? protect(key, entry) : entry, expiresAt);
       },
       delete: (key) => {
         const entry = table.get(key)?.value;
@@ -75,28 +74,19 @@ export function runProtected<Output>(
         return table.delete(key);
       },
       clear: () => {
-        unknownFields.noteRemoval("all");
+        changes.push(unknownFields.removalOf());
         table.clear();
       },
     };
-    const output = operation.run(guarded, ...rest);
+    const output = operation.run(guarded, write.input, ...rest);
     // A write that replaces values removes others only by eviction, which moves nothing.
     if (kind === "other")
-      unknownFields.noteRemoval([...removed].map((entry) => entry.subarray(headerBytes)));
+      changes.push(
+        unknownFields.removalOf([...removed].map((entry) => entry.subarray(headerBytes))),
+      );
+    undo = unknownFields.record(changes);
     return output;
   };
   const guarded = { ...write, operation: { ...operation, run } };
-  if (!isClient) return executor.run(guarded, options);
-  // A real transaction would let later writes of this node overtake this write.
-  return executor.runAfterCheck(write, (signal) => rehearse(executor, guarded, signal), options);
-}
-
-/** Runs a write in a transaction that is never committed. */
-async function rehearse(client: KeyspaceClient, write: Call, signal: AbortSignal): Promise<void> {
-  try {
-    await new Attempt(client, signal).run(write);
-  } catch (error) {
-    // Earlier writes of this node may still be on their way, so only the data nodes can judge an index of a list.
-    if (!isMosaikError(error, "REJECTED") || error.data["reason"] !== "out-of-range") throw error;
-  }
+  return executor.run(guarded, options);
 }

@@ -44,7 +44,7 @@ export class RemoteTable {
     return runProtected(this.#executor, request, "other", this.#protection, wait);
   }
 
-  /** Like `run`, for a write that may replace stored values, whose unknown fields it must not erase. */
+  /** Like `run`, for a write that may replace stored values, whose stripped fields a transaction keeps. */
   overwrite<Input, Output>(
     operation: WriteOperation<Input, Output>,
     input: NoInfer<Input>,

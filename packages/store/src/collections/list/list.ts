@@ -260,7 +260,7 @@ export class ListHandle<Value = unknown, Input = Value> {
    * Replaces the value at an index. **This removes the value's TTL**, unless you pass `keepTtl` or
    * a new `ttlMs`.
    *
-   * @throws `REJECTED` if the write would erase fields that this node's schema does not know. See
+   * @throws `REJECTED` if a transaction cannot keep fields that the schema does not know. See
    * {@link MapHandle.set}.
    * @throws `REJECTED` if the index is outside the list. `INVALID_VALUE` if the schema rejects the
    * input, `TOO_LARGE` if it exceeds the size limit, and `QUOTA_EXCEEDED` if there is no room for
@@ -455,9 +455,7 @@ export class ListHandle<Value = unknown, Input = Value> {
   async #remove(index: number, options: WaitOptions | undefined): Promise<Value | undefined> {
     const bytes = await this.#table.run(removeListItem, index, options);
     if (bytes === undefined) return undefined;
-    const value = decodeRemoved(this.name, bytes, () => this.#values.decode(bytes));
-    this.#values.unknownFields?.noteTaken(bytes, value);
-    return value;
+    return decodeRemoved(this.name, bytes, () => this.#values.decode(bytes));
   }
 
   async *#slice(

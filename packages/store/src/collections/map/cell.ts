@@ -121,7 +121,7 @@ export class CellHandle<Value, Input = Value> {
    * Stores a value of up to 500 KiB. **This removes the TTL**, unless you pass `keepTtl` or a new
    * `ttlMs`.
    *
-   * @throws `REJECTED` if the write would erase fields that this node's schema does not know. See
+   * @throws `REJECTED` if a transaction cannot keep fields that the schema does not know. See
    * {@link MapHandle.set}.
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an

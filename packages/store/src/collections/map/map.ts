@@ -259,13 +259,11 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * Stores a value of up to 500 KiB. **This removes the entry's TTL**, unless you pass `keepTtl` or
    * a new `ttlMs`.
    *
-   * To change a part of a value, use `update`. A stored value may have fields that another release
-   * has written, and that this schema strips or reads as something else. A transaction that has
-   * read the key keeps them. Any other `set` replaces the value unseen, until this node has read a
-   * value with such fields from this map. From then on, it reads the stored value first, and
-   * refuses to erase them.
+   * To change a part of a value, use `update`. A plain `set` replaces the whole value, including
+   * the fields that only another release knows. In a transaction that has read the key, `set`
+   * treats those fields as `update` does.
    *
-   * @throws `REJECTED` if the write would erase unknown fields. `data.reason` is `unknown-fields`,
+   * @throws `REJECTED` if a transaction cannot keep such fields. `data.reason` is `unknown-fields`,
    * and `data.fields` names them.
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
@@ -281,8 +279,8 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
 
   /**
    * Atomically replaces a value by what `change` makes of it, and resolves with the new value. The
-   * entry keeps its TTL unless you pass `ttlMs`. A field that `change` leaves alone keeps its
-   * stored value, even if this schema strips it or reads it as something else.
+   * entry keeps its TTL unless you pass `ttlMs`. Stored fields that this schema strips are kept. An
+   * array item keeps its own if `change` returns it as the same object, as `filter` and `sort` do.
    *
    * The call is a transaction, so `change` runs again if another write comes between, and should
    * have no side effects. The updates that one node makes to a key run in the order of the calls.
@@ -290,8 +288,9 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * call still has its own result or error, but an `UNKNOWN_OUTCOME` reaches all calls of a commit.
    *
    * @param change - gets the value as `get` returns it, and returns a value as `set` takes it.
-   * @throws `NOT_FOUND` if the key is missing and there is no `initial` value. `REJECTED` if `change`
-   * alters a field that this schema does not read as it is stored, or the array items around it.
+   * @throws `NOT_FOUND` if the key is missing and there is no `initial` value. `REJECTED` if the
+   * schema reads a stored field as something else, or if an item with stripped fields disappears
+   * while a new object appears.
    * @throws `TypeError` in a transaction if another of its calls changes the key meanwhile.
    * @throws Whatever `change` throws, and the errors of `get`, `set` and `node.transaction`.
    * @example

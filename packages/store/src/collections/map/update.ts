@@ -53,14 +53,16 @@ export async function updateValue<Value>(
       const message = `${describePlace(place)} does not exist, so update() has written nothing; to create it, pass the option initial`;
       throw new MosaikError("NOT_FOUND", message, { data: place });
     }
-    // The callback may change its argument, and may run again.
-    const current = copyValue(stored ? values.decode(stored, key) : initial) as Value; // a copy has the same type
+    const ofAttempt = executor instanceof KeyspaceClient ? values.forAttempt() : values;
+    const read = stored ? ofAttempt.decode(stored, key) : initial;
+    // The callback may change its argument, and may run again. What an attempt recognizes is a copy already.
+    const current = (stored && values.unknownFields ? read : copyValue(read)) as Value; // a copy has the same type
     const changed = await change(current);
     // A schema with a default would turn a forgotten `return` into that default.
     checkType("the result of update()'s callback", "the new value", changed, changed !== undefined);
-    const own = encodeToFit(collection.name, values, slot, changed);
-    const bytes = stored ? values.keepUnknownFields(stored, own, key) : own;
-    return { bytes, value: values.decode(own, key) };
+    const own = encodeToFit(collection.name, ofAttempt, slot, changed);
+    const bytes = ofAttempt.keepUnknownFields(stored, own, key);
+    return { bytes, value: values.decode(bytes, key) };
   };
 
   signal?.throwIfAborted();

@@ -609,9 +609,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     const popped = await this.#table.run(popRankedItem, end, options);
     if (popped === undefined) return undefined;
     const bytes = decodeRankedItem(popped[1]).value;
-    const entry = decodeRemoved(this.name, bytes, () => this.#decode(...popped));
-    this.#values.unknownFields?.noteTaken(bytes, entry.value);
-    return entry;
+    return decodeRemoved(this.name, bytes, () => this.#decode(...popped));
   }
 }
 

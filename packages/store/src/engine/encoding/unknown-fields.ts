@@ -1,11 +1,14 @@
-import { type Codec, MosaikError, type Schema } from "@mosaik/primitives";
+import { type Codec, type Logger, MosaikError, type Schema } from "@mosaik/primitives";
 import {
   checkType,
   copyValue,
   findUnknownFields,
+  type Lineage,
   looksTheSame,
+  ObjectOrigins,
   type Reading,
   restoreUnknownFields,
+  type UnknownField,
   validate,
 } from "@mosaik/primitives/internal";
 import { describePlace } from "./errors.ts";
@@ -15,21 +18,77 @@ import { decodeValue, encodeValue } from "./value-format.ts";
 /** How many fields an error names. */
 const namedFieldsMax = 10;
 
-/** What one attempt of a transaction has done through a definition. */
-interface AttemptRecord {
-  /** The first value with unknown fields that it has read. */
-  read?: Uint8Array;
-  /** The values that it has removed, except those that are known to have no unknown fields. */
-  readonly removed: Uint8Array[];
-  /** The objects that its removals have handed out. Writing one of them loses nothing. */
-  readonly taken: Set<unknown>;
-  hasWritten: boolean;
+const remedy =
+  "Widen the schema, so that it reads them as they are stored. If it converts or removes them on purpose, list them " +
+  "in the option convertedFields, which lets writes overwrite them";
+
+/** A definition on one node. */
+interface Reader {
+  readonly collection: string;
+  readonly schema: Schema;
+  readonly codec: Codec;
+  readonly converted: readonly string[];
+  readonly log: Logger;
+  hasWarned: boolean;
 }
 
-/** The stored form of an object that a removal has handed out, and what the object was at that time. */
-interface StoredOriginal {
-  readonly bytes: Uint8Array;
-  readonly reading: Reading;
+/** What writing or removing one value does to unknown fields. */
+export interface FieldChange {
+  /** A `"copy"` writes a value that is not itself an object which the attempt has read. */
+  readonly kind: "removal" | "copy" | "original";
+  readonly before: readonly UnknownField[];
+  readonly after: readonly UnknownField[];
+  /** A function, because the answer is costly, and matters only once a field has disappeared. */
+  readonly hasNewObject: () => boolean;
+}
+
+/** Adds up changes, to find fields that have disappeared while a new object has appeared, which may be their owner's copy. */
+class FieldBalance {
+  readonly #counts = new Map<string, number>();
+  readonly #missing = new Map<string, string>();
+  /** The changes that are not known to be without a new object. */
+  readonly #suspects = new Set<FieldChange>();
+  #removals = 0;
+  #copies = 0;
+
+  /** Adds a change, or takes it back with a `sign` of -1. */
+  add(change: FieldChange, sign: 1 | -1 = 1): void {
+    for (const field of change.before) this.#count(field, -sign);
+    for (const field of change.after) this.#count(field, sign);
+    if (change.kind === "removal" && change.before.length > 0) this.#removals += sign;
+    if (change.kind === "copy") this.#copies += sign;
+    if (sign > 0) this.#suspects.add(change);
+    else this.#suspects.delete(change);
+  }
+
+  /** The paths of the fields that may have been lost by accident. */
+  lostPaths(): string[] {
+    if (this.#missing.size === 0) return [];
+    // A removed value may also have been copied over another value, in which case no object is new.
+    if (this.#removals > 0 && this.#copies > 0) return [...this.#missing.values()];
+    for (const change of this.#suspects) {
+      if (change.hasNewObject()) return [...this.#missing.values()];
+      this.#suspects.delete(change);
+    }
+    return [];
+  }
+
+  #count({ fingerprint, path }: UnknownField, by: number): void {
+    const count = (this.#counts.get(fingerprint) ?? 0) + by;
+    this.#counts.set(fingerprint, count);
+    if (count >= 0) this.#missing.delete(fingerprint);
+    else if (by < 0) this.#missing.set(fingerprint, path);
+  }
+}
+
+/** What one attempt of an update or a transaction has done through a definition. */
+class AttemptRecord {
+  readonly origins = new ObjectOrigins();
+  readonly balance = new FieldBalance();
+  /** The values with unknown fields that it has read. */
+  readonly read = new Set<Uint8Array>();
+  /** The values that it has encoded, and that still lack their unknown fields. */
+  readonly encoded = new WeakMap<Uint8Array, Lineage | undefined>();
 }
 
 /** Returns the option `convertedFields` of a definition. @throws `TypeError` if it is invalid. */
@@ -66,185 +125,166 @@ export function readingOf(
  * this release cannot read at all is not protected, because replacing it is the only way to repair it.
  */
 export class UnknownFields {
-  readonly #collection: string;
-  readonly #schema: Schema;
-  readonly #codec: Codec;
-  readonly #converted: readonly string[];
-  /** Shared by a node and its transactions. */
-  #experience = { wereRead: false, origins: new WeakMap<object, StoredOriginal>() };
-  #attempt: AttemptRecord | undefined;
+  readonly #reader: Reader;
+  readonly #attempt: AttemptRecord | undefined;
 
-  constructor(collection: string, schema: Schema, codec: Codec, converted: readonly string[]) {
-    this.#collection = collection;
-    this.#schema = schema;
-    this.#codec = codec;
-    this.#converted = converted;
+  constructor(reader: Reader, attempt?: AttemptRecord) {
+    this.#reader = reader;
+    this.#attempt = attempt;
   }
 
-  /** Whether a value with unknown fields has been read. From then on, a write may be about to erase them. */
-  get wereRead(): boolean {
-    return this.#experience.wereRead;
-  }
-
-  /** The same protection for one attempt of a transaction, which must not remove such a value and write a new one. */
+  /** The same protection for one attempt of an update or a transaction, which recognizes the objects that it has read. */
   forAttempt(): UnknownFields {
-    const own = new UnknownFields(this.#collection, this.#schema, this.#codec, this.#converted);
-    own.#experience = this.#experience;
-    own.#attempt = { removed: [], taken: new Set(), hasWritten: false };
-    return own;
+    return new UnknownFields(this.#reader, new AttemptRecord());
   }
 
-  /** Notes that the schema has made a different `output` of a stored value, which was decoded from `bytes`. */
+  get isOfAttempt(): boolean {
+    return this.#attempt !== undefined;
+  }
+
+  /** Notes that a caller gets `output` for a stored value, which was decoded from `bytes`. */
   noteRead(bytes: Uint8Array, stored: unknown, output: unknown): void {
-    const attempt = this.#attempt;
-    if (attempt === undefined ? this.wereRead : attempt.read !== undefined) return;
-    const converted = this.#converted;
-    // Most outputs differ only by a default, which shows without the cost of encoding them.
-    if (pathsIn({ stored, read: output, converted }).length === 0) return;
-    if (pathsIn(readingOf(this.#codec, stored, output, converted)).length === 0) return;
-    this.#experience.wereRead = true;
-    if (attempt !== undefined) attempt.read = bytes;
+    const { converted, log, hasWarned } = this.#reader;
+    if (hasWarned && !this.isOfAttempt) return;
+    // Most outputs differ at most by a default, which shows without the cost of encoding them.
+    const isSuspect = fieldsIn({ stored, read: output, converted }).length > 0;
+    const reading = isSuspect ? this.#read(bytes) : undefined;
+    this.#attempt?.origins.add(output, reading);
+    const paths = fieldsIn(reading).map(({ path }) => path);
+    if (paths.length === 0) return;
+    this.#attempt?.read.add(bytes);
+    if (hasWarned) return;
+    this.#reader.hasWarned = true;
+    const consequence = "A plain set() erases them, and an update may be refused";
+    // The key stays out of the log, because it may be a secret such as a session id.
+    const { message, data } = this.#refusal(undefined, paths, consequence);
+    log.warn(message, data);
   }
 
-  /** Notes that a removal hands out `value`, which has just been read from `bytes`. */
-  noteTaken(bytes: Uint8Array, value: unknown): void {
-    if (typeof value !== "object" || value === null) return;
-    this.#attempt?.taken.add(value);
-    // `wereRead` is no shortcut here, because it misses a schema that changes its input in place.
-    const stored = decodeValue(this.#codec, bytes);
-    if (!stored.ok || looksTheSame(stored.value, value)) return;
-    const reading = readingOf(this.#codec, stored.value, copyValue(value), this.#converted);
-    if (pathsIn(reading).length > 0) this.#experience.origins.set(value, { bytes, reading });
+  /** Notes that a caller's `input` was validated as `output`, and encoded as `bytes`. */
+  noteEncoded(bytes: Uint8Array, input: unknown, output: unknown): void {
+    this.#attempt?.encoded.set(bytes, this.#attempt.origins.trace(input, output));
   }
 
-  /** Notes that a value is about to be written. @throws `REJECTED` if it is new, and the attempt has removed unknown fields. */
-  noteWrite(value: unknown): void {
-    if (this.#attempt === undefined || this.#attempt.taken.has(value)) return;
-    this.#checkMove(this.#attempt.removed);
-    this.#attempt.hasWritten = true;
+  /** The values in the input of an operation that have yet to pass through `restore`. */
+  encodedIn(input: unknown): Uint8Array[] {
+    if (input instanceof Uint8Array) return this.#attempt?.encoded.has(input) ? [input] : [];
+    if (typeof input !== "object" || input === null) return [];
+    return Object.values(input).flatMap((part) => this.encodedIn(part));
   }
 
-  /** Notes that values are about to be removed. @throws `REJECTED` if they have unknown fields, and the attempt writes. */
-  noteRemoval(values: Uint8Array[] | "all"): void {
-    const attempt = this.#attempt;
-    if (attempt === undefined) return;
-    const removed = values !== "all" ? values : attempt.read ? [attempt.read] : [];
-    if (attempt.hasWritten) this.#checkMove(removed);
-    for (const bytes of removed) attempt.removed.push(bytes);
-  }
-
-  /**
-   * Returns `next` with the stored values of the unknown fields of the value that it replaces.
-   *
-   * @throws `REJECTED` if the writer has changed such a field, or if it cannot be put back.
-   */
-  restore(stored: Uint8Array, next: Uint8Array, key: CollectionKey | undefined): Uint8Array {
-    const problem =
-      "The new value changes or moves them, or would be read differently with them, so nothing was written. Leave " +
-      "this change to a release that knows the fields";
-    return this.#restore(this.#read(stored), next, (fields) => this.#refusal(key, fields, problem));
+  /** Like `restore` followed by `record`, for a caller that has the stored value at hand. */
+  keep(
+    stored: Uint8Array | undefined,
+    next: Uint8Array,
+    key: CollectionKey | undefined,
+  ): Uint8Array {
+    const { bytes, change } = this.restore(stored, next, key);
+    this.record([change]);
+    this.#attempt?.encoded.delete(next);
+    return bytes;
   }
 
   /**
-   * Returns `next`, the encoded form of `value`, with the unknown fields that it had if a removal has handed it out.
+   * Returns `next` with the stripped fields of its objects.
    *
-   * @throws `REJECTED` as `restore` does. The error carries the stored form, which may be the last copy.
+   * @param stored - the value that it replaces, if the writer has read that.
+   * @throws `REJECTED` if a field was read as something else, or cannot be put back.
    */
-  restoreTaken(value: unknown, next: Uint8Array, key: CollectionKey | undefined): Uint8Array {
-    const origin = this.#experience.origins.get(value as object); // a primitive is simply not found
-    if (origin === undefined) return next;
-    const problem =
-      "The value was removed with them and has been changed in a way that would lose them, so it was not added " +
-      "again. Its encoded form is in data.bytes of this error. Add it without that change, or remove and add it in " +
-      "one transaction, so that it stays stored";
-    return this.#restore(origin.reading, next, (fields) =>
-      this.#refusal(key, fields, problem, { bytes: origin.bytes.slice() }),
+  restore(
+    stored: Uint8Array | undefined,
+    next: Uint8Array,
+    key: CollectionKey | undefined,
+  ): { readonly bytes: Uint8Array; readonly change: FieldChange } {
+    const { codec } = this.#reader;
+    const lineage = this.#attempt?.encoded.get(next);
+    const kind = lineage?.origin === undefined ? "copy" : "original";
+    const reading = stored && this.#read(stored);
+    const before = fieldsIn(reading);
+    const merge = () => {
+      const intended = decodeValue(codec, next);
+      if (!intended.ok) throw intended.error;
+      const restored = restoreUnknownFields(intended.value, reading, lineage);
+      if (restored.ok) return { ...restored.value, intended: intended.value };
+      throw this.#refusal(key, restored.error, "The write cannot keep them, so it was refused");
+    };
+    if (before.length === 0 && !this.#attempt?.read.size) {
+      const hasNewObject = () => merge().hasNewObject;
+      return { bytes: next, change: { kind, before, after: [], hasNewObject } };
+    }
+
+    const { value, intended, hasNewObject } = merge();
+    const after = fieldsIn({ stored: value, read: intended, converted: [] });
+    const change: FieldChange = { kind, before, after, hasNewObject: () => hasNewObject };
+    // Each value must add up by itself too, because a duplicate under another key would hide a loss.
+    this.#addTo(new FieldBalance(), [change], key);
+    if (after.length === 0) return { bytes: next, change };
+    const bytes = encodeValue(codec, value);
+    // The old fields may undo the change, as those of an earlier form do.
+    if (looksTheSame(this.#read(bytes)?.read, intended)) return { bytes, change };
+    const paths = after.map(({ path }) => path);
+    throw this.#refusal(
+      key,
+      paths,
+      "The new value would be read differently with them, so it was refused",
     );
   }
 
-  #restore(
-    reading: Reading | undefined,
-    next: Uint8Array,
-    refusal: (fields: readonly string[]) => MosaikError,
-  ): Uint8Array {
-    const fields = pathsIn(reading);
-    if (reading === undefined || fields.length === 0) return next;
-    const intended = decodeValue(this.#codec, next);
-    if (!intended.ok) return next;
-    const restored = restoreUnknownFields(reading, intended.value);
-    if (restored.ok) {
-      const bytes = encodeValue(this.#codec, restored.value);
-      // An unchanged value needs no second reading, in which a generated fallback would differ.
-      if (looksTheSame(reading.read, intended.value)) return bytes;
-      // The old fields may undo the change, as the version number of an earlier form does.
-      const again = this.#read(bytes);
-      if (again !== undefined && looksTheSame(again.read, intended.value)) return bytes;
-    }
-    throw refusal(restored.ok ? fields : restored.error);
+  /** The change of removing values. Default: all that the attempt has read. */
+  removalOf(values: Iterable<Uint8Array> = this.#attempt?.read ?? []): FieldChange {
+    const before = [...values].flatMap((bytes) => fieldsIn(this.#read(bytes)));
+    return { kind: "removal", before, after: [], hasNewObject: () => false };
   }
 
-  /** @throws `REJECTED` if a stored value has unknown fields, which a write that has not read it would erase. */
-  checkOverwrite(stored: Uint8Array, key: CollectionKey | undefined): void {
+  /**
+   * Adds the changes of a call to those of the attempt, and returns a function that takes them back.
+   *
+   * @throws `REJECTED` if fields have then disappeared while a new object has appeared.
+   */
+  record(changes: readonly FieldChange[]): (() => void) | undefined {
+    return this.#attempt && this.#addTo(this.#attempt.balance, changes);
+  }
+
+  #addTo(balance: FieldBalance, changes: readonly FieldChange[], key?: CollectionKey): () => void {
+    const undo = (): void => {
+      for (const change of changes) balance.add(change, -1);
+    };
+    for (const change of changes) balance.add(change);
+    const lost = balance.lostPaths();
+    if (lost.length === 0) return undo;
+    undo();
     const problem =
-      "Replacing the value would erase them, so nothing was written. To keep them, change it with update(), or " +
-      "read and write it in one transaction";
-    this.#refuseAny(stored, key, problem);
-  }
-
-  /** Examines removed values, and takes those out of the array that have nothing to lose. */
-  #checkMove(removed: Uint8Array[]): void {
-    // A node that has read no such value cannot be moving one.
-    if (!this.wereRead) return;
-    const problem =
-      "The transaction removes this value and writes another, which may be a copy without them, so the call was " +
-      "refused. Change the value in its place, add the very object that the removal has returned, or " +
-      "leave the move to a release that knows the fields";
-    for (let last = removed.at(-1); last !== undefined; last = removed.at(-1)) {
-      this.#refuseAny(last, undefined, problem);
-      removed.pop();
-    }
-  }
-
-  #refuseAny(stored: Uint8Array, key: CollectionKey | undefined, problem: string): void {
-    const fields = pathsIn(this.#read(stored));
-    if (fields.length > 0) throw this.#refusal(key, fields, problem);
+      "Their object disappears while a new object appears, which may be a copy without them, so the call was refused. " +
+      "In update() or a transaction, you can change and move the very object that you have read";
+    throw this.#refusal(key, lost, problem);
   }
 
   #read(bytes: Uint8Array): Reading | undefined {
-    const stored = decodeValue(this.#codec, bytes);
+    const { schema, codec, converted } = this.#reader;
+    const stored = decodeValue(codec, bytes);
     if (!stored.ok) return undefined;
-    const output = validate(this.#schema, copyValue(stored.value));
+    const output = validate(schema, copyValue(stored.value));
     if (!output.ok) return undefined;
-    const converted = this.#converted;
     return looksTheSame(stored.value, output.value)
       ? { stored: stored.value, read: stored.value, converted }
-      : readingOf(this.#codec, stored.value, output.value, converted);
+      : readingOf(codec, stored.value, output.value, converted);
   }
 
-  #refusal(
-    key: CollectionKey | undefined,
-    all: readonly string[],
-    problem: string,
-    details?: { readonly bytes: Uint8Array },
-  ): MosaikError {
-    const place = {
-      collection: this.#collection,
-      field: "value",
-      ...(key !== undefined && { key }),
-    };
+  #refusal(key: CollectionKey | undefined, all: readonly string[], problem: string): MosaikError {
+    const { collection } = this.#reader;
+    const place = { collection, field: "value", ...(key !== undefined && { key }) };
     const fields = all.slice(0, namedFieldsMax);
     const names = fields.map((field) => field || "the whole value").join(", ");
     const others = all.length > fields.length ? ` and ${all.length - fields.length} more` : "";
     const message =
       `${describePlace(place)} has fields that this node's schema strips or reads as something else, probably from ` +
-      `another release: ${names}${others}. ${problem}. If the schema converts them on purpose, list them in the option ` +
-      'convertedFields. If they may be lost, use a definition with unknownFields: "drop"';
+      `another release: ${names}${others}. ${problem}. ${remedy}`;
     return new MosaikError("REJECTED", message, {
-      data: { ...place, reason: "unknown-fields", fields, ...details },
+      data: { ...place, reason: "unknown-fields", fields },
     });
   }
 }
 
-function pathsIn(reading: Reading | undefined): string[] {
-  return reading === undefined ? [] : findUnknownFields(reading).map(({ path }) => path);
+function fieldsIn(reading: Reading | undefined): UnknownField[] {
+  return reading === undefined ? [] : findUnknownFields(reading);
 }

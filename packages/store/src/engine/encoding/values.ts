@@ -59,7 +59,7 @@ export class Values<Value> {
     this.#field = field;
   }
 
-  /** A copy for one attempt of a transaction, whose writes then know what the attempt has removed. */
+  /** A copy for one attempt of an update or a transaction, whose writes then know what the attempt has read. */
   forAttempt(): Values<Value> {
     const unknownFields = this.unknownFields?.forAttempt();
     if (unknownFields === undefined) return this;
@@ -69,21 +69,22 @@ export class Values<Value> {
   /**
    * Validates an input of the schema, and encodes its output.
    *
-   * @throws `INVALID_VALUE`, also for `undefined`, which stands for a missing entry everywhere. `REJECTED` if unknown
-   * fields of a removed value would be lost.
+   * @throws `INVALID_VALUE`, also for `undefined`, which stands for a missing entry everywhere.
    */
   encode(input: unknown, key?: CollectionKey): Uint8Array {
     const bytes = this.encodeOptional(input, key);
     if (bytes === undefined) throw invalid(this.#place(key), "it must not be undefined");
-    return this.unknownFields?.restoreTaken(input, bytes, key) ?? bytes;
+    return bytes;
   }
 
   /** Like `encode`, but returns `undefined` if the schema's output is `undefined`. */
   encodeOptional(input: unknown, key?: CollectionKey): Uint8Array | undefined {
-    this.unknownFields?.noteWrite(input);
     try {
       const value = prepareValue(this.#schema, this.#codec, input);
-      return value === undefined ? undefined : encodeValue(this.#codec, value);
+      if (value === undefined) return undefined;
+      const bytes = encodeValue(this.#codec, value);
+      this.unknownFields?.noteEncoded(bytes, input, value);
+      return bytes;
     } catch (error) {
       throw invalid(this.#place(key), error);
     }
@@ -93,19 +94,27 @@ export class Values<Value> {
   decode(bytes: Uint8Array, key?: CollectionKey): Value {
     const decoded = decodeValue(this.#codec, bytes);
     if (!decoded.ok && this.#isOfTool) return new OpaqueValue(unwrapCodecBytes(bytes)) as Value; // which is `unknown`
-    const read = decoded.ok && this.#schema ? validate(this.#schema, decoded.value) : decoded;
-    if (!read.ok) throw unreadable(this.#place(key), read.error);
+    if (!decoded.ok) throw unreadable(this.#place(key), decoded.error);
     const { unknownFields } = this;
-    if (!decoded.ok || unknownFields === undefined || isSameValue(decoded.value, read.value))
-      return read.value as Value; // the output of the schema
-    unknownFields.noteRead(bytes, decoded.value, read.value);
+    // A schema may change its input in place, which must not hide a field from a write.
+    const input = unknownFields?.isOfAttempt ? copyValue(decoded.value) : decoded.value;
+    const read = this.#schema ? validate(this.#schema, input) : decoded;
+    if (!read.ok) throw unreadable(this.#place(key), read.error);
+    if (unknownFields === undefined) return read.value as Value; // the output of the schema
+    const isAsStored = isSameValue(decoded.value, read.value);
     // A schema may return the same default or fallback every time, and a caller who changed it would change other keys.
-    return copyValue(read.value) as Value; // a copy has the same type
+    const output = isAsStored ? read.value : copyValue(read.value);
+    unknownFields.noteRead(bytes, isAsStored ? output : decoded.value, output);
+    return output as Value; // a copy has the same type
   }
 
   /** Returns `next` with the unknown fields of the value that it was derived from. @throws `REJECTED`. */
-  keepUnknownFields(stored: Uint8Array, next: Uint8Array, key?: CollectionKey): Uint8Array {
-    return this.unknownFields?.restore(stored, next, key) ?? next;
+  keepUnknownFields(
+    stored: Uint8Array | undefined,
+    next: Uint8Array,
+    key?: CollectionKey,
+  ): Uint8Array {
+    return this.unknownFields?.keep(stored, next, key) ?? next;
   }
 
   /**

@@ -25,8 +25,6 @@ export class Books {
   readonly signals: SentSignal[] = [];
   /** Whether an operator has tried to cancel the job. */
   isCancelled = false;
-  /** How often a worker has begun to move the copy of the invoice without a transaction, and has not seen the end. */
-  unfinishedMoves = 0;
   /** The job, its timeline, the items that are reserved for it and its invoice with a copy, as they are in the end. */
   end:
     | {

@@ -1,33 +1,23 @@
 // A map whose schema changes with the releases of the shop.
 import { isMosaikError } from "@mosaik/primitives";
+import { invariant, isSameValue } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineList, defineMap } from "../../../../../src/index.ts";
 import type { Step } from "../../../../../src/work/jobs/index.ts";
-import type { Books } from "./books.ts";
 import type { Order, Release } from "./plan.ts";
 
 const OldInvoice = z.object({
   isPaid: z.boolean(),
-  method: z.enum(["card", "wallet"]).catch("card"),
-  weight: z.number().catch(0),
-  tags: z
-    .array(z.enum(["urgent"]))
-    .optional()
-    .catch(undefined),
-  locale: z.string().transform((locale) => locale.slice(0, 2)),
   address: z.object({ city: z.string() }),
   lines: z.array(z.object({ cents: z.int() })),
 });
 type OldInvoice = z.infer<typeof OldInvoice>;
 
-/** The new release has added a field at each level, and values that the old release reads as something else. */
+/** The new release has added a field at each level. */
 const Invoice = z.object({
   isPaid: z.boolean(),
   method: z.enum(["card", "wallet", "voucher"]),
-  weight: z.union([z.number(), z.string()]),
-  tags: z.array(z.string()),
-  locale: z.string(),
   currency: z.string().default("EUR"),
   address: z.object({ city: z.string(), country: z.string().optional() }),
   lines: z.array(z.object({ cents: z.int(), isGift: z.boolean().default(false) })),
@@ -35,6 +25,9 @@ const Invoice = z.object({
 type Invoice = z.infer<typeof Invoice>;
 
 const OldInvoices = defineMap("shop-invoices", { schema: OldInvoice });
+const MisreadInvoices = defineMap("shop-invoices", {
+  schema: OldInvoice.extend({ method: z.enum(["card", "wallet"]).catch("card") }),
+});
 export const Invoices = defineMap("shop-invoices", { schema: Invoice });
 
 /** The invoices as they are stored, which the model can read even if a release has damaged them. */
@@ -50,23 +43,33 @@ export const copiesOf = (order: number, schema: z.ZodType = Invoice) =>
 export const newInvoice: Invoice = {
   isPaid: false,
   method: "voucher",
-  weight: "12 kg",
-  tags: ["fragile"],
-  locale: "en-US",
   currency: "USD",
   address: { city: "Boston", country: "US" },
-  lines: [{ cents: 900, isGift: true }],
+  lines: [
+    { cents: 900, isGift: true },
+    { cents: 900, isGift: false },
+  ],
 };
 
 /** Tries a change by which the old release would lose what it does not know. The model finds it if it succeeds. */
-async function tryToLoseFields(node: Process["node"], order: number, books: Books): Promise<void> {
+async function tryToLoseFields(node: Process["node"], order: number): Promise<void> {
   const key = String(order);
   const invoices = OldInvoices.createHandle(node.data.client);
   const Copies = copiesOf(order, OldInvoice);
   const changes = [
-    () => invoices.update(key, (old) => ({ ...old, weight: old.weight + 1 })),
-    () => invoices.update(key, (old) => ({ ...old, tags: [...(old.tags ?? []), "urgent"] })),
-    () => invoices.update(key, (old) => ({ ...old, locale: old.locale.toUpperCase() })),
+    async () => {
+      const misread = MisreadInvoices.createHandle(node.data.client);
+      await misread.update(key, (old) => ({ ...old, method: "card" as const }));
+      invariant(false, "an update has confirmed a fallback");
+    },
+    () => invoices.update(key, (old) => ({ ...old, lines: old.lines.map(() => ({ cents: 1 })) })),
+    () =>
+      node.transaction(async (tx) => {
+        await tx
+          .open(OldInvoices)
+          .update(key, (old) => ({ ...old, lines: old.lines.toReversed() }));
+        await tx.open(Invoices).update(key, (now) => ({ ...now, lines: now.lines.toReversed() }));
+      }),
     () =>
       node.transaction(async (tx) => {
         const invoice = await tx.open(OldInvoices).get(key);
@@ -75,11 +78,13 @@ async function tryToLoseFields(node: Process["node"], order: number, books: Book
       }),
     () => node.transaction(async (tx) => tx.open(Copies).push(await tx.open(Copies).shift())),
     async () => {
-      const copies = Copies.createHandle(node.data.client);
-      books.unfinishedMoves++;
-      const copy = await copies.shift();
-      if (copy !== undefined) await copies.push(copy).catch(ignoreRefusal);
-      books.unfinishedMoves--;
+      // No other run uses this key, unless it is a run of the same order, which writes the same values.
+      const draft = `draft-${key}`;
+      await Invoices.createHandle(node.data.client).setIfAbsent(draft, newInvoice);
+      const read = OldInvoice.parse(await invoices.get(draft));
+      await invoices.set(draft, read).catch(ignoreRefusal);
+      const stored = await StoredInvoices.createHandle(node.data.client).get(draft);
+      invariant(isSameValue(stored, read), "a plain set has not stored its value");
     },
   ];
   await changes[order % changes.length]?.().catch(ignoreRefusal);
@@ -94,15 +99,14 @@ export async function markPaid(
   { node }: Pick<Process, "node">,
   release: Release,
   { number }: Order,
-  books: Books,
   step: Step,
 ): Promise<void> {
   // The code below is that of both releases, and uses only what the old one knows.
   const definition = (release === "old" ? OldInvoices : Invoices) as typeof OldInvoices;
   const key = String(number);
   const pay = (invoice: OldInvoice): OldInvoice => ({ ...invoice, isPaid: true });
-  if (release === "old") await tryToLoseFields(node, number, books);
-  const way = (["update", "transaction", "compareAndSet", "set"] as const)[number % 4];
+  if (release === "old") await tryToLoseFields(node, number);
+  const way = (["update", "transaction", "compareAndSet"] as const)[number % 3];
   if (way === "transaction") {
     return step.transaction(async (tx) => {
       const invoice = await tx.open(definition).get(key);
@@ -111,13 +115,6 @@ export async function markPaid(
   }
   const invoices = definition.createHandle(node.data.client);
   const invoice = way === "update" ? undefined : await invoices.get(key);
-  try {
-    if (invoice === undefined) await invoices.update(key, pay);
-    else if (way === "set") await invoices.set(key, pay(invoice));
-    else await invoices.compareAndSet(key, invoice, pay(invoice));
-  } catch (error) {
-    // Only the old release's `set` may be refused, and the error advises `update`.
-    if (!isMosaikError(error, "REJECTED") || way !== "set" || release !== "old") throw error;
-    await invoices.update(key, pay);
-  }
+  if (invoice === undefined) await invoices.update(key, pay);
+  else await invoices.compareAndSet(key, invoice, pay(invoice));
 }

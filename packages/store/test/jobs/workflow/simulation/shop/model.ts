@@ -23,7 +23,7 @@ export function* checkOrder(
   yield* checkOutcome(order, books, end);
   yield* checkEffects(books, end);
   yield* checkSignals(books, end);
-  yield* checkInvoice(books, end);
+  yield* checkInvoice(end);
   if (isCalm) yield* checkCost(order, books, end, plan);
 }
 
@@ -65,12 +65,10 @@ function* checkEffects(books: Books, { job, reserved }: End): Generator<string> 
 }
 
 /** Whichever release has marked an invoice as paid, it has changed nothing else. */
-function* checkInvoice(books: Books, { job, invoice, copy }: End): Generator<string> {
+function* checkInvoice({ job, invoice, copy }: End): Generator<string> {
   const isPaid = job.state === "completed" || invoice?.isPaid;
   if (!isSameValue(invoice, { ...newInvoice, isPaid }))
     yield `is ${job.state} with the invoice ${JSON.stringify(invoice)}`;
-  // A worker that fails between a plain shift and its push loses the whole value, as documented.
-  if (copy === undefined && books.unfinishedMoves > 0) return;
   if (!isSameValue(copy, newInvoice)) yield `has the copy ${JSON.stringify(copy)} of its invoice`;
 }
 

@@ -93,9 +93,7 @@ export class Fulfilment {
     });
     await this.#step(release === "old" ? "fax" : "screen");
     await limiter.run(() => this.#charge());
-    await run.step("invoice", (step) =>
-      markPaid(this.#host.process, release, this.#order, this.#books, step),
-    );
+    await run.step("invoice", (step) => markPaid(this.#host.process, release, this.#order, step));
     if (this.#has("handler-throws")) throw new TypeError("the bad release has a bug");
     if (release !== "old") await this.#undoable("insure", "uninsure");
 
