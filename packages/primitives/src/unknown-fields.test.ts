@@ -3,7 +3,12 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import * as z from "zod";
 import { type Schema, validate } from "./error.ts";
-import { findUnknownFields, type Reading, restoreUnknownFields } from "./unknown-fields.ts";
+import {
+  findUnknownFields,
+  ObjectOrigins,
+  type Reading,
+  restoreUnknownFields,
+} from "./unknown-fields.ts";
 import { copyValue } from "./value-tree.ts";
 
 function readingOf(schema: Schema, stored: unknown, converted: string[] = []): Reading {
@@ -16,9 +21,9 @@ function find(schema: Schema, stored: unknown, converted?: string[]): string[] {
   return findUnknownFields(readingOf(schema, stored, converted)).map(({ path }) => path);
 }
 
-/** The value that is stored in the end, or the fields for which the write is refused. */
+/** The value that is stored by a compare-and-set, or the fields for which the write is refused. */
 function restore(schema: Schema, stored: unknown, next: unknown): unknown {
-  const restored = restoreUnknownFields(next, readingOf(schema, stored));
+  const restored = restoreUnknownFields(next, readingOf(schema, stored), undefined, true);
   return restored.ok ? restored.value.value : { refused: restored.error };
 }
 
@@ -114,7 +119,12 @@ describe.each(Object.entries(libraries))("with %s", (_, { order }) => {
     ["shortened", [pin]],
     ["edited", [{ ...nail, sku: "bolt" }, pin]],
   ])("copies are new objects in an array that was %s", (_, lines) => {
-    const restored = restoreUnknownFields({ ...read, lines }, readingOf(order, stored));
+    const restored = restoreUnknownFields(
+      { ...read, lines },
+      readingOf(order, stored),
+      undefined,
+      true,
+    );
     expect(restored).toMatchObject({ value: { hasNewObject: true } });
   });
 });
@@ -134,7 +144,12 @@ it("the values of a Map are treated like the items of an array", () => {
   const schema = z.map(z.string(), z.object({ count: z.number() }));
   const stored = new Map([["nail", { count: 1, shelf: 7 }]]);
   expect(restore(schema, stored, new Map([["nail", { count: 1 }]]))).toEqual(stored);
-  const renamed = restoreUnknownFields(new Map([["pin", { count: 1 }]]), readingOf(schema, stored));
+  const renamed = restoreUnknownFields(
+    new Map([["pin", { count: 1 }]]),
+    readingOf(schema, stored),
+    undefined,
+    true,
+  );
   expect(renamed).toMatchObject({ value: { hasNewObject: true } });
 });
 
@@ -188,16 +203,22 @@ describe("an object with unknown fields", () => {
   const stored = { home: { ...elm, flat: 1 }, work: oak, former: [{ ...oak, flat: 2 }] };
   const restore = (next: unknown) => restoreUnknownFields(next, readingOf(schema, stored));
 
-  it("cannot be swapped with another as a copy", () => {
-    expect(restore({ home: oak, work: elm, former: [oak] })).toEqual({
-      ok: false,
-      error: ["home.flat"],
+  it("keeps them in a swap, but cannot move while a new object takes its place", () => {
+    const reading = readingOf(schema, stored);
+    const origins = new ObjectOrigins();
+    origins.add(reading.read, reading);
+    const { home, work } = reading.read as typeof stored;
+    const move = (next: unknown) => restoreUnknownFields(next, reading, origins.trace(next, next));
+    const value = { home: oak, work: stored.home };
+    expect(move({ home: work, work: home })).toEqual({
+      ok: true,
+      value: { value, hasNewObject: false },
     });
+    expect(move({ home: oak, work: home })).toEqual({ ok: false, error: ["home.flat"] });
   });
 
   it.each([
-    ["under another name", { office: elm, work: oak, former: [oak] }],
-    ["in the place of another", { work: elm, former: [oak] }],
+    ["under another name", { office: elm, work: oak }],
     ["in another list", { home: elm, work: oak, former: [], next: [oak] }],
   ])("is new as a copy %s", (_, next) => {
     expect(restore(next)).toMatchObject({ value: { hasNewObject: true } });

@@ -72,6 +72,17 @@ test("a transaction cannot move an object with a field that the schema has repla
     expect(await current.at(0)).toEqual(stored);
   }));
 
+test.each([superjsonCodec, jsonCodec])("a fallback of undefined is refused with $id", (codec) =>
+  withClients(async (node) => {
+    const schema = z.array(z.object({ status: z.literal("open").optional().catch(undefined) }));
+    await (await node.open(defineCell("orders", { ...raw, codec }))).set([stored]);
+    const old = await node.open(defineCell("orders", { schema, codec }));
+    await expect(old.update((orders) => orders)).rejects.toMatchObject({
+      data: { fields: ["[0].status"] },
+    });
+  }),
+);
+
 test("a generated fallback is not written back", () =>
   withClients(async (node) => {
     let count = 0;

@@ -23,6 +23,7 @@ const NewOrders = defineMap("orders", { schema: New });
 const stored = { state: "new", lines: [{ sku: "nail", isGift: true }], currency: "USD" };
 const read: Old = { state: "new", lines: [{ sku: "nail" }] };
 const paid: Old = { ...read, state: "paid" };
+const pay = (order?: Old): Old => ({ ...(order as Old), state: "paid" });
 const kept = { ...stored, state: "paid" };
 const refusal = {
   code: "REJECTED",
@@ -50,23 +51,26 @@ describe("an old release keeps the fields that it does not know", () => {
   const ways: Record<string, (releases: Releases) => Promise<unknown>> = {
     update: ({ old }) => old.update("7", (order) => ({ ...order, state: "paid" })),
     compareAndSet: ({ old }) => old.compareAndSet("7", read, paid),
+    "compareAndSet in a transaction": ({ node }) =>
+      node.transaction((tx) => tx.open(OldOrders).compareAndSet("7", read, paid)),
     "update in a transaction": ({ node }) =>
-      node.transaction((tx) => tx.open(OldOrders).update("7", () => paid)),
+      node.transaction((tx) => tx.open(OldOrders).update("7", pay)),
     "two sets after a get in a transaction": ({ node }) =>
       node.transaction(async (tx) => {
-        await tx.open(OldOrders).get("7");
-        await tx.open(OldOrders).set("7", { ...read, state: "paying" });
-        await tx.open(OldOrders).set("7", paid);
+        const order = await tx.open(OldOrders).get("7");
+        await tx.open(OldOrders).set("7", { ...pay(order), state: "paying" });
+        await tx.open(OldOrders).set("7", pay(order));
+        await tx.open(OldOrders).set("8", read);
       }),
     "setMany after an iteration in a transaction": ({ node }) =>
       node.transaction(async (tx) => {
         const orders = tx.open(OldOrders);
-        await orders.setMany((await all(orders)).map(([key]) => [key, paid]));
+        await orders.setMany((await all(orders)).map(([key, order]) => [key, pay(order)]));
       }),
   };
-  test.each(Object.entries(ways))("in %s", (_, pay) =>
+  test.each(Object.entries(ways))("in %s", (_, way) =>
     withReleases(async (releases) => {
-      await pay(releases);
+      await way(releases);
       expect(await releases.current.get("7")).toEqual(kept);
     }),
   );
@@ -76,6 +80,7 @@ describe("an old release keeps the fields that it does not know", () => {
       const changed = { ...read, lines: [{ sku: "pin" }, ...read.lines] };
       const error = { code: "REJECTED", data: { key: "7", fields: ["lines[0].isGift"] } };
       await expect(old.update("7", () => changed)).rejects.toMatchObject(error);
+      await expect(old.update("7", () => paid)).rejects.toMatchObject(error);
       await expect(old.compareAndSet("7", read, changed)).rejects.toMatchObject(error);
       expect(await current.get("7")).toEqual(stored);
     }));
@@ -96,20 +101,48 @@ describe("an old release keeps the fields that it does not know", () => {
     }),
   );
 
-  test("and a refused removal has no effect if the transaction goes on", () =>
+  test("or refuses a copy although the original has a backup, or a twin has one", () =>
     withReleases(async ({ node, current }) => {
-      await node.transaction(async (tx) => {
-        await tx.open(OldOrders).set("8", paid);
-        await expect(tx.open(OldOrders).delete("7")).rejects.toMatchObject(refusal);
-      });
-      expect(await current.get("7")).toEqual(stored);
+      await current.set("twin", stored);
+      const afterBackup = (of: string, write: (orders: Orders) => Promise<unknown>) =>
+        node.transaction(async (tx) => {
+          const orders = tx.open(OldOrders);
+          await orders.get("7");
+          await orders.set("backup", (await orders.get(of)) as Old);
+          await write(orders);
+        });
+      await expect(afterBackup("7", (orders) => orders.set("7", paid))).rejects.toThrow("isGift");
+      const move = (orders: Orders) => Promise.all([orders.delete("7"), orders.set("8", paid)]);
+      await expect(afterBackup("twin", move)).rejects.toMatchObject(refusal);
+    }));
+
+  test("or refuses what a wider definition has read", () =>
+    withReleases(async ({ node }) => {
+      const narrowing = node.transaction(async (tx) =>
+        tx.open(OldOrders).set("7", (await tx.open(NewOrders).get("7")) as Old),
+      );
+      await expect(narrowing).rejects.toThrow("isGift");
+    }));
+
+  test("in a move to another collection, which is refused for a copy", () =>
+    withReleases(async ({ node }) => {
+      const Archive = defineList("archive", { schema: Old });
+      const move = (pass: (order: Old) => Old) =>
+        node.transaction(async (tx) => {
+          const [orders, archive] = [tx.open(OldOrders), tx.open(Archive)];
+          const order = await orders.update("7", pay);
+          await Promise.all([archive.push(read), orders.delete("7"), archive.push(pass(order))]);
+        });
+      await expect(move((order) => ({ ...order }))).rejects.toThrow("currency");
+      await move((order) => order);
+      expect(await (await node.open(defineList("archive", { schema: New }))).at(1)).toEqual(kept);
     }));
 
   test("unless it only deletes the entry, or deletes another", () =>
     withReleases(async ({ node, old, current }) => {
       await old.set("8", read);
       await node.transaction(async (tx) => {
-        await tx.open(OldOrders).update("7", () => paid);
+        await tx.open(OldOrders).update("7", pay);
         await tx.open(OldOrders).delete("8");
       });
       expect(await all(current)).toEqual([["7", kept]]);
@@ -120,7 +153,7 @@ describe("an old release keeps the fields that it does not know", () => {
   test('unless its definition says "drop"', () =>
     withReleases(async ({ node, current }) => {
       const cache = await node.open(defineMap("orders", { schema: Old, unknownFields: "drop" }));
-      for (const write of [() => cache.update("7", () => paid), () => cache.set("7", paid)]) {
+      for (const write of [() => cache.update("7", pay), () => cache.set("7", paid)]) {
         await current.set("7", stored);
         await write();
         expect(await current.get("7")).toEqual({ ...paid, currency: "EUR" });
@@ -162,6 +195,19 @@ describe("the items of an array", () => {
       for (const key of "78") expect(await current.get(key)).toEqual({ ...stored, lines });
     }),
   );
+
+  test("are not mixed up by a schema that sorts them", () =>
+    withReleases(async ({ node }) => {
+      const lines = Old.shape.lines.transform((all) =>
+        all.toSorted((a, b) => a.sku.localeCompare(b.sku)),
+      );
+      const sorted = await node.open(defineMap("orders", { schema: Old.extend({ lines }) }));
+      const adding = sorted.update("7", (order) => ({
+        ...order,
+        lines: [...order.lines, { sku: "axe" }],
+      }));
+      await expect(adding).rejects.toThrow("isGift");
+    }));
 
   test("move to another key as the same objects, but not as copies", () =>
     withReleases(async ({ node, current }) => {
@@ -291,7 +337,7 @@ describe("the same holds for", () => {
       const current = await node.open(defineCell("order", { schema: New }));
       const old = await node.open(defineCell("order", { schema: Old }));
       await current.set(stored);
-      expect(await old.update(() => paid)).toEqual(paid);
+      expect(await old.update(pay)).toEqual(paid);
       expect(await current.get()).toEqual(kept);
     }));
 
@@ -303,8 +349,7 @@ describe("the same holds for", () => {
       await current.pushMany([stored, stored]);
       expect(await old.compareAndSet(0, read, paid)).toBe(true);
       await node.transaction(async (tx) => {
-        await tx.open(OldList).at(1);
-        await tx.open(OldList).set(1, paid);
+        await tx.open(OldList).set(1, pay(await tx.open(OldList).at(1)));
       });
       await Promise.all([old.push(read), old.set(2, paid)]);
       expect(await all(current)).toEqual([kept, kept, { ...paid, currency: "EUR" }]);
@@ -319,8 +364,7 @@ describe("the same holds for", () => {
       await current.set(2, "b", stored);
       expect(await old.compareAndSet("a", read, paid)).toBe(true);
       await node.transaction(async (tx) => {
-        await tx.open(OldQueue).max();
-        await tx.open(OldQueue).set(0, "b", paid);
+        await tx.open(OldQueue).set(0, "b", pay((await tx.open(OldQueue).max())?.value));
       });
       expect(await all(current)).toEqual([
         { priority: 0, key: "b", value: kept },

@@ -1,6 +1,7 @@
 import { fail, isMosaikError, MosaikError, ok, type Result } from "@mosaik/primitives";
-import { abortable, layout } from "@mosaik/primitives/internal";
+import { abortable, layout, ObjectOrigins } from "@mosaik/primitives/internal";
 import { lookAheadCallsMax } from "../../config.ts";
+import { type AttemptRecord, checkFieldChanges } from "../../engine/encoding/unknown-fields.ts";
 import type { CollectionKeys } from "../../engine/head.ts";
 import { type Call, type CollectionRef, checkInput, inCollection } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
@@ -39,6 +40,7 @@ interface PostponedCall {
  * are undone, the entries are fetched, and it runs again.
  */
 export class Attempt implements TransactionExecutor {
+  readonly fields: AttemptRecord = { origins: new ObjectOrigins(), changes: [] };
   readonly #client: KeyspaceClient;
   readonly #snapshot: Snapshot;
   readonly #context: DraftContext;
@@ -53,7 +55,7 @@ export class Attempt implements TransactionExecutor {
   readonly #dueErrors: unknown[] = [];
   /** The collections and keys of the calls of the ordinary `increment`. */
   readonly #increments: { readonly name: string; readonly key: Key }[] = [];
-  readonly #earlier: EarlierWrites | undefined;
+  readonly #earlier: EarlierWrites;
   #missed: MissedWrites | undefined;
   #accessLog = new AccessLog();
   #pending: QueuedOperation[] = [];
@@ -70,7 +72,7 @@ export class Attempt implements TransactionExecutor {
    * @param signal - stops further fetches.
    * @param earlier - the plain writes that its reads must see.
    */
-  constructor(client: KeyspaceClient, signal: AbortSignal, earlier?: EarlierWrites) {
+  constructor(client: KeyspaceClient, signal: AbortSignal, earlier: EarlierWrites) {
     this.#earlier = earlier;
     this.#client = client;
     this.#snapshot = new Snapshot(client, signal);
@@ -142,6 +144,7 @@ export class Attempt implements TransactionExecutor {
    * Waits for the calls that the callback has not awaited, including those that they go on to make.
    *
    * @throws the error of such a call, because committing without it would write only a part of the transaction.
+   * `REJECTED` if a move may have lost stripped fields.
    */
   async finish(): Promise<void> {
     const errors: unknown[] = [];
@@ -152,6 +155,7 @@ export class Attempt implements TransactionExecutor {
     } while (this.#working !== undefined);
     errors.unshift(...this.#dueErrors);
     if (errors.length > 0) throw errors[0];
+    checkFieldChanges(this.fields.changes);
   }
 
   /** Refuses all further calls. */
@@ -346,11 +350,9 @@ export class Attempt implements TransactionExecutor {
       }
     }
     accessLog.rollback();
-    if (this.#earlier !== undefined) {
-      const reads = [...wanted.values()].flatMap(({ calls }) => [...calls].map(({ call }) => call));
-      await this.#awaitWrites(this.#earlier, reads);
-      if (this.#conflict !== undefined) return;
-    }
+    const reads = [...wanted.values()].flatMap(({ calls }) => [...calls].map(({ call }) => call));
+    await this.#awaitWrites(this.#earlier, reads);
+    if (this.#conflict !== undefined) return;
     // The first read chooses the version, and the other collections have to wait for it.
     const tables = [...wanted].slice(0, this.#snapshot.version === undefined ? 1 : undefined);
     await Promise.all(

@@ -180,6 +180,11 @@ export class DraftTable implements Table {
     this.#replaceDraft(newDraft(true));
   }
 
+  /** The entries that have been fetched or written so far. This does not count as a read. */
+  knownEntries(): Iterable<[Key, Entry | Put]> {
+    return this.#draft.visible.scan({});
+  }
+
   /** Whether an earlier call of the attempt has read or written a key. */
   hasSeen(key: Key): boolean {
     return this.#read.has(key) || this.#draft.writes.has(key);

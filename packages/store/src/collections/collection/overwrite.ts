@@ -1,7 +1,7 @@
-import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
+import { concatBytes, invariant } from "@mosaik/primitives/internal";
 import type { Executor, OrderOptions } from "../../client/client.ts";
 import { DraftTable } from "../../client/transaction/draft-table.ts";
-import type { CollectionKey } from "../../engine/encoding/key-format.ts";
+import { type CollectionKey, encodeKey } from "../../engine/encoding/key-format.ts";
 import type { FieldChange, UnknownFields } from "../../engine/encoding/unknown-fields.ts";
 import type { Call, WriteOperation } from "../../engine/operation.ts";
 import type { Key, Table } from "../../engine/table.ts";
@@ -12,7 +12,7 @@ export interface Protection {
   readonly unknownFields?: UnknownFields | undefined;
   /** The number of bytes before the value. An entry without further bytes, as in an index, has no value. Default: 0. */
   readonly headerBytes?: number;
-  /** The application's key of an entry, for error messages, if the kind has keys. */
+  /** The application's key of an entry, if the kind has keys. */
   readonly keyOf?: (key: Key) => CollectionKey;
 }
 
@@ -35,29 +35,31 @@ export function runProtected<Output>(
 ): Promise<Output> {
   const { unknownFields, headerBytes = 0, keyOf } = protection;
   const { operation } = write;
-  if (!unknownFields?.isOfAttempt) return executor.run(write, options);
-  let undo: (() => void) | undefined;
+  if (unknownFields?.attempt === undefined) return executor.run(write, options);
+  const { attempt } = unknownFields;
+  // An operation runs again once the entries that it needs have been fetched, and only its last run counts.
+  let changes: FieldChange[] = [];
 
   // Data nodes have no schema, but a transaction runs operations here, where each of their changes can be examined.
-  const run: WriteOperation<unknown, Output>["run"] = (table, _input, ...rest) => {
-    // An operation runs again once the entries that it needs have been fetched.
-    undo?.();
-    undo = undefined;
-    const given = unknownFields.encodedIn(write.input);
-    const changes: FieldChange[] = [];
-    const removed = new Set<Uint8Array>();
+  const run: WriteOperation<unknown, Output>["run"] = (table, _copiedInput, ...rest) => {
+    invariant(table instanceof DraftTable, "a transaction runs operations on drafts");
+    changes = [];
+    // An entry with a header is a copy of the caller's bytes, and is found by its key.
+    const idOf = (bytes: Uint8Array, key: CollectionKey = "") =>
+      headerBytes === 0 ? bytes : encodeKey(key);
+    const values = unknownFields.encodedIn(write.input);
+    const given = Map.groupBy(values, ({ bytes, key }) => idOf(bytes, key));
+    const removed = new Map<Uint8Array, Key>();
     const protect = (key: Key, entry: Uint8Array): Uint8Array => {
-      const at = given.findIndex((value) =>
-        headerBytes === 0 ? value === entry : equalBytes(value, entry.subarray(headerBytes)),
-      );
-      const [next] = at < 0 ? [] : given.splice(at, 1);
+      const next = given.get(idOf(entry, keyOf?.(key)))?.shift();
       if (next === undefined) return entry;
       // Reading the entry without a reason would make a blind write conflict with other writes.
-      const hasSeen = kind === "replaces" && table instanceof DraftTable && table.hasSeen(key);
-      const stored = hasSeen ? table.get(key)?.value.subarray(headerBytes) : undefined;
-      const { bytes, change } = unknownFields.restore(stored, next, keyOf?.(key));
+      const hasSeen = kind === "replaces" && table.hasSeen(key);
+      const stored = hasSeen ? table.get(key)?.value.subarray(headerBytes) : next.compared;
+      const change = unknownFields.restore(stored, next);
       changes.push(change);
-      return headerBytes === 0 ? bytes : concatBytes(entry.subarray(0, headerBytes), bytes);
+      next.restored = change.bytes;
+      return concatBytes(entry.subarray(0, headerBytes), change.bytes);
     };
     const guarded: Table = {
       get: (key) => table.get(key),
@@ -70,23 +72,25 @@ export function runProtected<Output>(
       },
       delete: (key) => {
         const entry = table.get(key)?.value;
-        if (entry !== undefined && entry.length > headerBytes) removed.add(entry);
+        if (entry !== undefined) removed.set(entry, key);
         return table.delete(key);
       },
       clear: () => {
-        changes.push(unknownFields.removalOf());
+        for (const [key, { value }] of table.knownEntries()) removed.set(value, key);
         table.clear();
       },
     };
     const output = operation.run(guarded, write.input, ...rest);
     // A write that replaces values removes others only by eviction, which moves nothing.
-    if (kind === "other")
-      changes.push(
-        unknownFields.removalOf([...removed].map((entry) => entry.subarray(headerBytes))),
-      );
-    undo = unknownFields.record(changes);
+    for (const [entry, key] of kind === "other" ? removed : []) {
+      if (entry.length > headerBytes)
+        changes.push(unknownFields.removalOf(entry.subarray(headerBytes), keyOf?.(key)));
+    }
     return output;
   };
   const guarded = { ...write, operation: { ...operation, run } };
-  return executor.run(guarded, options);
+  return executor.run(guarded, options).then((output) => {
+    for (const change of changes) attempt.changes.push(change);
+    return output;
+  });
 }

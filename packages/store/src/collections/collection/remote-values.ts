@@ -220,10 +220,12 @@ export async function swapIfEqual<Next extends Uint8Array | null>(
   for (let bytes = expected.bytes; ; ) {
     // Without bytes the swap cannot match, but it keeps the read behind the earlier writes of this node.
     const comparison = bytes === undefined ? { sha256: new Uint8Array() } : comparisonOf(bytes);
+    for (const value of values.unknownFields?.encodedIn(next) ?? []) value.compared = bytes;
     if (await swap(comparison, next)) return true;
     bytes = await read();
     if (bytes === undefined || !expected.matches(bytes)) return false;
-    if (change.next !== null) next = values.keepUnknownFields(bytes, change.next, change.key);
+    if (change.next !== null)
+      next = values.unknownFields?.keep(bytes, change.next, change.key) ?? next;
   }
 }
 

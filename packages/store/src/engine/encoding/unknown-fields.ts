@@ -1,7 +1,8 @@
-import { type Codec, type Logger, MosaikError, type Schema } from "@mosaik/primitives";
+import { type Codec, MosaikError, type Schema } from "@mosaik/primitives";
 import {
   checkType,
   copyValue,
+  encodeHex,
   findUnknownFields,
   type Lineage,
   looksTheSame,
@@ -12,15 +13,11 @@ import {
   validate,
 } from "@mosaik/primitives/internal";
 import { describePlace } from "./errors.ts";
-import type { CollectionKey } from "./key-format.ts";
+import { type CollectionKey, encodeKey } from "./key-format.ts";
 import { decodeValue, encodeValue } from "./value-format.ts";
 
 /** How many fields an error names. */
 const namedFieldsMax = 10;
-
-const remedy =
-  "Widen the schema, so that it reads them as they are stored. If it converts or removes them on purpose, list them " +
-  "in the option convertedFields, which lets writes overwrite them";
 
 /** A definition on one node. */
 interface Reader {
@@ -28,67 +25,56 @@ interface Reader {
   readonly schema: Schema;
   readonly codec: Codec;
   readonly converted: readonly string[];
-  readonly log: Logger;
-  hasWarned: boolean;
+  hasWarned(): boolean;
+  warn(warning: MosaikError): void;
 }
 
 /** What writing or removing one value does to unknown fields. */
 export interface FieldChange {
-  /** A `"copy"` writes a value that is not itself an object which the attempt has read. */
+  /** A `"copy"` writes a value that the attempt has not read, and that may have been made of a removed one. */
   readonly kind: "removal" | "copy" | "original";
   readonly before: readonly UnknownField[];
   readonly after: readonly UnknownField[];
   /** A function, because the answer is costly, and matters only once a field has disappeared. */
-  readonly hasNewObject: () => boolean;
+  hasNewObject(): boolean;
+  refusal(paths: readonly string[], problem: string): MosaikError;
 }
 
-/** Adds up changes, to find fields that have disappeared while a new object has appeared, which may be their owner's copy. */
-class FieldBalance {
-  readonly #counts = new Map<string, number>();
-  readonly #missing = new Map<string, string>();
-  /** The changes that are not known to be without a new object. */
-  readonly #suspects = new Set<FieldChange>();
-  #removals = 0;
-  #copies = 0;
-
-  /** Adds a change, or takes it back with a `sign` of -1. */
-  add(change: FieldChange, sign: 1 | -1 = 1): void {
-    for (const field of change.before) this.#count(field, -sign);
-    for (const field of change.after) this.#count(field, sign);
-    if (change.kind === "removal" && change.before.length > 0) this.#removals += sign;
-    if (change.kind === "copy") this.#copies += sign;
-    if (sign > 0) this.#suspects.add(change);
-    else this.#suspects.delete(change);
-  }
-
-  /** The paths of the fields that may have been lost by accident. */
-  lostPaths(): string[] {
-    if (this.#missing.size === 0) return [];
-    // A removed value may also have been copied over another value, in which case no object is new.
-    if (this.#removals > 0 && this.#copies > 0) return [...this.#missing.values()];
-    for (const change of this.#suspects) {
-      if (change.hasNewObject()) return [...this.#missing.values()];
-      this.#suspects.delete(change);
-    }
-    return [];
-  }
-
-  #count({ fingerprint, path }: UnknownField, by: number): void {
-    const count = (this.#counts.get(fingerprint) ?? 0) + by;
-    this.#counts.set(fingerprint, count);
-    if (count >= 0) this.#missing.delete(fingerprint);
-    else if (by < 0) this.#missing.set(fingerprint, path);
-  }
+/** What one attempt of a transaction has read and changed through all its definitions. */
+export interface AttemptRecord {
+  readonly origins: ObjectOrigins;
+  readonly changes: FieldChange[];
 }
 
-/** What one attempt of an update or a transaction has done through a definition. */
-class AttemptRecord {
-  readonly origins = new ObjectOrigins();
-  readonly balance = new FieldBalance();
-  /** The values with unknown fields that it has read. */
-  readonly read = new Set<Uint8Array>();
-  /** The values that it has encoded, and that still lack their unknown fields. */
-  readonly encoded = new WeakMap<Uint8Array, Lineage | undefined>();
+/** A value that a caller has encoded, and that still lacks its stripped fields. */
+interface EncodedValue {
+  readonly bytes: Uint8Array;
+  readonly key: CollectionKey | undefined;
+  readonly lineage: Lineage | undefined;
+  /** The value that it replaces if its compare-and-set succeeds. */
+  compared?: Uint8Array | undefined;
+  /** What its transaction has written for it. */
+  restored?: Uint8Array;
+}
+
+/** @throws `REJECTED` if an object with unknown fields has disappeared, and a new one, perhaps its copy, has appeared. */
+export function checkFieldChanges(changes: readonly FieldChange[]): void {
+  const counts = new Map<unknown, number>();
+  for (const { before, after } of changes) {
+    for (const { owner } of before) counts.set(owner, (counts.get(owner) ?? 0) - 1);
+    for (const { owner } of after) counts.set(owner, (counts.get(owner) ?? 0) + 1);
+  }
+  const isLost = ({ owner }: UnknownField): boolean => (counts.get(owner) ?? 0) < 0;
+  const losses = changes.filter(({ before }) => before.some(isLost));
+  const loss = losses.find(({ kind }) => kind === "removal") ?? losses[0];
+  if (loss === undefined) return;
+  // A removed value may also have been copied over another value, in which case no object is new.
+  const isCopied = loss.kind === "removal" && changes.some(({ kind }) => kind === "copy");
+  if (!isCopied && !changes.some((change) => change.hasNewObject())) return;
+  const problem =
+    "Their object disappears while a new object appears, which may be a copy without them, so nothing was written. " +
+    "In update() or a transaction, you can change and move the very object that you have read";
+  throw loss.refusal(pathsOf(loss.before.filter(isLost)), problem);
 }
 
 /** Returns the option `convertedFields` of a definition. @throws `TypeError` if it is invalid. */
@@ -113,7 +99,7 @@ export function readingOf(
 ): Reading {
   try {
     const read = decodeValue(codec, encodeValue(codec, output));
-    if (read.ok) return { stored, read: read.value, converted };
+    if (read.ok) return { stored, read: read.value, output, converted };
   } catch {
     // A reader's schema may return what no codec can encode.
   }
@@ -125,138 +111,131 @@ export function readingOf(
  * this release cannot read at all is not protected, because replacing it is the only way to repair it.
  */
 export class UnknownFields {
+  /** Set in a transaction. */
+  readonly attempt: AttemptRecord | undefined;
+  /** Set in a transaction or an update. */
+  readonly origins: ObjectOrigins | undefined;
   readonly #reader: Reader;
-  readonly #attempt: AttemptRecord | undefined;
+  /** The values with unknown fields that the attempt has read or written, so that each has the same owners every time. */
+  readonly #readings = new Map<string, Reading>();
+  readonly #encoded = new Map<unknown, EncodedValue>();
 
-  constructor(reader: Reader, attempt?: AttemptRecord) {
+  constructor(reader: Reader, origins?: ObjectOrigins, attempt?: AttemptRecord) {
     this.#reader = reader;
-    this.#attempt = attempt;
+    this.origins = origins;
+    this.attempt = attempt;
   }
 
-  /** The same protection for one attempt of an update or a transaction, which recognizes the objects that it has read. */
-  forAttempt(): UnknownFields {
-    return new UnknownFields(this.#reader, new AttemptRecord());
+  /** The same protection for an attempt of a transaction, or else of an update. It recognizes the objects that it has read. */
+  forAttempt(attempt?: AttemptRecord): UnknownFields {
+    return new UnknownFields(this.#reader, attempt?.origins ?? new ObjectOrigins(), attempt);
   }
 
-  get isOfAttempt(): boolean {
-    return this.#attempt !== undefined;
+  /** An update has only one value, and nothing to follow unless that has unknown fields. */
+  get #isFollowing(): boolean {
+    return this.attempt !== undefined || this.#readings.size > 0;
   }
 
   /** Notes that a caller gets `output` for a stored value, which was decoded from `bytes`. */
-  noteRead(bytes: Uint8Array, stored: unknown, output: unknown): void {
-    const { converted, log, hasWarned } = this.#reader;
-    if (hasWarned && !this.isOfAttempt) return;
+  noteRead(bytes: Uint8Array, stored: unknown, output: unknown, key?: CollectionKey): void {
+    const { converted, hasWarned, warn } = this.#reader;
+    if (this.origins === undefined && (stored === output || hasWarned())) return;
     // Most outputs differ at most by a default, which shows without the cost of encoding them.
     const isSuspect = fieldsIn({ stored, read: output, converted }).length > 0;
-    const reading = isSuspect ? this.#read(bytes) : undefined;
-    this.#attempt?.origins.add(output, reading);
-    const paths = fieldsIn(reading).map(({ path }) => path);
-    if (paths.length === 0) return;
-    this.#attempt?.read.add(bytes);
-    if (hasWarned) return;
-    this.#reader.hasWarned = true;
+    const reading = isSuspect ? this.#remember(bytes, key) : undefined;
+    if (this.#isFollowing) this.origins?.add(output, reading);
+    const paths = hasWarned() ? [] : pathsOf(fieldsIn(reading));
     const consequence = "A plain set() erases them, and an update may be refused";
     // The key stays out of the log, because it may be a secret such as a session id.
-    const { message, data } = this.#refusal(undefined, paths, consequence);
-    log.warn(message, data);
+    if (paths.length > 0) warn(this.#refusal(undefined, paths, consequence));
   }
 
   /** Notes that a caller's `input` was validated as `output`, and encoded as `bytes`. */
-  noteEncoded(bytes: Uint8Array, input: unknown, output: unknown): void {
-    this.#attempt?.encoded.set(bytes, this.#attempt.origins.trace(input, output));
+  noteEncoded(bytes: Uint8Array, input: unknown, output: unknown, key?: CollectionKey): void {
+    if (!this.#isFollowing) return;
+    this.#encoded.set(bytes, { bytes, key, lineage: this.origins?.trace(input, output) });
   }
 
-  /** The values in the input of an operation that have yet to pass through `restore`. */
-  encodedIn(input: unknown): Uint8Array[] {
-    if (input instanceof Uint8Array) return this.#attempt?.encoded.has(input) ? [input] : [];
-    if (typeof input !== "object" || input === null) return [];
+  /** The caller's values in the input of an operation. */
+  encodedIn(input: unknown): EncodedValue[] {
+    const encoded = this.#encoded.get(input);
+    if (encoded !== undefined) return [encoded];
+    if (typeof input !== "object" || input === null || input instanceof Uint8Array) return [];
     return Object.values(input).flatMap((part) => this.encodedIn(part));
   }
 
-  /** Like `restore` followed by `record`, for a caller that has the stored value at hand. */
-  keep(
-    stored: Uint8Array | undefined,
-    next: Uint8Array,
-    key: CollectionKey | undefined,
-  ): Uint8Array {
-    const { bytes, change } = this.restore(stored, next, key);
-    this.record([change]);
-    this.#attempt?.encoded.delete(next);
-    return bytes;
+  /** Like `restore`, for an update or a compare-and-set. A transaction restores the fields later, when the write runs. */
+  keep(stored: Uint8Array, next: Uint8Array, key: CollectionKey | undefined): Uint8Array {
+    if (this.attempt !== undefined) return next;
+    const isUpdate = this.origins !== undefined;
+    if (isUpdate && !this.#isFollowing) return next;
+    const compared = { bytes: next, key, lineage: undefined, compared: stored };
+    return this.restore(stored, this.#encoded.get(next) ?? compared).bytes;
   }
 
   /**
-   * Returns `next` with the stripped fields of its objects.
+   * Returns a value with the stripped fields of its objects.
    *
    * @param stored - the value that it replaces, if the writer has read that.
    * @throws `REJECTED` if a field was read as something else, or cannot be put back.
    */
   restore(
     stored: Uint8Array | undefined,
-    next: Uint8Array,
-    key: CollectionKey | undefined,
-  ): { readonly bytes: Uint8Array; readonly change: FieldChange } {
+    { bytes: next, key, lineage, compared }: EncodedValue,
+  ): FieldChange & { readonly bytes: Uint8Array } {
     const { codec } = this.#reader;
-    const lineage = this.#attempt?.encoded.get(next);
-    const kind = lineage?.origin === undefined ? "copy" : "original";
-    const reading = stored && this.#read(stored);
+    const refusal = this.#refusal.bind(this, key);
+    const problem = "The write cannot keep them, so it was refused";
+    const reading = stored && this.#remember(stored, key);
     const before = fieldsIn(reading);
+    // A string or a number has no identity, and may be a fallback that this definition has read.
+    const isCopy = lineage === undefined ? this.#readings.size > 0 : lineage.origin === undefined;
+    const change = { kind: isCopy ? "copy" : "original", before, refusal } as const;
     const merge = () => {
       const intended = decodeValue(codec, next);
       if (!intended.ok) throw intended.error;
-      const restored = restoreUnknownFields(intended.value, reading, lineage);
-      if (restored.ok) return { ...restored.value, intended: intended.value };
-      throw this.#refusal(key, restored.error, "The write cannot keep them, so it was refused");
+      const restored = restoreUnknownFields(intended.value, reading, lineage, !!compared);
+      if (!restored.ok) throw refusal(restored.error, problem);
+      return { ...restored.value, intended: intended.value };
     };
-    if (before.length === 0 && !this.#attempt?.read.size) {
-      const hasNewObject = () => merge().hasNewObject;
-      return { bytes: next, change: { kind, before, after: [], hasNewObject } };
-    }
+    if (before.length === 0 && !this.origins?.hasReadings)
+      return { ...change, bytes: next, after: [], hasNewObject: () => merge().hasNewObject };
 
     const { value, intended, hasNewObject } = merge();
-    const after = fieldsIn({ stored: value, read: intended, converted: [] });
-    const change: FieldChange = { kind, before, after, hasNewObject: () => hasNewObject };
-    // Each value must add up by itself too, because a duplicate under another key would hide a loss.
-    this.#addTo(new FieldBalance(), [change], key);
-    if (after.length === 0) return { bytes: next, change };
-    const bytes = encodeValue(codec, value);
-    // The old fields may undo the change, as those of an earlier form do.
-    if (looksTheSame(this.#read(bytes)?.read, intended)) return { bytes, change };
-    const paths = after.map(({ path }) => path);
-    throw this.#refusal(
-      key,
-      paths,
-      "The new value would be read differently with them, so it was refused",
-    );
+    const written = { stored: value, read: intended, converted: [] };
+    const after = fieldsIn(written);
+    const bytes = after.length === 0 ? next : encodeValue(codec, value);
+    const result = { ...change, bytes, after, hasNewObject: () => hasNewObject };
+    // Each value must add up by itself too, because a backup under another key would hide a loss.
+    checkFieldChanges([result]);
+    if (after.length === 0) return result;
+    // The fields of an earlier form may undo the change, and the codec of another collection may alter fields.
+    const again = this.#read(bytes);
+    if (!looksTheSame(again?.read, intended) || !looksTheSame(again?.stored, value))
+      throw refusal(pathsOf(after), problem);
+    this.#remember(bytes, key, written);
+    return result;
   }
 
-  /** The change of removing values. Default: all that the attempt has read. */
-  removalOf(values: Iterable<Uint8Array> = this.#attempt?.read ?? []): FieldChange {
-    const before = [...values].flatMap((bytes) => fieldsIn(this.#read(bytes)));
-    return { kind: "removal", before, after: [], hasNewObject: () => false };
-  }
-
-  /**
-   * Adds the changes of a call to those of the attempt, and returns a function that takes them back.
-   *
-   * @throws `REJECTED` if fields have then disappeared while a new object has appeared.
-   */
-  record(changes: readonly FieldChange[]): (() => void) | undefined {
-    return this.#attempt && this.#addTo(this.#attempt.balance, changes);
-  }
-
-  #addTo(balance: FieldBalance, changes: readonly FieldChange[], key?: CollectionKey): () => void {
-    const undo = (): void => {
-      for (const change of changes) balance.add(change, -1);
+  /** The change of removing a value. One that the attempt has not read by its end cannot have been moved. */
+  removalOf(bytes: Uint8Array, key: CollectionKey | undefined): FieldChange {
+    const readings = this.#readings;
+    return {
+      kind: "removal",
+      get before() {
+        return readings.size > 0 ? fieldsIn(readings.get(idOf(bytes, key))) : [];
+      },
+      after: [],
+      hasNewObject: () => false,
+      refusal: this.#refusal.bind(this, key),
     };
-    for (const change of changes) balance.add(change);
-    const lost = balance.lostPaths();
-    if (lost.length === 0) return undo;
-    undo();
-    const problem =
-      "Their object disappears while a new object appears, which may be a copy without them, so the call was refused. " +
-      "In update() or a transaction, you can change and move the very object that you have read";
-    throw this.#refusal(key, lost, problem);
+  }
+
+  #remember(bytes: Uint8Array, key: CollectionKey | undefined, reading = this.#read(bytes)) {
+    if (!this.origins || !reading || fieldsIn(reading).length === 0) return reading;
+    const id = idOf(bytes, key);
+    if (!this.#readings.has(id)) this.#readings.set(id, reading);
+    return this.#readings.get(id);
   }
 
   #read(bytes: Uint8Array): Reading | undefined {
@@ -278,7 +257,8 @@ export class UnknownFields {
     const others = all.length > fields.length ? ` and ${all.length - fields.length} more` : "";
     const message =
       `${describePlace(place)} has fields that this node's schema strips or reads as something else, probably from ` +
-      `another release: ${names}${others}. ${problem}. ${remedy}`;
+      `another release: ${names}${others}. ${problem}. Widen the schema, so that it reads them as they are stored. ` +
+      "If it converts or removes them on purpose, list them in the option convertedFields, which lets writes overwrite them";
     return new MosaikError("REJECTED", message, {
       data: { ...place, reason: "unknown-fields", fields },
     });
@@ -287,4 +267,12 @@ export class UnknownFields {
 
 function fieldsIn(reading: Reading | undefined): UnknownField[] {
   return reading === undefined ? [] : findUnknownFields(reading);
+}
+
+function pathsOf(fields: readonly UnknownField[]): string[] {
+  return fields.map(({ path }) => path);
+}
+
+function idOf(bytes: Uint8Array, key: CollectionKey = ""): string {
+  return `${encodeHex(bytes)} ${encodeKey(key)}`;
 }

@@ -10,7 +10,7 @@ import {
 import { anyValue, OpaqueValue } from "./any-value.ts";
 import { invalid, unreadable, type ValuePlace } from "./errors.ts";
 import type { CollectionKey } from "./key-format.ts";
-import type { UnknownFields } from "./unknown-fields.ts";
+import type { AttemptRecord, UnknownFields } from "./unknown-fields.ts";
 import { decodeValue, encodeValue, unwrapCodecBytes } from "./value-format.ts";
 
 /** The value that a comparison expects. Created by {@link Values.expect}. */
@@ -60,8 +60,8 @@ export class Values<Value> {
   }
 
   /** A copy for one attempt of an update or a transaction, whose writes then know what the attempt has read. */
-  forAttempt(): Values<Value> {
-    const unknownFields = this.unknownFields?.forAttempt();
+  forAttempt(attempt?: AttemptRecord): Values<Value> {
+    const unknownFields = this.unknownFields?.forAttempt(attempt);
     if (unknownFields === undefined) return this;
     return new Values(this.#collection, this.#schema, this.#codec, this.#field, unknownFields);
   }
@@ -83,7 +83,7 @@ export class Values<Value> {
       const value = prepareValue(this.#schema, this.#codec, input);
       if (value === undefined) return undefined;
       const bytes = encodeValue(this.#codec, value);
-      this.unknownFields?.noteEncoded(bytes, input, value);
+      this.unknownFields?.noteEncoded(bytes, input, value, key);
       return bytes;
     } catch (error) {
       throw invalid(this.#place(key), error);
@@ -97,24 +97,15 @@ export class Values<Value> {
     if (!decoded.ok) throw unreadable(this.#place(key), decoded.error);
     const { unknownFields } = this;
     // A schema may change its input in place, which must not hide a field from a write.
-    const input = unknownFields?.isOfAttempt ? copyValue(decoded.value) : decoded.value;
+    const input = unknownFields?.origins ? copyValue(decoded.value) : decoded.value;
     const read = this.#schema ? validate(this.#schema, input) : decoded;
     if (!read.ok) throw unreadable(this.#place(key), read.error);
     if (unknownFields === undefined) return read.value as Value; // the output of the schema
     const isAsStored = isSameValue(decoded.value, read.value);
     // A schema may return the same default or fallback every time, and a caller who changed it would change other keys.
-    const output = isAsStored ? read.value : copyValue(read.value);
-    unknownFields.noteRead(bytes, isAsStored ? output : decoded.value, output);
+    const output = isAsStored && !unknownFields.origins ? read.value : copyValue(read.value);
+    unknownFields.noteRead(bytes, isAsStored ? output : decoded.value, output, key);
     return output as Value; // a copy has the same type
-  }
-
-  /** Returns `next` with the unknown fields of the value that it was derived from. @throws `REJECTED`. */
-  keepUnknownFields(
-    stored: Uint8Array | undefined,
-    next: Uint8Array,
-    key?: CollectionKey,
-  ): Uint8Array {
-    return this.unknownFields?.keep(stored, next, key) ?? next;
   }
 
   /**
@@ -134,7 +125,7 @@ export class Values<Value> {
     }
     const matches = (stored: Uint8Array): boolean => {
       try {
-        return hasSameContent(this.decode(stored), copy);
+        return hasSameContent(this.decode(stored, key), copy);
       } catch {
         // This node cannot read the stored value, so the caller must be expecting a different
         // value.

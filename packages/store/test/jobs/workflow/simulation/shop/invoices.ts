@@ -76,7 +76,12 @@ async function tryToLoseFields(node: Process["node"], order: number): Promise<vo
         await tx.open(OldInvoices).delete(key);
         if (invoice !== undefined) await tx.open(OldInvoices).set(key, invoice);
       }),
-    () => node.transaction(async (tx) => tx.open(Copies).push(await tx.open(Copies).shift())),
+    () =>
+      node.transaction(async (tx) => {
+        const [copies, drafts] = [tx.open(Copies), tx.open(OldInvoices)];
+        await drafts.set(`moved-${key}`, (await copies.shift()) as OldInvoice);
+        await copies.push(await drafts.get(`moved-${key}`));
+      }),
     async () => {
       // No other run uses this key, unless it is a run of the same order, which writes the same values.
       const draft = `draft-${key}`;
