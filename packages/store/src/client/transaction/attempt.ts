@@ -55,7 +55,7 @@ export class Attempt implements TransactionExecutor {
   readonly #dueErrors: unknown[] = [];
   /** The collections and keys of the calls of the ordinary `increment`. */
   readonly #increments: { readonly name: string; readonly key: Key }[] = [];
-  readonly #earlier: EarlierWrites;
+  readonly #earlier: EarlierWrites | undefined;
   #missed: MissedWrites | undefined;
   #accessLog = new AccessLog();
   #pending: QueuedOperation[] = [];
@@ -72,7 +72,7 @@ export class Attempt implements TransactionExecutor {
    * @param signal - stops further fetches.
    * @param earlier - the plain writes that its reads must see.
    */
-  constructor(client: KeyspaceClient, signal: AbortSignal, earlier: EarlierWrites) {
+  constructor(client: KeyspaceClient, signal: AbortSignal, earlier?: EarlierWrites) {
     this.#earlier = earlier;
     this.#client = client;
     this.#snapshot = new Snapshot(client, signal);
@@ -350,9 +350,11 @@ export class Attempt implements TransactionExecutor {
       }
     }
     accessLog.rollback();
-    const reads = [...wanted.values()].flatMap(({ calls }) => [...calls].map(({ call }) => call));
-    await this.#awaitWrites(this.#earlier, reads);
-    if (this.#conflict !== undefined) return;
+    if (this.#earlier !== undefined) {
+      const reads = [...wanted.values()].flatMap(({ calls }) => [...calls].map(({ call }) => call));
+      await this.#awaitWrites(this.#earlier, reads);
+      if (this.#conflict !== undefined) return;
+    }
     // The first read chooses the version, and the other collections have to wait for it.
     const tables = [...wanted].slice(0, this.#snapshot.version === undefined ? 1 : undefined);
     await Promise.all(
