@@ -77,7 +77,7 @@ export class ObjectOrigins {
   /** Traces the parts of `output`, which a schema has made of a writer's `input`, and which has no cycle. */
   trace(input: unknown, output: unknown): Lineage | undefined {
     if (typeof input !== "object" || input === null) return undefined;
-    const items = containedItems(input);
+    const items = isPlainObject(input) ? undefined : containedItems(input);
     let parts: Map<string | number, Lineage | undefined> | undefined;
     for (const [step, part] of objectsIn(output)) {
       const given = fieldOf(items ?? input, step);
@@ -203,8 +203,12 @@ function partsOf(reading: Reading): Map<string | number, Reading> | undefined {
 
 /** The fields of a plain object, or the items of a list, that are objects. */
 function objectsIn(value: unknown): [string | number, unknown][] {
-  const all = isPlainObject(value) ? Object.entries(value) : containedItems(value)?.entries();
-  return [...(all ?? [])].filter(([, part]) => typeof part === "object");
+  const found: [string | number, unknown][] = [];
+  const add = (part: unknown, step: string | number) =>
+    typeof part === "object" && found.push([step, part]);
+  if (isPlainObject(value)) for (const name of Object.keys(value)) add(value[name], name);
+  else containedItems(value)?.forEach(add);
+  return found;
 }
 
 /** A stored field may have the name of an inherited one, such as `valueOf`. */

@@ -311,7 +311,7 @@ describe("an object that is removed and added again", () => {
           const old = tx.open(OldList);
           for (let left = 3; left > 0; left--) await old.push(change((await old.shift()) as Old));
         });
-      await expect(rotate((order) => ({ ...order }))).rejects.toMatchObject(refusal);
+      await expect(rotate(structuredClone)).rejects.toMatchObject(refusal);
       await rotate((order) => order);
       expect(await all(current)).toEqual([stored, { ...paid, currency: "EUR" }]);
     }));

@@ -45,13 +45,13 @@ export function runProtected<Output>(
     invariant(table instanceof DraftTable, "a transaction runs operations on drafts");
     changes = [];
     // An entry with a header is a copy of the caller's bytes, and is found by its key.
-    const idOf = (bytes: Uint8Array, key: CollectionKey = "") =>
-      headerBytes === 0 ? bytes : encodeKey(key);
     const values = unknownFields.encodedIn(write.input);
-    const given = Map.groupBy(values, ({ bytes, key }) => idOf(bytes, key));
+    const given = Map.groupBy(values, ({ bytes, key = "" }) =>
+      headerBytes ? encodeKey(key) : bytes,
+    );
     const removed = new Map<Uint8Array, Key>();
     const protect = (key: Key, entry: Uint8Array): Uint8Array => {
-      const next = given.get(idOf(entry, keyOf?.(key)))?.shift();
+      const next = given.get(headerBytes ? encodeKey(keyOf?.(key) ?? "") : entry)?.shift();
       if (next === undefined) return entry;
       // Reading the entry without a reason would make a blind write conflict with other writes.
       const hasSeen = kind === "replaces" && table.hasSeen(key);
@@ -59,6 +59,7 @@ export function runProtected<Output>(
       const change = unknownFields.restore(stored, next);
       changes.push(change);
       next.restored = change.bytes;
+      if (change.bytes === next.bytes) return entry;
       return concatBytes(entry.subarray(0, headerBytes), change.bytes);
     };
     const guarded: Table = {

@@ -157,11 +157,14 @@ export class UnknownFields {
   }
 
   /** The caller's values in the input of an operation. */
-  encodedIn(input: unknown): EncodedValue[] {
-    const encoded = this.#encoded.get(input);
-    if (encoded !== undefined) return [encoded];
-    if (typeof input !== "object" || input === null || input instanceof Uint8Array) return [];
-    return Object.values(input).flatMap((part) => this.encodedIn(part));
+  encodedIn(input: unknown, found: EncodedValue[] = []): EncodedValue[] {
+    if (input instanceof Uint8Array) {
+      const encoded = this.#encoded.get(input);
+      if (encoded !== undefined) found.push(encoded);
+    } else if (typeof input === "object" && input !== null)
+      for (const part of Array.isArray(input) ? input : Object.values(input))
+        this.encodedIn(part, found);
+    return found;
   }
 
   /** Like `restore`, for an update or a compare-and-set. A transaction restores the fields later, when the write runs. */
@@ -190,7 +193,7 @@ export class UnknownFields {
     const before = fieldsIn(reading);
     // A string or a number has no identity, and may be a fallback that this definition has read.
     const isCopy = lineage === undefined ? this.#readings.size > 0 : lineage.origin === undefined;
-    const change = { kind: isCopy ? "copy" : "original", before, refusal } as const;
+    const kind = isCopy ? "copy" : "original";
     const merge = () => {
       const intended = decodeValue(codec, next);
       if (!intended.ok) throw intended.error;
@@ -199,13 +202,27 @@ export class UnknownFields {
       return { ...restored.value, intended: intended.value };
     };
     if (before.length === 0 && !this.origins?.hasReadings)
-      return { ...change, bytes: next, after: [], hasNewObject: () => merge().hasNewObject };
+      return {
+        kind,
+        before,
+        refusal,
+        bytes: next,
+        after: [],
+        hasNewObject: () => merge().hasNewObject,
+      };
 
     const { value, intended, hasNewObject } = merge();
     const written = { stored: value, read: intended, converted: [] };
     const after = fieldsIn(written);
     const bytes = after.length === 0 ? next : encodeValue(codec, value);
-    const result = { ...change, bytes, after, hasNewObject: () => hasNewObject };
+    const result = {
+      kind,
+      before,
+      refusal,
+      bytes,
+      after,
+      hasNewObject: () => hasNewObject,
+    } as const;
     // Each value must add up by itself too, because a backup under another key would hide a loss.
     checkFieldChanges([result]);
     if (after.length === 0) return result;
