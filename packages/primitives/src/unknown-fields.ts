@@ -10,8 +10,14 @@ import { containedItems, looksTheSame } from "./value-tree.ts";
 export interface Reading {
   readonly stored: unknown;
   readonly read: unknown;
+  /** The output of the schema itself, with the `undefined` fields that a codec may omit. Default: `read`. */
+  readonly output?: unknown;
   /** The paths of the fields that the schema converts on purpose, with `[]` for any index. They are not protected. */
   readonly converted: readonly string[];
+  /** Where this is within a larger value. Default: it is the whole value. */
+  readonly path?: string;
+  /** Set if this is a field that the output does not have, not even as `undefined`. */
+  readonly strippedFrom?: object | undefined;
 }
 
 /** A part of a stored value that the schema has stripped, or has replaced with something else. */
@@ -19,7 +25,20 @@ export interface UnknownField {
   /** Such as `lines[0].sku`. The path of the whole value is the empty string. */
   readonly path: string;
   readonly isReplaced: boolean;
+  /** The stored object from which the field was stripped. It stays the same when the field is restored. */
+  readonly owner: object | undefined;
 }
+
+/** For a value that is being written and each of its parts, where it was read, if it is the very object that was read. */
+export interface Lineage {
+  readonly origin: Reading | undefined;
+  readonly parts: ReadonlyMap<string | number, Lineage | undefined> | undefined;
+}
+
+const noReading: Reading = { stored: undefined, read: undefined, converted: [] };
+
+/** For each restored object, the stored object whose stripped fields it has got. */
+const firstOwners = /* @__PURE__ */ new WeakMap<object, object>();
 
 /**
  * Returns the stored fields that were not read as they are. A field that the schema has only added is not among them.
@@ -29,137 +48,170 @@ export interface UnknownField {
  * import { findUnknownFields } from "@mosaik/primitives/internal";
  *
  * const stored = { cents: 900, currency: "USD" };
- * console.log(findUnknownFields({ stored, read: { cents: 900 }, converted: [] }));
- * // [ { path: 'currency', isReplaced: false } ]
+ * console.log(findUnknownFields({ stored, read: { cents: 900 }, converted: [] })[0]?.path); // currency
  * ```
  */
-export function findUnknownFields(reading: Reading, path = ""): UnknownField[] {
-  const { stored, read } = reading;
-  if (stored === read || stored === undefined || isConverted(reading, path)) return [];
-  const parts = partsOf(reading, path);
-  if (parts !== undefined) return parts.flatMap((part) => findUnknownFields(part, part.path));
-  return looksTheSame(stored, read) ? [] : [{ path, isReplaced: read !== undefined }];
+export function findUnknownFields(reading: Reading): UnknownField[] {
+  const { stored, read, path = "", strippedFrom: owner } = reading;
+  if (stored === read || stored === undefined || isConverted(reading)) return [];
+  const parts = partsOf(reading);
+  if (parts !== undefined) return [...parts.values()].flatMap(findUnknownFields);
+  return looksTheSame(stored, read) ? [] : [{ path, isReplaced: owner === undefined, owner }];
+}
+
+/** Remembers where the objects were read that a caller has got, so that they can be recognized when it writes them. */
+export class ObjectOrigins {
+  /** Whether any of the objects may have unknown fields. */
+  hasReadings = false;
+  readonly #origins = new Map<object, Reading>();
+
+  /** Remembers the objects in an output of a schema. An output without unknown fields needs no `reading`. */
+  add(output: unknown, reading?: Reading): void {
+    if (typeof output !== "object" || output === null || this.#origins.has(output)) return;
+    this.hasReadings ||= reading !== undefined;
+    this.#origins.set(output, reading ?? noReading);
+    const parts = reading && partsOf(reading);
+    for (const [step, part] of objectsIn(output)) this.add(part, parts?.get(step));
+  }
+
+  /** Traces the parts of `output`, which a schema has made of a writer's `input`, and which has no cycle. */
+  trace(input: unknown, output: unknown): Lineage | undefined {
+    if (typeof input !== "object" || input === null) return undefined;
+    const items = isPlainObject(input) ? undefined : containedItems(input);
+    let parts: Map<string | number, Lineage | undefined> | undefined;
+    for (const [step, part] of objectsIn(output)) {
+      const given = fieldOf(items ?? input, step);
+      // A schema may sort or filter a list, so an item that it has changed may be another one.
+      if (items !== undefined && !looksTheSame(given, part)) continue;
+      parts ??= new Map();
+      parts.set(step, this.trace(given, part));
+    }
+    // What a narrower schema leaves of an object is only a copy.
+    const isWhole =
+      !isPlainObject(input) || Object.keys(input).every((name) => name in Object(output));
+    return { origin: isWhole ? this.#origins.get(input) : undefined, parts };
+  }
 }
 
 /**
- * Returns `next`, which a writer has made of what was read, with the stored values of the unknown fields. Stripped
- * fields go with an object or a list that the writer has removed or emptied. No argument is changed.
+ * Returns `next` with the stripped fields of its objects. An object that was read keeps its own. Any other object gets
+ * those of the object that it replaces, and is new if it replaces none or is an item of a list. No argument is changed.
  *
- * @returns The value to store, or else the paths of the unknown fields that the writer has changed or moved.
+ * @param replaced - the value that `next` replaces, if the writer has read it.
+ * @param isCompared - true for a compare-and-set, which hands out no objects. A list that begins with all the items that
+ * were compared then keeps their fields.
+ * @returns The value to store, or else the paths of the unknown fields that forbid the write.
  * @example
  * ```ts
  * import { restoreUnknownFields } from "@mosaik/primitives/internal";
  *
- * const reading = { stored: { state: "refunded" }, read: { state: "open" }, converted: [] };
- * console.log(restoreUnknownFields(reading, { state: "open", note: "called" }));
- * // { ok: true, value: { state: 'refunded', note: 'called' } }
+ * const reading = { stored: { cents: 900, currency: "USD" }, read: { cents: 900 }, converted: [] };
+ * const restored = restoreUnknownFields({ cents: 800 }, reading);
+ * if (restored.ok) console.log(restored.value.value); // { cents: 800, currency: 'USD' }
  * ```
  */
-export function restoreUnknownFields(reading: Reading, next: unknown): Result<unknown, string[]> {
-  const refused: string[] = [];
-  const restore = (part: Reading, path: string, written: unknown): unknown => {
-    const fields = findUnknownFields(part, path);
-    if (fields.length === 0) return written;
-    // What looks like an added default may be a part of a fallback for the whole object, and must not be stored.
-    if (looksTheSame(part.read, written)) return part.stored;
+export function restoreUnknownFields(
+  next: unknown,
+  replaced: Reading = noReading,
+  lineage?: Lineage,
+  isCompared = false,
+): Result<{ readonly value: unknown; readonly hasNewObject: boolean }, string[]> {
+  const refused = findUnknownFields(replaced).filter((field) => field.isReplaced);
+  const keptOwners = new Set<unknown>();
+  const inherited: UnknownField[] = [];
+  let hasNewObject = false;
 
-    const parts = partsOf(part, path);
+  const restore = (written: unknown, place: Reading = noReading, traced?: Lineage): unknown => {
+    const source = traced?.origin ?? place;
+    const parts = partsOf(source);
+    const fields = findUnknownFields(source);
+    for (const field of fields) if (field.isReplaced || source.strippedFrom) refused.push(field);
+
     const items = containedItems(written);
-    if (parts !== undefined && isPlainObject(part.stored) && isPlainObject(written)) {
-      const restored = { ...written };
-      for (const inner of parts) {
-        const value = restore(inner, inner.path, fieldOf(written, inner.step));
-        if (value !== undefined) restored[inner.step] = value;
-      }
-      return restored;
-    }
-    // Items have no identity, so an index means the same item only if the list has just grown.
-    const hasGrown = containedItems(part.read)?.every((item, at) =>
-      looksTheSame(item, items?.[at]),
-    );
-    if (parts !== undefined && items !== undefined && hasGrown) {
-      const restored = items.map((item, at) => {
-        const inner = parts[at];
-        return inner === undefined ? item : restore(inner, inner.path, item);
-      });
+    if (items !== undefined) {
+      const hasGrown =
+        isCompared &&
+        containedItems(source.read)?.every((item, at) => looksTheSame(item, items[at]));
+      const restored = items.map((item, at) =>
+        restore(item, hasGrown ? parts?.get(at) : undefined, traced?.parts?.get(at)),
+      );
       if (Array.isArray(written)) return restored;
       // The items of a map are pairs, and a restored pair is a pair too.
       const isMap = builtInTypeOf(written) === "Map";
       return isMap ? new Map(restored as [unknown, unknown][]) : new Set(restored);
     }
-    const isOnlyStripped = parts !== undefined && !fields.some((field) => field.isReplaced);
-    const isRemoved = written === undefined || written === null || items?.length === 0;
-    if (!(isRemoved && isOnlyStripped)) for (const field of fields) refused.push(field.path);
-    return written;
+    if (!isPlainObject(written)) return written;
+
+    hasNewObject ||= traced?.origin === undefined && !isPlainObject(source.read);
+    // What looks like an added default may be a part of a fallback for the whole object, and must not be stored.
+    const skipsDefaults = fields.length > 0 && looksTheSame(source.read, written);
+    const restored = { ...written };
+    for (const [name, field] of Object.entries(written)) {
+      if (skipsDefaults && !parts?.has(name)) delete restored[name];
+      else if (field !== undefined)
+        restored[name] = restore(field, parts?.get(name), traced?.parts?.get(name));
+    }
+    for (const [name, part] of parts ?? []) {
+      const [field] = part.strippedFrom ? findUnknownFields(part) : [];
+      if (field?.owner === undefined) continue;
+      Object.defineProperty(restored, name, { value: part.stored, enumerable: true }); // even `__proto__`
+      firstOwners.set(restored, field.owner);
+      if (traced?.origin === undefined) inherited.push(field);
+      else keptOwners.add(field.owner);
+    }
+    return restored;
   };
-  const value = restore(reading, "", next);
-  const paths = refused.length > 0 ? refused : findMovedFields(reading, next);
-  return paths.length > 0 ? fail(paths) : ok(value);
+  const value = restore(next, replaced, lineage);
+  // If an object has moved, the one in its former place may or may not be its copy.
+  for (const field of inherited) if (keptOwners.has(field.owner)) refused.push(field);
+  if (refused.length > 0) return fail([...new Set(refused.map((field) => field.path))]);
+  return ok({ value, hasNewObject });
 }
 
-/**
- * Returns the unknown fields of the objects that have left their place while their like has appeared elsewhere. Such an
- * object may have been moved, and its fields would then be lost or go to another object.
- */
-function findMovedFields(reading: Reading, next: unknown): string[] {
-  const arrivals = Map.groupBy(changedObjects(next, reading.read), outlineOf);
-  const departures = new Set<unknown>(changedObjects(reading.read, next));
-  const find = (part: Reading, path: string): string[] => {
-    const { read } = part;
-    const hasMoved =
-      isPlainObject(read) &&
-      departures.has(read) &&
-      arrivals.get(outlineOf(read))?.some((other) => looksTheSame(other, read));
-    if (hasMoved) return findUnknownFields(part, path).map((field) => field.path);
-    if (isConverted(part, path)) return [];
-    return partsOf(part, path)?.flatMap((inner) => find(inner, inner.path)) ?? [];
-  };
-  return find(reading, "");
-}
-
-/** The plain objects in a value that differ from what another value has in their place. */
-function changedObjects(value: unknown, other: unknown): Record<string, unknown>[] {
-  if (looksTheSame(value, other)) return [];
-  if (!isPlainObject(value)) {
-    const others = containedItems(other);
-    return containedItems(value)?.flatMap((item, at) => changedObjects(item, others?.[at])) ?? [];
-  }
-  const inner = Object.entries(value).flatMap(([name, field]) =>
-    changedObjects(field, fieldOf(Object(other), name)),
-  );
-  return [value, ...inner];
-}
-
-/** Equal objects have the same outline, which spares comparing each object with all others. */
-function outlineOf(value: unknown): string {
-  if (isPlainObject(value)) return Object.values(value).map(outlineOf).sort().join();
-  return typeof value === "object" ? "" : String(value);
-}
-
-function isConverted({ converted }: Reading, path: string): boolean {
+function isConverted({ converted, path = "" }: Reading): boolean {
   return converted.length > 0 && converted.includes(path.replace(/\[\d+\]/g, "[]"));
 }
 
 /** Pairs the fields of two objects, or the items of two lists of one length. Other values have no matching parts. */
-function partsOf(
-  { stored, read, converted }: Reading,
-  path: string,
-): (Reading & { step: string | number; path: string })[] | undefined {
+function partsOf(reading: Reading): Map<string | number, Reading> | undefined {
+  const { read, output = read, converted, path = "" } = reading;
+  const stored = isConverted(reading) ? read : reading.stored;
+  const parts = new Map<string | number, Reading>();
   if (isPlainObject(stored) && isPlainObject(read)) {
-    return Object.keys(stored).map((step) => {
-      const inner = path === "" ? step : `${path}.${step}`;
-      return { stored: stored[step], read: fieldOf(read, step), converted, step, path: inner };
-    });
+    for (const [name, field] of Object.entries(stored)) {
+      const isRead = Object.hasOwn(read, name) || Object.hasOwn(Object(output), name);
+      parts.set(name, {
+        stored: field,
+        read: fieldOf(read, name),
+        output: fieldOf(output, name),
+        converted,
+        path: path === "" ? name : `${path}.${name}`,
+        strippedFrom: isRead ? undefined : (firstOwners.get(stored) ?? stored),
+      });
+    }
+    return parts;
   }
-  const [items, results] = [containedItems(stored), containedItems(read)];
+  const [items, results, outputs] = [stored, read, output].map(containedItems);
   if (items === undefined || items.length !== results?.length) return undefined;
   if (builtInTypeOf(stored) !== builtInTypeOf(read)) return undefined;
-  return items.map((item, step) => {
-    return { stored: item, read: results[step], converted, step, path: `${path}[${step}]` };
-  });
+  for (const [at, item] of items.entries()) {
+    const part = { stored: item, read: results[at], output: outputs?.[at], converted };
+    parts.set(at, { ...part, path: `${path}[${at}]` });
+  }
+  return parts;
+}
+
+/** The fields of a plain object, or the items of a list, that are objects. */
+function objectsIn(value: unknown): [string | number, unknown][] {
+  const found: [string | number, unknown][] = [];
+  const add = (part: unknown, step: string | number) =>
+    typeof part === "object" && found.push([step, part]);
+  if (isPlainObject(value)) for (const name of Object.keys(value)) add(value[name], name);
+  else containedItems(value)?.forEach(add);
+  return found;
 }
 
 /** A stored field may have the name of an inherited one, such as `valueOf`. */
-function fieldOf(owner: Record<string, unknown>, name: string | number): unknown {
-  return Object.hasOwn(owner, name) ? owner[name] : undefined;
+function fieldOf(owner: unknown, name: string | number): unknown {
+  return Object.hasOwn(Object(owner), name) ? Object(owner)[name] : undefined;
 }

@@ -1,6 +1,7 @@
 import { fail, isMosaikError, MosaikError, ok, type Result } from "@mosaik/primitives";
-import { abortable, layout } from "@mosaik/primitives/internal";
+import { abortable, layout, ObjectOrigins } from "@mosaik/primitives/internal";
 import { lookAheadCallsMax } from "../../config.ts";
+import { type AttemptRecord, checkFieldChanges } from "../../engine/encoding/unknown-fields.ts";
 import type { CollectionKeys } from "../../engine/head.ts";
 import { type Call, type CollectionRef, checkInput, inCollection } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
@@ -39,6 +40,7 @@ interface PostponedCall {
  * are undone, the entries are fetched, and it runs again.
  */
 export class Attempt implements TransactionExecutor {
+  readonly fields: AttemptRecord = { origins: new ObjectOrigins(), changes: [] };
   readonly #client: KeyspaceClient;
   readonly #snapshot: Snapshot;
   readonly #context: DraftContext;
@@ -142,6 +144,7 @@ export class Attempt implements TransactionExecutor {
    * Waits for the calls that the callback has not awaited, including those that they go on to make.
    *
    * @throws the error of such a call, because committing without it would write only a part of the transaction.
+   * `REJECTED` if a move may have lost stripped fields.
    */
   async finish(): Promise<void> {
     const errors: unknown[] = [];
@@ -152,6 +155,7 @@ export class Attempt implements TransactionExecutor {
     } while (this.#working !== undefined);
     errors.unshift(...this.#dueErrors);
     if (errors.length > 0) throw errors[0];
+    checkFieldChanges(this.fields.changes);
   }
 
   /** Refuses all further calls. */

@@ -1,10 +1,8 @@
-import { isMosaikError } from "@mosaik/primitives";
-import { concatBytes } from "@mosaik/primitives/internal";
-import { type Executor, KeyspaceClient, type OrderOptions } from "../../client/client.ts";
-import { Attempt } from "../../client/transaction/attempt.ts";
+import { concatBytes, invariant } from "@mosaik/primitives/internal";
+import type { Executor, OrderOptions } from "../../client/client.ts";
 import { DraftTable } from "../../client/transaction/draft-table.ts";
-import type { CollectionKey } from "../../engine/encoding/key-format.ts";
-import type { UnknownFields } from "../../engine/encoding/unknown-fields.ts";
+import { type CollectionKey, encodeKey } from "../../engine/encoding/key-format.ts";
+import type { FieldChange, UnknownFields } from "../../engine/encoding/unknown-fields.ts";
 import type { Call, WriteOperation } from "../../engine/operation.ts";
 import type { Key, Table } from "../../engine/table.ts";
 
@@ -14,7 +12,7 @@ export interface Protection {
   readonly unknownFields?: UnknownFields | undefined;
   /** The number of bytes before the value. An entry without further bytes, as in an index, has no value. Default: 0. */
   readonly headerBytes?: number;
-  /** The application's key of an entry, for error messages, if the kind has keys. */
+  /** The application's key of an entry, if the kind has keys. */
   readonly keyOf?: (key: Key) => CollectionKey;
 }
 
@@ -25,9 +23,8 @@ export interface Protection {
 type WriteKind = "replaces" | "other";
 
 /**
- * Carries out a write without losing unknown fields. A transaction restores those of a key that it has read, and must not
- * both remove a value that has any and write a new one. A plain write is blind until this node has read a value with
- * unknown fields. From then on, it looks first at a value that it replaces, and is refused if that has any.
+ * Carries out a write. In a transaction, it keeps the stripped fields of the keys and objects that the attempt has read,
+ * or is refused. A plain write stores what it is given.
  */
 export function runProtected<Output>(
   executor: Executor,
@@ -38,28 +35,33 @@ export function runProtected<Output>(
 ): Promise<Output> {
   const { unknownFields, headerBytes = 0, keyOf } = protection;
   const { operation } = write;
-  const isClient = executor instanceof KeyspaceClient;
-  if (unknownFields === undefined || (isClient && (kind === "other" || !unknownFields.wereRead))) {
-    return executor.run(write, options);
-  }
-
-  const protect = (table: Table, key: Key, entry: Uint8Array): Uint8Array => {
-    const hasSeen = table instanceof DraftTable && table.hasSeen(key);
-    // Reading the entry without a reason would make a blind write conflict with other writes.
-    if (entry.length <= headerBytes || !(hasSeen || unknownFields.wereRead)) return entry;
-    const stored = table.get(key)?.value.subarray(headerBytes);
-    if (stored === undefined) return entry;
-    if (!hasSeen) {
-      unknownFields.checkOverwrite(stored, keyOf?.(key));
-      return entry;
-    }
-    const value = unknownFields.restore(stored, entry.subarray(headerBytes), keyOf?.(key));
-    return headerBytes === 0 ? value : concatBytes(entry.subarray(0, headerBytes), value);
-  };
+  if (unknownFields?.attempt === undefined) return executor.run(write, options);
+  const { attempt } = unknownFields;
+  // An operation runs again once the entries that it needs have been fetched, and only its last run counts.
+  let changes: FieldChange[] = [];
 
   // Data nodes have no schema, but a transaction runs operations here, where each of their changes can be examined.
-  const run: WriteOperation<unknown, Output>["run"] = (table, ...rest) => {
-    const removed = new Set<Uint8Array>();
+  const run: WriteOperation<unknown, Output>["run"] = (table, _copiedInput, ...rest) => {
+    invariant(table instanceof DraftTable, "a transaction runs operations on drafts");
+    changes = [];
+    // An entry with a header is a copy of the caller's bytes, and is found by its key.
+    const values = unknownFields.encodedIn(write.input);
+    const given = Map.groupBy(values, ({ bytes, key = "" }) =>
+      headerBytes ? encodeKey(key) : bytes,
+    );
+    const removed = new Map<Uint8Array, Key>();
+    const protect = (key: Key, entry: Uint8Array): Uint8Array => {
+      const next = given.get(headerBytes ? encodeKey(keyOf?.(key) ?? "") : entry)?.shift();
+      if (next === undefined) return entry;
+      // Reading the entry without a reason would make a blind write conflict with other writes.
+      const hasSeen = kind === "replaces" && table.hasSeen(key);
+      const stored = hasSeen ? table.get(key)?.value.subarray(headerBytes) : next.compared;
+      const change = unknownFields.restore(stored, next);
+      changes.push(change);
+      next.restored = change.bytes;
+      if (change.bytes === next.bytes) return entry;
+      return concatBytes(entry.subarray(0, headerBytes), change.bytes);
+    };
     const guarded: Table = {
       get: (key) => table.get(key),
       scan: (range) => table.scan(range),
@@ -67,36 +69,29 @@ export function runProtected<Output>(
       bound: (name) => table.bound(name),
       put: (key, entry, expiresAt) => {
         removed.delete(entry); // a list moves items to make room
-        table.put(key, kind === "replaces" ? protect(table, key, entry) : entry, expiresAt);
+        table.put(key, entry.length > headerBytes ? protect(key, entry) : entry, expiresAt);
       },
       delete: (key) => {
         const entry = table.get(key)?.value;
-        if (entry !== undefined && entry.length > headerBytes) removed.add(entry);
+        if (entry !== undefined) removed.set(entry, key);
         return table.delete(key);
       },
       clear: () => {
-        unknownFields.noteRemoval("all");
+        for (const [key, { value }] of table.knownEntries()) removed.set(value, key);
         table.clear();
       },
     };
-    const output = operation.run(guarded, ...rest);
+    const output = operation.run(guarded, write.input, ...rest);
     // A write that replaces values removes others only by eviction, which moves nothing.
-    if (kind === "other")
-      unknownFields.noteRemoval([...removed].map((entry) => entry.subarray(headerBytes)));
+    for (const [entry, key] of kind === "other" ? removed : []) {
+      if (entry.length > headerBytes)
+        changes.push(unknownFields.removalOf(entry.subarray(headerBytes), keyOf?.(key)));
+    }
     return output;
   };
   const guarded = { ...write, operation: { ...operation, run } };
-  if (!isClient) return executor.run(guarded, options);
-  // A real transaction would let later writes of this node overtake this write.
-  return executor.runAfterCheck(write, (signal) => rehearse(executor, guarded, signal), options);
-}
-
-/** Runs a write in a transaction that is never committed. */
-async function rehearse(client: KeyspaceClient, write: Call, signal: AbortSignal): Promise<void> {
-  try {
-    await new Attempt(client, signal).run(write);
-  } catch (error) {
-    // Earlier writes of this node may still be on their way, so only the data nodes can judge an index of a list.
-    if (!isMosaikError(error, "REJECTED") || error.data["reason"] !== "out-of-range") throw error;
-  }
+  return executor.run(guarded, options).then((output) => {
+    for (const change of changes) attempt.changes.push(change);
+    return output;
+  });
 }

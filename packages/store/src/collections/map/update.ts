@@ -8,6 +8,7 @@ import type { Values } from "../../engine/encoding/values.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { lifetimeOf, type TtlOptions, ttlOptions } from "../collection/options.ts";
+import { runProtected } from "../collection/overwrite.ts";
 import { encodeToFit, type Slot } from "../collection/remote-values.ts";
 import { getValue, swapEntry } from "./operations.ts";
 import { type Changed, UpdateLine } from "./update-line.ts";
@@ -53,13 +54,15 @@ export async function updateValue<Value>(
       const message = `${describePlace(place)} does not exist, so update() has written nothing; to create it, pass the option initial`;
       throw new MosaikError("NOT_FOUND", message, { data: place });
     }
-    // The callback may change its argument, and may run again.
-    const current = copyValue(stored ? values.decode(stored, key) : initial) as Value; // a copy has the same type
+    const ofAttempt = executor instanceof KeyspaceClient ? values.forAttempt() : values;
+    const read = stored ? ofAttempt.decode(stored, key) : initial;
+    // The callback may change its argument, and may run again. What an attempt recognizes is a copy already.
+    const current = (stored && values.unknownFields ? read : copyValue(read)) as Value; // a copy has the same type
     const changed = await change(current);
     // A schema with a default would turn a forgotten `return` into that default.
     checkType("the result of update()'s callback", "the new value", changed, changed !== undefined);
-    const own = encodeToFit(collection.name, values, slot, changed);
-    const bytes = stored ? values.keepUnknownFields(stored, own, key) : own;
+    const own = encodeToFit(collection.name, ofAttempt, slot, changed);
+    const bytes = (stored && ofAttempt.unknownFields?.keep(stored, own, key)) ?? own;
     return { bytes, value: values.decode(own, key) };
   };
 
@@ -75,7 +78,12 @@ export async function updateValue<Value>(
     const stored = await executor.run(call(collection, getValue, encoded), { signal });
     const { bytes, value } = await changeStored(stored);
     const swap = { key: encoded, expected: stored ?? null, next: bytes, lifetime };
-    if (await executor.run(call(collection, swapEntry, swap), { signal })) return value;
+    const write = call(collection, swapEntry, swap);
+    if (await runProtected(executor, write, "replaces", values, { signal })) {
+      // The caller may move the result, which must therefore be read with its stripped fields.
+      const restored = values.unknownFields?.encodedIn(bytes)[0]?.restored ?? bytes;
+      return restored === bytes ? value : values.decode(restored, key);
+    }
     throw new TypeError(
       `${describePlace(place)} was changed by another call of the transaction while update() was running, so ` +
         "update() has written nothing; await each call that writes this key before you make the next",

@@ -2,34 +2,79 @@ import { type Codec, MosaikError, type Schema } from "@mosaik/primitives";
 import {
   checkType,
   copyValue,
+  encodeHex,
   findUnknownFields,
+  type Lineage,
   looksTheSame,
+  ObjectOrigins,
   type Reading,
   restoreUnknownFields,
+  type UnknownField,
   validate,
 } from "@mosaik/primitives/internal";
 import { describePlace } from "./errors.ts";
-import type { CollectionKey } from "./key-format.ts";
+import { type CollectionKey, encodeKey } from "./key-format.ts";
 import { decodeValue, encodeValue } from "./value-format.ts";
 
 /** How many fields an error names. */
 const namedFieldsMax = 10;
 
-/** What one attempt of a transaction has done through a definition. */
-interface AttemptRecord {
-  /** The first value with unknown fields that it has read. */
-  read?: Uint8Array;
-  /** The values that it has removed, except those that are known to have no unknown fields. */
-  readonly removed: Uint8Array[];
-  /** The objects that its removals have handed out. Writing one of them loses nothing. */
-  readonly taken: Set<unknown>;
-  hasWritten: boolean;
+/** A definition on one node. */
+interface Reader {
+  readonly collection: string;
+  readonly schema: Schema;
+  readonly codec: Codec;
+  readonly converted: readonly string[];
+  hasWarned(): boolean;
+  warn(warning: MosaikError): void;
 }
 
-/** The stored form of an object that a removal has handed out, and what the object was at that time. */
-interface StoredOriginal {
+/** What writing or removing one value does to unknown fields. */
+export interface FieldChange {
+  /** A `"copy"` writes a value that the attempt has not read, and that may have been made of a removed one. */
+  readonly kind: "removal" | "copy" | "original";
+  readonly before: readonly UnknownField[];
+  readonly after: readonly UnknownField[];
+  /** A function, because the answer is costly, and matters only once a field has disappeared. */
+  hasNewObject(): boolean;
+  refusal(paths: readonly string[], problem: string): MosaikError;
+}
+
+/** What one attempt of a transaction has read and changed through all its definitions. */
+export interface AttemptRecord {
+  readonly origins: ObjectOrigins;
+  readonly changes: FieldChange[];
+}
+
+/** A value that a caller has encoded, and that still lacks its stripped fields. */
+interface EncodedValue {
   readonly bytes: Uint8Array;
-  readonly reading: Reading;
+  readonly key: CollectionKey | undefined;
+  readonly lineage: Lineage | undefined;
+  /** The value that it replaces if its compare-and-set succeeds. */
+  compared?: Uint8Array | undefined;
+  /** What its transaction has written for it. */
+  restored?: Uint8Array;
+}
+
+/** @throws `REJECTED` if an object with unknown fields has disappeared, and a new one, perhaps its copy, has appeared. */
+export function checkFieldChanges(changes: readonly FieldChange[]): void {
+  const counts = new Map<unknown, number>();
+  for (const { before, after } of changes) {
+    for (const { owner } of before) counts.set(owner, (counts.get(owner) ?? 0) - 1);
+    for (const { owner } of after) counts.set(owner, (counts.get(owner) ?? 0) + 1);
+  }
+  const isLost = ({ owner }: UnknownField): boolean => (counts.get(owner) ?? 0) < 0;
+  const losses = changes.filter(({ before }) => before.some(isLost));
+  const loss = losses.find(({ kind }) => kind === "removal") ?? losses[0];
+  if (loss === undefined) return;
+  // A removed value may also have been copied over another value, in which case no object is new.
+  const isCopied = loss.kind === "removal" && changes.some(({ kind }) => kind === "copy");
+  if (!isCopied && !changes.some((change) => change.hasNewObject())) return;
+  const problem =
+    "Their object disappears while a new object appears, which may be a copy without them, so nothing was written. " +
+    "In update() or a transaction, you can change and move the very object that you have read";
+  throw loss.refusal(pathsOf(loss.before.filter(isLost)), problem);
 }
 
 /** Returns the option `convertedFields` of a definition. @throws `TypeError` if it is invalid. */
@@ -54,7 +99,7 @@ export function readingOf(
 ): Reading {
   try {
     const read = decodeValue(codec, encodeValue(codec, output));
-    if (read.ok) return { stored, read: read.value, converted };
+    if (read.ok) return { stored, read: read.value, output, converted };
   } catch {
     // A reader's schema may return what no codec can encode.
   }
@@ -66,185 +111,185 @@ export function readingOf(
  * this release cannot read at all is not protected, because replacing it is the only way to repair it.
  */
 export class UnknownFields {
-  readonly #collection: string;
-  readonly #schema: Schema;
-  readonly #codec: Codec;
-  readonly #converted: readonly string[];
-  /** Shared by a node and its transactions. */
-  #experience = { wereRead: false, origins: new WeakMap<object, StoredOriginal>() };
-  #attempt: AttemptRecord | undefined;
+  /** Set in a transaction. */
+  readonly attempt: AttemptRecord | undefined;
+  /** Set in a transaction or an update. */
+  readonly origins: ObjectOrigins | undefined;
+  readonly #reader: Reader;
+  /** The values with unknown fields that the attempt has read or written, so that each has the same owners every time. */
+  readonly #readings = new Map<string, Reading>();
+  readonly #encoded = new Map<unknown, EncodedValue>();
 
-  constructor(collection: string, schema: Schema, codec: Codec, converted: readonly string[]) {
-    this.#collection = collection;
-    this.#schema = schema;
-    this.#codec = codec;
-    this.#converted = converted;
+  constructor(reader: Reader, origins?: ObjectOrigins, attempt?: AttemptRecord) {
+    this.#reader = reader;
+    this.origins = origins;
+    this.attempt = attempt;
   }
 
-  /** Whether a value with unknown fields has been read. From then on, a write may be about to erase them. */
-  get wereRead(): boolean {
-    return this.#experience.wereRead;
+  /** The same protection for an attempt of a transaction, or else of an update. It recognizes the objects that it has read. */
+  forAttempt(attempt?: AttemptRecord): UnknownFields {
+    return new UnknownFields(this.#reader, attempt?.origins ?? new ObjectOrigins(), attempt);
   }
 
-  /** The same protection for one attempt of a transaction, which must not remove such a value and write a new one. */
-  forAttempt(): UnknownFields {
-    const own = new UnknownFields(this.#collection, this.#schema, this.#codec, this.#converted);
-    own.#experience = this.#experience;
-    own.#attempt = { removed: [], taken: new Set(), hasWritten: false };
-    return own;
+  /** An update has only one value, and nothing to follow unless that has unknown fields. */
+  get #isFollowing(): boolean {
+    return this.attempt !== undefined || this.#readings.size > 0;
   }
 
-  /** Notes that the schema has made a different `output` of a stored value, which was decoded from `bytes`. */
-  noteRead(bytes: Uint8Array, stored: unknown, output: unknown): void {
-    const attempt = this.#attempt;
-    if (attempt === undefined ? this.wereRead : attempt.read !== undefined) return;
-    const converted = this.#converted;
-    // Most outputs differ only by a default, which shows without the cost of encoding them.
-    if (pathsIn({ stored, read: output, converted }).length === 0) return;
-    if (pathsIn(readingOf(this.#codec, stored, output, converted)).length === 0) return;
-    this.#experience.wereRead = true;
-    if (attempt !== undefined) attempt.read = bytes;
+  /** Notes that a caller gets `output` for a stored value, which was decoded from `bytes`. */
+  noteRead(bytes: Uint8Array, stored: unknown, output: unknown, key?: CollectionKey): void {
+    const { converted, hasWarned, warn } = this.#reader;
+    if (this.origins === undefined && (stored === output || hasWarned())) return;
+    // Most outputs differ at most by a default, which shows without the cost of encoding them.
+    const isSuspect = fieldsIn({ stored, read: output, converted }).length > 0;
+    const reading = isSuspect ? this.#remember(bytes, key) : undefined;
+    if (this.#isFollowing) this.origins?.add(output, reading);
+    const paths = hasWarned() ? [] : pathsOf(fieldsIn(reading));
+    const consequence = "A plain set() erases them, and an update may be refused";
+    // The key stays out of the log, because it may be a secret such as a session id.
+    if (paths.length > 0) warn(this.#refusal(undefined, paths, consequence));
   }
 
-  /** Notes that a removal hands out `value`, which has just been read from `bytes`. */
-  noteTaken(bytes: Uint8Array, value: unknown): void {
-    if (typeof value !== "object" || value === null) return;
-    this.#attempt?.taken.add(value);
-    // `wereRead` is no shortcut here, because it misses a schema that changes its input in place.
-    const stored = decodeValue(this.#codec, bytes);
-    if (!stored.ok || looksTheSame(stored.value, value)) return;
-    const reading = readingOf(this.#codec, stored.value, copyValue(value), this.#converted);
-    if (pathsIn(reading).length > 0) this.#experience.origins.set(value, { bytes, reading });
+  /** Notes that a caller's `input` was validated as `output`, and encoded as `bytes`. */
+  noteEncoded(bytes: Uint8Array, input: unknown, output: unknown, key?: CollectionKey): void {
+    if (!this.#isFollowing) return;
+    this.#encoded.set(bytes, { bytes, key, lineage: this.origins?.trace(input, output) });
   }
 
-  /** Notes that a value is about to be written. @throws `REJECTED` if it is new, and the attempt has removed unknown fields. */
-  noteWrite(value: unknown): void {
-    if (this.#attempt === undefined || this.#attempt.taken.has(value)) return;
-    this.#checkMove(this.#attempt.removed);
-    this.#attempt.hasWritten = true;
+  /** The caller's values in the input of an operation. */
+  encodedIn(input: unknown, found: EncodedValue[] = []): EncodedValue[] {
+    if (input instanceof Uint8Array) {
+      const encoded = this.#encoded.get(input);
+      if (encoded !== undefined) found.push(encoded);
+    } else if (typeof input === "object" && input !== null)
+      for (const part of Array.isArray(input) ? input : Object.values(input))
+        this.encodedIn(part, found);
+    return found;
   }
 
-  /** Notes that values are about to be removed. @throws `REJECTED` if they have unknown fields, and the attempt writes. */
-  noteRemoval(values: Uint8Array[] | "all"): void {
-    const attempt = this.#attempt;
-    if (attempt === undefined) return;
-    const removed = values !== "all" ? values : attempt.read ? [attempt.read] : [];
-    if (attempt.hasWritten) this.#checkMove(removed);
-    for (const bytes of removed) attempt.removed.push(bytes);
-  }
-
-  /**
-   * Returns `next` with the stored values of the unknown fields of the value that it replaces.
-   *
-   * @throws `REJECTED` if the writer has changed such a field, or if it cannot be put back.
-   */
-  restore(stored: Uint8Array, next: Uint8Array, key: CollectionKey | undefined): Uint8Array {
-    const problem =
-      "The new value changes or moves them, or would be read differently with them, so nothing was written. Leave " +
-      "this change to a release that knows the fields";
-    return this.#restore(this.#read(stored), next, (fields) => this.#refusal(key, fields, problem));
+  /** Like `restore`, for an update or a compare-and-set. A transaction restores the fields later, when the write runs. */
+  keep(stored: Uint8Array, next: Uint8Array, key: CollectionKey | undefined): Uint8Array {
+    if (this.attempt !== undefined) return next;
+    const isUpdate = this.origins !== undefined;
+    if (isUpdate && !this.#isFollowing) return next;
+    const compared = { bytes: next, key, lineage: undefined, compared: stored };
+    return this.restore(stored, this.#encoded.get(next) ?? compared).bytes;
   }
 
   /**
-   * Returns `next`, the encoded form of `value`, with the unknown fields that it had if a removal has handed it out.
+   * Returns a value with the stripped fields of its objects.
    *
-   * @throws `REJECTED` as `restore` does. The error carries the stored form, which may be the last copy.
+   * @param stored - the value that it replaces, if the writer has read that.
+   * @throws `REJECTED` if a field was read as something else, or cannot be put back.
    */
-  restoreTaken(value: unknown, next: Uint8Array, key: CollectionKey | undefined): Uint8Array {
-    const origin = this.#experience.origins.get(value as object); // a primitive is simply not found
-    if (origin === undefined) return next;
-    const problem =
-      "The value was removed with them and has been changed in a way that would lose them, so it was not added " +
-      "again. Its encoded form is in data.bytes of this error. Add it without that change, or remove and add it in " +
-      "one transaction, so that it stays stored";
-    return this.#restore(origin.reading, next, (fields) =>
-      this.#refusal(key, fields, problem, { bytes: origin.bytes.slice() }),
-    );
+  restore(
+    stored: Uint8Array | undefined,
+    { bytes: next, key, lineage, compared }: EncodedValue,
+  ): FieldChange & { readonly bytes: Uint8Array } {
+    const { codec } = this.#reader;
+    const refusal = this.#refusal.bind(this, key);
+    const problem = "The write cannot keep them, so it was refused";
+    const reading = stored && this.#remember(stored, key);
+    const before = fieldsIn(reading);
+    // A string or a number has no identity, and may be a fallback that this definition has read.
+    const isCopy = lineage === undefined ? this.#readings.size > 0 : lineage.origin === undefined;
+    const kind = isCopy ? "copy" : "original";
+    const merge = () => {
+      const intended = decodeValue(codec, next);
+      if (!intended.ok) throw intended.error;
+      const restored = restoreUnknownFields(intended.value, reading, lineage, !!compared);
+      if (!restored.ok) throw refusal(restored.error, problem);
+      return { ...restored.value, intended: intended.value };
+    };
+    if (before.length === 0 && !this.origins?.hasReadings)
+      return {
+        kind,
+        before,
+        refusal,
+        bytes: next,
+        after: [],
+        hasNewObject: () => merge().hasNewObject,
+      };
+
+    const { value, intended, hasNewObject } = merge();
+    const written = { stored: value, read: intended, converted: [] };
+    const after = fieldsIn(written);
+    const bytes = after.length === 0 ? next : encodeValue(codec, value);
+    const result = {
+      kind,
+      before,
+      refusal,
+      bytes,
+      after,
+      hasNewObject: () => hasNewObject,
+    } as const;
+    // Each value must add up by itself too, because a backup under another key would hide a loss.
+    checkFieldChanges([result]);
+    if (after.length === 0) return result;
+    // The fields of an earlier form may undo the change, and the codec of another collection may alter fields.
+    const again = this.#read(bytes);
+    if (!looksTheSame(again?.read, intended) || !looksTheSame(again?.stored, value))
+      throw refusal(pathsOf(after), problem);
+    this.#remember(bytes, key, written);
+    return result;
   }
 
-  #restore(
-    reading: Reading | undefined,
-    next: Uint8Array,
-    refusal: (fields: readonly string[]) => MosaikError,
-  ): Uint8Array {
-    const fields = pathsIn(reading);
-    if (reading === undefined || fields.length === 0) return next;
-    const intended = decodeValue(this.#codec, next);
-    if (!intended.ok) return next;
-    const restored = restoreUnknownFields(reading, intended.value);
-    if (restored.ok) {
-      const bytes = encodeValue(this.#codec, restored.value);
-      // An unchanged value needs no second reading, in which a generated fallback would differ.
-      if (looksTheSame(reading.read, intended.value)) return bytes;
-      // The old fields may undo the change, as the version number of an earlier form does.
-      const again = this.#read(bytes);
-      if (again !== undefined && looksTheSame(again.read, intended.value)) return bytes;
-    }
-    throw refusal(restored.ok ? fields : restored.error);
+  /** The change of removing a value. One that the attempt has not read by its end cannot have been moved. */
+  removalOf(bytes: Uint8Array, key: CollectionKey | undefined): FieldChange {
+    const readings = this.#readings;
+    return {
+      kind: "removal",
+      get before() {
+        return readings.size > 0 ? fieldsIn(readings.get(idOf(bytes, key))) : [];
+      },
+      after: [],
+      hasNewObject: () => false,
+      refusal: this.#refusal.bind(this, key),
+    };
   }
 
-  /** @throws `REJECTED` if a stored value has unknown fields, which a write that has not read it would erase. */
-  checkOverwrite(stored: Uint8Array, key: CollectionKey | undefined): void {
-    const problem =
-      "Replacing the value would erase them, so nothing was written. To keep them, change it with update(), or " +
-      "read and write it in one transaction";
-    this.#refuseAny(stored, key, problem);
-  }
-
-  /** Examines removed values, and takes those out of the array that have nothing to lose. */
-  #checkMove(removed: Uint8Array[]): void {
-    // A node that has read no such value cannot be moving one.
-    if (!this.wereRead) return;
-    const problem =
-      "The transaction removes this value and writes another, which may be a copy without them, so the call was " +
-      "refused. Change the value in its place, add the very object that the removal has returned, or " +
-      "leave the move to a release that knows the fields";
-    for (let last = removed.at(-1); last !== undefined; last = removed.at(-1)) {
-      this.#refuseAny(last, undefined, problem);
-      removed.pop();
-    }
-  }
-
-  #refuseAny(stored: Uint8Array, key: CollectionKey | undefined, problem: string): void {
-    const fields = pathsIn(this.#read(stored));
-    if (fields.length > 0) throw this.#refusal(key, fields, problem);
+  #remember(bytes: Uint8Array, key: CollectionKey | undefined, reading = this.#read(bytes)) {
+    if (!this.origins || !reading || fieldsIn(reading).length === 0) return reading;
+    const id = idOf(bytes, key);
+    if (!this.#readings.has(id)) this.#readings.set(id, reading);
+    return this.#readings.get(id);
   }
 
   #read(bytes: Uint8Array): Reading | undefined {
-    const stored = decodeValue(this.#codec, bytes);
+    const { schema, codec, converted } = this.#reader;
+    const stored = decodeValue(codec, bytes);
     if (!stored.ok) return undefined;
-    const output = validate(this.#schema, copyValue(stored.value));
+    const output = validate(schema, copyValue(stored.value));
     if (!output.ok) return undefined;
-    const converted = this.#converted;
     return looksTheSame(stored.value, output.value)
       ? { stored: stored.value, read: stored.value, converted }
-      : readingOf(this.#codec, stored.value, output.value, converted);
+      : readingOf(codec, stored.value, output.value, converted);
   }
 
-  #refusal(
-    key: CollectionKey | undefined,
-    all: readonly string[],
-    problem: string,
-    details?: { readonly bytes: Uint8Array },
-  ): MosaikError {
-    const place = {
-      collection: this.#collection,
-      field: "value",
-      ...(key !== undefined && { key }),
-    };
+  #refusal(key: CollectionKey | undefined, all: readonly string[], problem: string): MosaikError {
+    const { collection } = this.#reader;
+    const place = { collection, field: "value", ...(key !== undefined && { key }) };
     const fields = all.slice(0, namedFieldsMax);
     const names = fields.map((field) => field || "the whole value").join(", ");
     const others = all.length > fields.length ? ` and ${all.length - fields.length} more` : "";
     const message =
       `${describePlace(place)} has fields that this node's schema strips or reads as something else, probably from ` +
-      `another release: ${names}${others}. ${problem}. If the schema converts them on purpose, list them in the option ` +
-      'convertedFields. If they may be lost, use a definition with unknownFields: "drop"';
+      `another release: ${names}${others}. ${problem}. Widen the schema, so that it reads them as they are stored. ` +
+      "If it converts or removes them on purpose, list them in the option convertedFields, which lets writes overwrite them";
     return new MosaikError("REJECTED", message, {
-      data: { ...place, reason: "unknown-fields", fields, ...details },
+      data: { ...place, reason: "unknown-fields", fields },
     });
   }
 }
 
-function pathsIn(reading: Reading | undefined): string[] {
-  return reading === undefined ? [] : findUnknownFields(reading).map(({ path }) => path);
+function fieldsIn(reading: Reading | undefined): UnknownField[] {
+  return reading === undefined ? [] : findUnknownFields(reading);
+}
+
+function pathsOf(fields: readonly UnknownField[]): string[] {
+  return fields.map(({ path }) => path);
+}
+
+function idOf(bytes: Uint8Array, key: CollectionKey = ""): string {
+  return `${encodeHex(bytes)} ${encodeKey(key)}`;
 }

@@ -10,7 +10,7 @@ import {
 import { anyValue, OpaqueValue } from "./any-value.ts";
 import { invalid, unreadable, type ValuePlace } from "./errors.ts";
 import type { CollectionKey } from "./key-format.ts";
-import type { UnknownFields } from "./unknown-fields.ts";
+import type { AttemptRecord, UnknownFields } from "./unknown-fields.ts";
 import { decodeValue, encodeValue, unwrapCodecBytes } from "./value-format.ts";
 
 /** The value that a comparison expects. Created by {@link Values.expect}. */
@@ -59,9 +59,9 @@ export class Values<Value> {
     this.#field = field;
   }
 
-  /** A copy for one attempt of a transaction, whose writes then know what the attempt has removed. */
-  forAttempt(): Values<Value> {
-    const unknownFields = this.unknownFields?.forAttempt();
+  /** A copy for one attempt of an update or a transaction, whose writes then know what the attempt has read. */
+  forAttempt(attempt?: AttemptRecord): Values<Value> {
+    const unknownFields = this.unknownFields?.forAttempt(attempt);
     if (unknownFields === undefined) return this;
     return new Values(this.#collection, this.#schema, this.#codec, this.#field, unknownFields);
   }
@@ -69,21 +69,22 @@ export class Values<Value> {
   /**
    * Validates an input of the schema, and encodes its output.
    *
-   * @throws `INVALID_VALUE`, also for `undefined`, which stands for a missing entry everywhere. `REJECTED` if unknown
-   * fields of a removed value would be lost.
+   * @throws `INVALID_VALUE`, also for `undefined`, which stands for a missing entry everywhere.
    */
   encode(input: unknown, key?: CollectionKey): Uint8Array {
     const bytes = this.encodeOptional(input, key);
     if (bytes === undefined) throw invalid(this.#place(key), "it must not be undefined");
-    return this.unknownFields?.restoreTaken(input, bytes, key) ?? bytes;
+    return bytes;
   }
 
   /** Like `encode`, but returns `undefined` if the schema's output is `undefined`. */
   encodeOptional(input: unknown, key?: CollectionKey): Uint8Array | undefined {
-    this.unknownFields?.noteWrite(input);
     try {
       const value = prepareValue(this.#schema, this.#codec, input);
-      return value === undefined ? undefined : encodeValue(this.#codec, value);
+      if (value === undefined) return undefined;
+      const bytes = encodeValue(this.#codec, value);
+      this.unknownFields?.noteEncoded(bytes, input, value, key);
+      return bytes;
     } catch (error) {
       throw invalid(this.#place(key), error);
     }
@@ -93,19 +94,18 @@ export class Values<Value> {
   decode(bytes: Uint8Array, key?: CollectionKey): Value {
     const decoded = decodeValue(this.#codec, bytes);
     if (!decoded.ok && this.#isOfTool) return new OpaqueValue(unwrapCodecBytes(bytes)) as Value; // which is `unknown`
-    const read = decoded.ok && this.#schema ? validate(this.#schema, decoded.value) : decoded;
-    if (!read.ok) throw unreadable(this.#place(key), read.error);
+    if (!decoded.ok) throw unreadable(this.#place(key), decoded.error);
     const { unknownFields } = this;
-    if (!decoded.ok || unknownFields === undefined || isSameValue(decoded.value, read.value))
-      return read.value as Value; // the output of the schema
-    unknownFields.noteRead(bytes, decoded.value, read.value);
+    // A schema may change its input in place, which must not hide a field from a write.
+    const input = unknownFields?.origins ? copyValue(decoded.value) : decoded.value;
+    const read = this.#schema ? validate(this.#schema, input) : decoded;
+    if (!read.ok) throw unreadable(this.#place(key), read.error);
+    if (unknownFields === undefined) return read.value as Value; // the output of the schema
+    const isAsStored = isSameValue(decoded.value, read.value);
     // A schema may return the same default or fallback every time, and a caller who changed it would change other keys.
-    return copyValue(read.value) as Value; // a copy has the same type
-  }
-
-  /** Returns `next` with the unknown fields of the value that it was derived from. @throws `REJECTED`. */
-  keepUnknownFields(stored: Uint8Array, next: Uint8Array, key?: CollectionKey): Uint8Array {
-    return this.unknownFields?.restore(stored, next, key) ?? next;
+    const output = isAsStored && !unknownFields.origins ? read.value : copyValue(read.value);
+    unknownFields.noteRead(bytes, isAsStored ? output : decoded.value, output, key);
+    return output as Value; // a copy has the same type
   }
 
   /**
@@ -125,7 +125,7 @@ export class Values<Value> {
     }
     const matches = (stored: Uint8Array): boolean => {
       try {
-        return hasSameContent(this.decode(stored), copy);
+        return hasSameContent(this.decode(stored, key), copy);
       } catch {
         // This node cannot read the stored value, so the caller must be expecting a different
         // value.
