@@ -1,6 +1,6 @@
 import { builtInTypeOf, isPlainObject } from "./codec/codec.ts";
 import { fail, ok, type Result } from "./error.ts";
-import { containedItems, looksTheSame } from "./value-tree.ts";
+import { containedItems, isSameValue, looksTheSame } from "./value-tree.ts";
 
 // Writers store the output of their schema, which the schema must accept unchanged. So if a schema reads a stored field
 // as something else, or strips it, another definition has written that field, and this one does not know it. Whether
@@ -71,7 +71,7 @@ export class ObjectOrigins {
     this.hasReadings ||= reading !== undefined;
     this.#origins.set(output, reading ?? noReading);
     const parts = reading && partsOf(reading);
-    for (const [step, part] of objectsIn(output)) this.add(part, parts?.get(step));
+    forEachObjectIn(output, (part, step) => this.add(part, parts?.get(step)));
   }
 
   /** Traces the parts of `output`, which a schema has made of a writer's `input`, and which has no cycle. */
@@ -79,17 +79,18 @@ export class ObjectOrigins {
     if (typeof input !== "object" || input === null) return undefined;
     const items = isPlainObject(input) ? undefined : containedItems(input);
     let parts: Map<string | number, Lineage | undefined> | undefined;
-    for (const [step, part] of objectsIn(output)) {
+    forEachObjectIn(output, (part, step) => {
       const given = fieldOf(items ?? input, step);
       // A schema may sort or filter a list, so an item that it has changed may be another one.
-      if (items !== undefined && !looksTheSame(given, part)) continue;
+      if (items !== undefined && !isSameValue(given, part) && !looksTheSame(given, part)) return;
       parts ??= new Map();
       parts.set(step, this.trace(given, part));
-    }
+    });
+    let origin = this.#origins.get(input);
     // What a narrower schema leaves of an object is only a copy.
-    const isWhole =
-      !isPlainObject(input) || Object.keys(input).every((name) => name in Object(output));
-    return { origin: isWhole ? this.#origins.get(input) : undefined, parts };
+    if (origin !== undefined && isPlainObject(input))
+      for (const name in input) if (!(name in Object(output))) origin = undefined;
+    return { origin, parts };
   }
 }
 
@@ -201,14 +202,18 @@ function partsOf(reading: Reading): Map<string | number, Reading> | undefined {
   return parts;
 }
 
-/** The fields of a plain object, or the items of a list, that are objects. */
-function objectsIn(value: unknown): [string | number, unknown][] {
-  const found: [string | number, unknown][] = [];
-  const add = (part: unknown, step: string | number) =>
-    typeof part === "object" && found.push([step, part]);
-  if (isPlainObject(value)) for (const name of Object.keys(value)) add(value[name], name);
-  else containedItems(value)?.forEach(add);
-  return found;
+/** Visits the fields of a plain object, or the items of a list, that are objects. */
+function forEachObjectIn(
+  value: unknown,
+  visit: (part: unknown, step: string | number) => void,
+): void {
+  if (isPlainObject(value)) {
+    for (const name in value)
+      if (typeof value[name] === "object" && Object.hasOwn(value, name)) visit(value[name], name);
+  } else
+    containedItems(value)?.forEach((item, at) => {
+      if (typeof item === "object") visit(item, at);
+    });
 }
 
 /** A stored field may have the name of an inherited one, such as `valueOf`. */
