@@ -212,7 +212,7 @@ describe("an object with unknown fields", () => {
     const value = { home: oak, work: stored.home };
     expect(move({ home: work, work: home })).toEqual({
       ok: true,
-      value: { value, hasNewObject: false },
+      value: { value, hasNewObject: false, hasCopy: true },
     });
     expect(move({ home: oak, work: home })).toEqual({ ok: false, error: ["home.flat"] });
   });
@@ -228,7 +228,7 @@ describe("an object with unknown fields", () => {
     const value = { home: stored.home, work: oak };
     expect(restore({ home: elm, work: oak })).toEqual({
       ok: true,
-      value: { value, hasNewObject: false },
+      value: { value, hasNewObject: false, hasCopy: true },
     });
   });
 });

@@ -63,7 +63,7 @@ export function findUnknownFields(reading: Reading): UnknownField[] {
 export class ObjectOrigins {
   /** Whether any of the objects may have unknown fields. */
   hasReadings = false;
-  readonly #origins = new Map<object, Reading>();
+  readonly #origins = new Map<unknown, Reading>();
 
   /** Remembers the objects in an output of a schema. An output without unknown fields needs no `reading`. */
   add(output: unknown, reading?: Reading): void {
@@ -72,6 +72,15 @@ export class ObjectOrigins {
     this.#origins.set(output, reading ?? noReading);
     const parts = reading && partsOf(reading);
     forEachObjectIn(output, (part, step) => this.add(part, parts?.get(step)));
+  }
+
+  /** The unknown fields of all objects in a value that have been read. The value may have cycles. */
+  unknownFieldsIn(value: unknown): UnknownField[] {
+    const objects = new Set(this.hasReadings ? [value] : []);
+    for (const object of objects) forEachObjectIn(object, (part) => objects.add(part));
+    return [...objects].flatMap((object) =>
+      findUnknownFields(this.#origins.get(object) ?? noReading),
+    );
   }
 
   /** Traces the parts of `output`, which a schema has made of a writer's `input`, and which has no cycle. */
@@ -101,7 +110,8 @@ export class ObjectOrigins {
  * @param replaced - the value that `next` replaces, if the writer has read it.
  * @param isCompared - true for a compare-and-set, which hands out no objects. A list that begins with all the items that
  * were compared then keeps their fields.
- * @returns The value to store, or else the paths of the unknown fields that forbid the write.
+ * @returns The value to store, or else the paths of the unknown fields that forbid the write. `hasCopy` says
+ * whether any of its objects was not read, even if it replaces another.
  * @example
  * ```ts
  * import { restoreUnknownFields } from "@mosaik/primitives/internal";
@@ -116,11 +126,15 @@ export function restoreUnknownFields(
   replaced: Reading = noReading,
   lineage?: Lineage,
   isCompared = false,
-): Result<{ readonly value: unknown; readonly hasNewObject: boolean }, string[]> {
+): Result<
+  { readonly value: unknown; readonly hasNewObject: boolean; readonly hasCopy: boolean },
+  string[]
+> {
   const refused = findUnknownFields(replaced).filter((field) => field.isReplaced);
   const keptOwners = new Set<unknown>();
   const inherited: UnknownField[] = [];
   let hasNewObject = false;
+  let hasCopy = false;
 
   const restore = (written: unknown, place: Reading = noReading, traced?: Lineage): unknown => {
     const source = traced?.origin ?? place;
@@ -143,6 +157,7 @@ export function restoreUnknownFields(
     }
     if (!isPlainObject(written)) return written;
 
+    hasCopy ||= traced?.origin === undefined;
     hasNewObject ||= traced?.origin === undefined && !isPlainObject(source.read);
     // What looks like an added default may be a part of a fallback for the whole object, and must not be stored.
     const skipsDefaults = fields.length > 0 && looksTheSame(source.read, written);
@@ -166,7 +181,7 @@ export function restoreUnknownFields(
   // If an object has moved, the one in its former place may or may not be its copy.
   for (const field of inherited) if (keptOwners.has(field.owner)) refused.push(field);
   if (refused.length > 0) return fail([...new Set(refused.map((field) => field.path))]);
-  return ok({ value, hasNewObject });
+  return ok({ value, hasNewObject, hasCopy });
 }
 
 function isConverted({ converted, path = "" }: Reading): boolean {

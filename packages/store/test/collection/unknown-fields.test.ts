@@ -4,9 +4,13 @@ import {
   defineCell,
   defineList,
   defineMap,
+  defineOnce,
   definePriorityQueue,
   type SharedMap,
+  type Transaction,
 } from "../../src/index.ts";
+import { defineEventLog } from "../../src/work/event-log/define-event-log.ts";
+import { defineQueue } from "../../src/work/jobs/define-queue.ts";
 import { all, withClients } from "../clients.ts";
 import type { Client, Cluster } from "../cluster.ts";
 
@@ -136,6 +140,53 @@ describe("an old release keeps the fields that it does not know", () => {
       await expect(move((order) => ({ ...order }))).rejects.toThrow("currency");
       await move((order) => order);
       expect(await (await node.open(defineList("archive", { schema: New }))).at(1)).toEqual(kept);
+    }));
+
+  const Message = z.object({ id: z.string(), order: Old.optional() });
+  test.each<[string, (tx: Transaction, message: z.infer<typeof Message>) => Promise<unknown>]>([
+    ["a job", (tx, message) => tx.open(defineQueue("jobs", { schema: Message })).add(message)],
+    [
+      "an event",
+      (tx, message) => tx.open(defineEventLog("log", { schema: Message })).append(message),
+    ],
+  ])("or refuses a move into %s, which may still name or repeat the value", (_, send) =>
+    withReleases(async ({ node, current }) => {
+      const run = ({ sendsOrder = true, deletes = true }) =>
+        node.transaction(async (tx) => {
+          const order = await tx.open(OldOrders).get("7");
+          await send(tx, sendsOrder ? { id: "7", order } : { id: "7" });
+          if (deletes) await tx.open(OldOrders).delete("7");
+        });
+      await expect(run({})).rejects.toMatchObject(refusal);
+      await run({ deletes: false });
+      expect(await current.get("7")).toEqual(stored);
+      await run({ sendsOrder: false });
+      expect(await current.size()).toBe(0);
+    }),
+  );
+
+  test("or refuses a move whose copy replaces a part of another value", () =>
+    withReleases(async ({ node }) => {
+      const Desk = defineCell("desk", { schema: z.object({ order: Old }) });
+      await (await node.open(Desk)).set({ order: paid });
+      const move = (pass: (order?: Old) => unknown) =>
+        node.transaction(async (tx) => {
+          const order = pass(await tx.open(OldOrders).get("7"));
+          await tx.open(Desk).update((desk) => Object.assign(desk, { order }));
+          await tx.open(OldOrders).delete("7");
+        });
+      await expect(move(pay)).rejects.toThrow("currency");
+      await move((order) => order);
+    }));
+
+  test("in a move to a value that is written once", () =>
+    withReleases(async ({ node }) => {
+      await node.transaction(async (tx) => {
+        const order = (await tx.open(OldOrders).get("7")) as Old;
+        await tx.open(defineOnce("first", { schema: Old })).set(order);
+        await tx.open(OldOrders).delete("7");
+      });
+      expect(await (await node.open(defineOnce("first", { schema: New }))).get()).toEqual(stored);
     }));
 
   test("unless it only deletes the entry, or deletes another", () =>

@@ -40,7 +40,7 @@ interface PostponedCall {
  * are undone, the entries are fetched, and it runs again.
  */
 export class Attempt implements TransactionExecutor {
-  readonly fields: AttemptRecord = { origins: new ObjectOrigins(), changes: [] };
+  readonly fields: AttemptRecord = { origins: new ObjectOrigins(), changes: [], omitted: [] };
   readonly #client: KeyspaceClient;
   readonly #snapshot: Snapshot;
   readonly #context: DraftContext;
@@ -155,7 +155,7 @@ export class Attempt implements TransactionExecutor {
     } while (this.#working !== undefined);
     errors.unshift(...this.#dueErrors);
     if (errors.length > 0) throw errors[0];
-    checkFieldChanges(this.fields.changes);
+    checkFieldChanges(this.fields.changes, this.fields.omitted.flat());
   }
 
   /** Refuses all further calls. */

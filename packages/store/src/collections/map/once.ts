@@ -45,7 +45,8 @@ export function defineOnce<Value, Input = Value>(
   return {
     ...collection,
     createHandle: (client) => new SharedOnce(client, partsOf(client)),
-    createTransactionHandle: (transaction, client) => new OnceHandle(transaction, partsOf(client)),
+    createTransactionHandle: (transaction, client) =>
+      new OnceHandle(transaction, partsOf(client, transaction)),
   };
 }
 
@@ -62,7 +63,7 @@ export class OnceHandle<Value, Input = Value> {
 
   constructor(executor: Executor, { collection, schema, values }: CellParts<Value>) {
     this.name = collection.name;
-    this.#table = new RemoteTable(executor, collection);
+    this.#table = new RemoteTable(executor, collection, values);
     this.#remote = new RemoteValues(this.#table, values, schema);
   }
 

@@ -36,7 +36,7 @@ export interface FieldChange {
   readonly before: readonly UnknownField[];
   readonly after: readonly UnknownField[];
   /** A function, because the answer is costly, and matters only once a field has disappeared. */
-  hasNewObject(): boolean;
+  objects(): { readonly hasNewObject?: boolean; readonly hasCopy?: boolean };
   refusal(paths: readonly string[], problem: string): MosaikError;
 }
 
@@ -44,6 +44,8 @@ export interface FieldChange {
 export interface AttemptRecord {
   readonly origins: ObjectOrigins;
   readonly changes: FieldChange[];
+  /** For each job and event, the unknown fields of its objects, which it does not carry. */
+  readonly omitted: UnknownField[][];
 }
 
 /** A value that a caller has encoded, and that still lacks its stripped fields. */
@@ -57,8 +59,19 @@ interface EncodedValue {
   restored?: Uint8Array;
 }
 
-/** @throws `REJECTED` if an object with unknown fields has disappeared, and a new one, perhaps its copy, has appeared. */
-export function checkFieldChanges(changes: readonly FieldChange[]): void {
+/** Notes that a transaction writes a value as a job or an event, which carries only what its schema returns. */
+export function noteSent({ origins, omitted }: AttemptRecord, value: unknown): void {
+  omitted.push(origins.unknownFieldsIn(value));
+}
+
+/**
+ * @throws `REJECTED` if an object with unknown fields has disappeared, and either a new one, perhaps its copy, has
+ * appeared, or its fields are among those that a job or an event has `omitted`.
+ */
+export function checkFieldChanges(
+  changes: readonly FieldChange[],
+  omitted: readonly UnknownField[] = [],
+): void {
   const counts = new Map<unknown, number>();
   for (const { before, after } of changes) {
     for (const { owner } of before) counts.set(owner, (counts.get(owner) ?? 0) - 1);
@@ -68,9 +81,16 @@ export function checkFieldChanges(changes: readonly FieldChange[]): void {
   const losses = changes.filter(({ before }) => before.some(isLost));
   const loss = losses.find(({ kind }) => kind === "removal") ?? losses[0];
   if (loss === undefined) return;
-  // A removed value may also have been copied over another value, in which case no object is new.
-  const isCopied = loss.kind === "removal" && changes.some(({ kind }) => kind === "copy");
-  if (!isCopied && !changes.some((change) => change.hasNewObject())) return;
+  const sentOwners = new Set(omitted.filter(isLost).map(({ owner }) => owner));
+  for (const { before, refusal } of losses) {
+    const paths = pathsOf(before.filter(({ owner }) => sentOwners.has(owner)));
+    if (paths.length > 0)
+      throw refusal(paths, "A job or an event cannot keep them, so the move was refused");
+  }
+  // A removed value may also have been copied over another value or a part of one, in which case no object is new.
+  const mayHoldCopy = ({ kind, objects }: FieldChange) =>
+    loss.kind === "removal" ? kind === "copy" || objects().hasCopy : objects().hasNewObject;
+  if (!changes.some(mayHoldCopy)) return;
   const problem =
     "Their object disappears while a new object appears, which may be a copy without them, so nothing was written. " +
     "In update() or a transaction, you can change and move the very object that you have read";
@@ -207,27 +227,13 @@ export class UnknownFields {
       return { ...restored.value, intended: intended.value };
     };
     if (before.length === 0 && !this.origins?.hasReadings)
-      return {
-        kind,
-        before,
-        refusal,
-        bytes: next,
-        after: [],
-        hasNewObject: () => merge().hasNewObject,
-      };
+      return { kind, before, refusal, bytes: next, after: [], objects: merge };
 
-    const { value, intended, hasNewObject } = merge();
+    const { value, intended, ...objects } = merge();
     const written = { stored: value, read: intended, converted: [] };
     const after = fieldsIn(written);
     const bytes = after.length === 0 ? next : encodeValue(codec, value);
-    const result = {
-      kind,
-      before,
-      refusal,
-      bytes,
-      after,
-      hasNewObject: () => hasNewObject,
-    } as const;
+    const result = { kind, before, refusal, bytes, after, objects: () => objects } as const;
     // Each value must add up by itself too, because a backup under another key would hide a loss.
     checkFieldChanges([result]);
     if (after.length === 0) return result;
@@ -248,7 +254,7 @@ export class UnknownFields {
         return readings.size > 0 ? fieldsIn(readings.get(idOf(bytes, key))) : [];
       },
       after: [],
-      hasNewObject: () => false,
+      objects: () => ({}),
       refusal: this.#refusal.bind(this, key),
     };
   }
