@@ -55,10 +55,8 @@ export function runProtected<Output>(
       if (next === undefined) return entry;
       // Reading the entry without a reason would make a blind write conflict with other writes.
       const hasSeen = kind === "replaces" && table.hasSeen(key);
-      const seen = hasSeen ? table.get(key)?.value : undefined;
-      // Bytes that have been read are recognized by their identity, which a view would not have.
-      const stored = headerBytes ? seen?.subarray(headerBytes) : seen;
-      const change = unknownFields.restore(hasSeen ? stored : next.compared, next);
+      const stored = hasSeen ? table.get(key)?.value.subarray(headerBytes) : next.compared;
+      const change = unknownFields.restore(stored, next);
       changes.push(change);
       next.restored = change.bytes;
       if (change.bytes === next.bytes) return entry;

@@ -3,6 +3,7 @@ import {
   checkType,
   copyValue,
   encodeHex,
+  equalBytes,
   findUnknownFields,
   type Lineage,
   looksTheSame,
@@ -138,8 +139,8 @@ export class UnknownFields {
   readonly #reader: Reader;
   /** The values with unknown fields that the attempt has read or written, so that each has the same owners every time. */
   readonly #readings = new Map<string, Reading>();
-  /** The values in which the transaction has found no unknown fields, so that a write need not decode them again. */
-  readonly #fullyKnown = new Set<Uint8Array>();
+  /** For each key, the last value that was read without unknown fields, which a write need not decode again. */
+  readonly #fullyKnown = new Map<string, Uint8Array>();
   readonly #encoded = new Map<unknown, EncodedValue>();
 
   constructor(reader: Reader, origins?: ObjectOrigins, attempt?: AttemptRecord) {
@@ -165,7 +166,7 @@ export class UnknownFields {
     // Most outputs differ at most by a default, which shows without the cost of encoding them.
     const isSuspect = fieldsIn({ stored, read: output, converted }).length > 0;
     const reading = isSuspect ? this.#remember(bytes, key) : undefined;
-    if (!isSuspect && this.attempt !== undefined) this.#fullyKnown.add(bytes);
+    if (!isSuspect && this.attempt !== undefined) this.#fullyKnown.set(String(key), bytes);
     if (this.#isFollowing) this.origins?.add(output, reading);
     const paths = hasWarned() ? [] : pathsOf(fieldsIn(reading));
     const consequence = "A plain set() erases them, and an update may be refused";
@@ -212,8 +213,9 @@ export class UnknownFields {
     const { codec } = this.#reader;
     const refusal = this.#refusal.bind(this, key);
     const problem = "The write cannot keep them, so it was refused";
-    const reading =
-      stored && !this.#fullyKnown.has(stored) ? this.#remember(stored, key) : undefined;
+    const known = stored && this.#fullyKnown.get(String(key));
+    const isKnown = stored === undefined || (known !== undefined && equalBytes(known, stored));
+    const reading = isKnown ? undefined : this.#remember(stored, key);
     const before = fieldsIn(reading);
     // A string or a number has no identity, and may be a fallback that this definition has read.
     const isCopy = lineage === undefined ? this.#readings.size > 0 : lineage.origin === undefined;
