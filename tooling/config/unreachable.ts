@@ -52,6 +52,10 @@ const inPages: Unreachable = {
     names: ["ConnectionMonitor"],
     why: "the control link pings peers, so the monitor of libp2p is switched off",
   },
+  "@chainsafe/netmask": {
+    names: ["IpNet", "cidrContains"],
+    why: "libp2p is given no address ranges to allow or deny",
+  },
   "it-merge": { names: ["default"], why: "libp2p is given no routers" },
   "it-parallel": { names: ["default"], why: "libp2p is given no routers" },
   "@libp2p/peer-record": {
@@ -98,6 +102,16 @@ const idleInPages: StandIns = {
     "export class RelayDiscovery extends EventTarget { stopDiscovery() {} }",
   // The peer store takes its locks within one thread, so no worker ever asks for them.
   "mortice/dist/src/browser.js": "export default () => new EventTarget();",
+  // The transport sets `reconnectRetries` to 0, so libp2p redials a lost relay only once.
+  "p-retry/index.js": `export default async function once(attempt, { retries, signal }) {
+      if (retries !== 0) throw new Error("libp2p is configured not to retry");
+      signal?.throwIfAborted();
+      const result = await attempt(1);
+      signal?.throwIfAborted();
+      return result;
+    }`,
+  // libp2p uses netmasks only for the private ranges of IPv4. It matches those of IPv6 by patterns.
+  "netmask/dist/netmask6.js": "module.exports = {};",
   // This is an entry in a table of encodings. No peer id or address is written in emoji.
   "multiformats/dist/src/bases/base256emoji.js": "export {};",
 };
@@ -131,7 +145,7 @@ function leaveOut(modules: Unreachable, importers: RegExp, standIns: StandIns = 
 
 /**
  * The plugins for each platform, shared by the transport's build, the inspector's build and the
- * browser tests. Pages save 24 kB compressed, and processes start sooner.
+ * browser tests. Pages save 27 kB compressed, and processes start sooner.
  */
 export const unreachable = {
   browser: leaveOut(inPages, /\/node_modules\/(@libp2p|libp2p)\//, idleInPages),
