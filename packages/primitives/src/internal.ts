@@ -88,6 +88,7 @@ export { summarizeValue } from "./summarize-value.ts";
 export { TokenBucket, type TokenBucketInit } from "./token-bucket.ts";
 export { inSpan, messagingSpan, traceBytesMax } from "./tracer.ts";
 export {
+  type ChangedCopy,
   findUnknownFields,
   type Lineage,
   ObjectOrigins,

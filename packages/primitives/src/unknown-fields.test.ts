@@ -101,7 +101,7 @@ describe.each(Object.entries(libraries))("with %s", (_, { order }) => {
       ...stored,
       state: "paid",
       address: { city: "Salem", zip: "02101" },
-      lines: [stored.lines[0], pin, nut], // an untouched item with unknown fields gains no default
+      lines: [{ ...nail, isGift: true }, pin, nut],
     });
   });
 
@@ -212,7 +212,12 @@ describe("an object with unknown fields", () => {
     const value = { home: oak, work: stored.home };
     expect(move({ home: work, work: home })).toEqual({
       ok: true,
-      value: { value, hasNewObject: false, hasCopy: true },
+      value: {
+        value,
+        hasNewObject: false,
+        hasCopy: true,
+        copies: [expect.objectContaining({ read: schema.parse(stored) })],
+      },
     });
     expect(move({ home: oak, work: home })).toEqual({ ok: false, error: ["home.flat"] });
   });
@@ -228,7 +233,12 @@ describe("an object with unknown fields", () => {
     const value = { home: stored.home, work: oak };
     expect(restore({ home: elm, work: oak })).toEqual({
       ok: true,
-      value: { value, hasNewObject: false, hasCopy: true },
+      value: {
+        value,
+        hasNewObject: false,
+        hasCopy: true,
+        copies: [expect.objectContaining({ read: schema.parse(stored) })],
+      },
     });
   });
 });

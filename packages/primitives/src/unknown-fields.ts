@@ -18,6 +18,8 @@ export interface Reading {
   readonly path?: string;
   /** Set if this is a field that the output does not have, not even as `undefined`. */
   readonly strippedFrom?: object | undefined;
+  /** If this is a field, its object as it was read. */
+  readonly parent?: unknown;
 }
 
 /** A part of a stored value that the schema has stripped, or has replaced with something else. */
@@ -27,6 +29,19 @@ export interface UnknownField {
   readonly isReplaced: boolean;
   /** The stored object from which the field was stripped. It stays the same when the field is restored. */
   readonly owner: object | undefined;
+  /** Its object as it was read. */
+  readonly parent: unknown;
+}
+
+/** An object that is written without having been read, and that differs from what was read in its place. */
+export interface ChangedCopy {
+  readonly written: unknown;
+  /** What was read in its place, if anything. */
+  readonly read: unknown;
+  /** The unknown fields in that place, at any depth. */
+  readonly fields: readonly UnknownField[];
+  /** For each field that differs, the unknown fields that were in it. */
+  readonly edits: readonly UnknownField[][];
 }
 
 /** For a value that is being written and each of its parts, where it was read, if it is the very object that was read. */
@@ -52,11 +67,13 @@ const firstOwners = /* @__PURE__ */ new WeakMap<object, object>();
  * ```
  */
 export function findUnknownFields(reading: Reading): UnknownField[] {
-  const { stored, read, path = "", strippedFrom: owner } = reading;
+  const { stored, read, path = "", strippedFrom: owner, parent } = reading;
   if (stored === read || stored === undefined || isConverted(reading)) return [];
   const parts = partsOf(reading);
   if (parts !== undefined) return [...parts.values()].flatMap(findUnknownFields);
-  return looksTheSame(stored, read) ? [] : [{ path, isReplaced: owner === undefined, owner }];
+  return looksTheSame(stored, read)
+    ? []
+    : [{ path, isReplaced: owner === undefined, owner, parent }];
 }
 
 /** Remembers where the objects were read that a caller has got, so that they can be recognized when it writes them. */
@@ -127,12 +144,18 @@ export function restoreUnknownFields(
   lineage?: Lineage,
   isCompared = false,
 ): Result<
-  { readonly value: unknown; readonly hasNewObject: boolean; readonly hasCopy: boolean },
+  {
+    readonly value: unknown;
+    readonly hasNewObject: boolean;
+    readonly hasCopy: boolean;
+    readonly copies: ChangedCopy[];
+  },
   string[]
 > {
   const refused = findUnknownFields(replaced).filter((field) => field.isReplaced);
   const keptOwners = new Set<unknown>();
   const inherited: UnknownField[] = [];
+  const copies: ChangedCopy[] = [];
   let hasNewObject = false;
   let hasCopy = false;
 
@@ -157,13 +180,23 @@ export function restoreUnknownFields(
     }
     if (!isPlainObject(written)) return written;
 
-    hasCopy ||= traced?.origin === undefined;
-    hasNewObject ||= traced?.origin === undefined && !isPlainObject(source.read);
-    // What looks like an added default may be a part of a fallback for the whole object, and must not be stored.
-    const skipsDefaults = fields.length > 0 && looksTheSame(source.read, written);
+    const { read } = source;
+    if (traced?.origin === undefined) {
+      hasCopy = true;
+      hasNewObject ||= !isPlainObject(read);
+      const edits = Object.keys({ ...(isPlainObject(read) && read), ...written })
+        .filter((name) => !looksTheSame(fieldOf(read, name), fieldOf(written, name)))
+        .map((name) => findUnknownFields(parts?.get(name) ?? noReading));
+      if (edits.length > 0) copies.push({ written, read, fields, edits });
+    }
+    // An output without any of the stored fields may be a fallback for the whole object, and must not be mixed into it.
+    const isFallback =
+      fields.length > 0 &&
+      [...(parts?.values() ?? [])].every((part) => part.strippedFrom) &&
+      looksTheSame(read, written);
     const restored = { ...written };
     for (const [name, field] of Object.entries(written)) {
-      if (skipsDefaults && !parts?.has(name)) delete restored[name];
+      if (isFallback) delete restored[name];
       else if (field !== undefined)
         restored[name] = restore(field, parts?.get(name), traced?.parts?.get(name));
     }
@@ -181,7 +214,7 @@ export function restoreUnknownFields(
   // If an object has moved, the one in its former place may or may not be its copy.
   for (const field of inherited) if (keptOwners.has(field.owner)) refused.push(field);
   if (refused.length > 0) return fail([...new Set(refused.map((field) => field.path))]);
-  return ok({ value, hasNewObject, hasCopy });
+  return ok({ value, hasNewObject, hasCopy, copies });
 }
 
 function isConverted({ converted, path = "" }: Reading): boolean {
@@ -203,6 +236,7 @@ function partsOf(reading: Reading): Map<string | number, Reading> | undefined {
         converted,
         path: path === "" ? name : `${path}.${name}`,
         strippedFrom: isRead ? undefined : (firstOwners.get(stored) ?? stored),
+        parent: read,
       });
     }
     return parts;

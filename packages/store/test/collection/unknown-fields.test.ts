@@ -278,6 +278,111 @@ describe("the items of an array", () => {
     }));
 });
 
+describe("a copy in the place of another object", () => {
+  const Task = z.object({ id: z.string() });
+  const Desk = Task.extend({ now: Task, next: Task, tray: z.object({ tasks: z.array(Task) }) });
+  type Desk = z.infer<typeof Desk>;
+  const Desks = defineMap("desks", { schema: Desk });
+  const task = (id: string) => ({ id, owner: id });
+  const deskOf = (id: string) => ({
+    ...task(id),
+    now: task(`${id}1`),
+    next: task(`${id}2`),
+    tray: { tasks: [task(`${id}3`)] },
+  });
+  const emptied = (desk: Desk): Desk => ({ ...desk, tray: { tasks: [] } });
+  const started = (desk: Desk) => ({ id: `${desk.tray.tasks[0]?.id}!` });
+  const refused = { code: "REJECTED", data: { reason: "unknown-fields" } };
+  type Change = (a: Desk, b: Desk) => [string, Desk][];
+
+  async function write(node: Client, change: Change): Promise<unknown[]> {
+    const raw = await node.open(defineMap("desks", { schema: z.unknown() }));
+    for (const key of "ab") await raw.set(key, deskOf(key));
+    await node.transaction(async (tx) => {
+      const desks = tx.open(Desks);
+      for (const [key, desk] of change(
+        (await desks.get("a")) as Desk,
+        (await desks.get("b")) as Desk,
+      ))
+        await desks.set(key, desk);
+    });
+    return all(raw.values());
+  }
+
+  test.each<[string, Change]>([
+    ["comes from an array", (a) => [["a", { ...emptied(a), now: started(a) }]]],
+    [
+      "comes from another key",
+      (a, b) => [
+        ["a", emptied(a)],
+        ["b", { ...b, now: started(a) }],
+      ],
+    ],
+    ["is swapped", (a) => [["a", { ...a, now: { ...a.next }, next: { ...a.now } }]]],
+    ["is rotated", (a) => [["a", { ...a, now: { ...a.next }, next: { id: "new" } }]]],
+    [
+      "is swapped between keys",
+      (a, b) => [
+        ["a", { ...b }],
+        ["b", { ...a }],
+      ],
+    ],
+  ])("is refused if it %s", (_, change) =>
+    withClients((node) => expect(write(node, change)).rejects.toMatchObject(refused)),
+  );
+
+  test("is refused if compareAndSet swaps it", () =>
+    withClients(async (node) => {
+      const desk = Desk.parse((await write(node, () => []))[0]);
+      const swapped = { ...desk, now: desk.next, next: desk.now };
+      await expect(
+        (await node.open(Desks)).compareAndSet("a", desk, swapped),
+      ).rejects.toMatchObject(refused);
+    }));
+
+  test.each<[string, Change]>([
+    [
+      "contained the removed item",
+      (a, b) => [
+        ["a", { ...emptied(a), id: "idle" }],
+        ["b", b],
+      ],
+    ],
+    [
+      "only loses items",
+      (a, b) => [
+        ["a", emptied(a)],
+        ["b", emptied(b)],
+      ],
+    ],
+    [
+      "undoes a write",
+      (a, b) => [
+        ["a", { ...a, id: "busy" }],
+        ["a", { ...a }],
+        ["b", b],
+      ],
+    ],
+  ])("keeps the fields if it %s", (_, change) =>
+    withClients(async (node) => {
+      expect(await write(node, change)).toEqual([
+        ...new Map(change(deskOf("a"), deskOf("b"))).values(),
+      ]);
+    }),
+  );
+});
+
+test("compareAndSet names a generated default that is not stored yet", () =>
+  withReleases(async ({ node }) => {
+    let last = 0;
+    const schema = Old.extend({ id: z.int().default(() => ++last) });
+    const orders = await node.open(defineMap("orders", { schema }));
+    const swap = async () => orders.compareAndSet("7", await orders.get("7"), paid);
+    await expect(swap()).rejects.toThrow("generates a default");
+    await orders.update("7", (order) => order);
+    expect(await swap()).toBe(true);
+  }));
+
 test("a definition that has declared the fields does not warn of them", () =>
   withReleases(async ({ node }) => {
     const warn = vi.spyOn(node.data.client.context.log, "warn").mockClear();

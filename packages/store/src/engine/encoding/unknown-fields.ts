@@ -1,10 +1,12 @@
 import { type Codec, MosaikError, type Schema } from "@mosaik/primitives";
 import {
+  type ChangedCopy,
   checkType,
   copyValue,
   encodeHex,
   equalBytes,
   findUnknownFields,
+  isPlainObject,
   type Lineage,
   looksTheSame,
   ObjectOrigins,
@@ -19,6 +21,11 @@ import { decodeValue, encodeValue } from "./value-format.ts";
 
 /** How many fields an error names. */
 const namedFieldsMax = 10;
+
+const copyProblem =
+  "Their object disappears while a new object appears, which may be a copy without them, so nothing was written. " +
+  "In update() or a transaction, you can change and move the very object that you have read. " +
+  "An array item that the schema alters, as trim() does, is a copy too, so normalize it first";
 
 /** A definition on one node. */
 interface Reader {
@@ -36,8 +43,12 @@ export interface FieldChange {
   readonly kind: "removal" | "copy" | "original";
   readonly before: readonly UnknownField[];
   readonly after: readonly UnknownField[];
-  /** A function, because the answer is costly, and matters only once a field has disappeared. */
-  objects(): { readonly hasNewObject?: boolean; readonly hasCopy?: boolean };
+  /** A function, because the answer is costly, and matters only if there are unknown fields. */
+  objects(): {
+    readonly hasNewObject?: boolean;
+    readonly hasCopy?: boolean;
+    readonly copies?: readonly ChangedCopy[];
+  };
   refusal(paths: readonly string[], problem: string): MosaikError;
 }
 
@@ -67,7 +78,8 @@ export function noteSent({ origins, omitted }: AttemptRecord, value: unknown): v
 
 /**
  * @throws `REJECTED` if an object with unknown fields has disappeared, and either a new one, perhaps its copy, has
- * appeared, or its fields are among those that a job or an event has `omitted`.
+ * appeared, or its fields are among those that a job or an event has `omitted`. Also if such an object may have been
+ * moved as a copy.
  */
 export function checkFieldChanges(
   changes: readonly FieldChange[],
@@ -78,24 +90,65 @@ export function checkFieldChanges(
     for (const { owner } of before) counts.set(owner, (counts.get(owner) ?? 0) - 1);
     for (const { owner } of after) counts.set(owner, (counts.get(owner) ?? 0) + 1);
   }
+  if (counts.size === 0) return;
   const isLost = ({ owner }: UnknownField): boolean => (counts.get(owner) ?? 0) < 0;
   const losses = changes.filter(({ before }) => before.some(isLost));
   const loss = losses.find(({ kind }) => kind === "removal") ?? losses[0];
-  if (loss === undefined) return;
   const sentOwners = new Set(omitted.filter(isLost).map(({ owner }) => owner));
   for (const { before, refusal } of losses) {
     const paths = pathsOf(before.filter(({ owner }) => sentOwners.has(owner)));
     if (paths.length > 0)
       throw refusal(paths, "A job or an event cannot keep them, so the move was refused");
   }
-  // A removed value may also have been copied over another value or a part of one, in which case no object is new.
-  const mayHoldCopy = ({ kind, objects }: FieldChange) =>
-    loss.kind === "removal" ? kind === "copy" || objects().hasCopy : objects().hasNewObject;
-  if (!changes.some(mayHoldCopy)) return;
-  const problem =
-    "Their object disappears while a new object appears, which may be a copy without them, so nothing was written. " +
-    "In update() or a transaction, you can change and move the very object that you have read";
-  throw loss.refusal(pathsOf(loss.before.filter(isLost)), problem);
+  const lostOwnersIn = (fields: readonly UnknownField[]) =>
+    new Set(fields.filter(isLost).map(({ owner }) => owner)).size;
+  const lostOwners = lostOwnersIn(losses.flatMap(({ before }) => before));
+  // Removing an item takes copies of the objects around it. Any other changed copy may have been made of the item.
+  const isSuspect = ({ fields, edits }: ChangedCopy) =>
+    lostOwnersIn(fields) < lostOwners && !edits.every((edit) => edit.some(isLost));
+  const mayHoldCopy = ({ kind, objects }: FieldChange) => {
+    const { hasCopy, hasNewObject, copies } = objects();
+    // A removed value may also have been copied over another value or a part of one, in which case no object is new.
+    return loss?.kind === "removal"
+      ? kind === "copy" || hasCopy
+      : hasNewObject || copies?.some(isSuspect);
+  };
+  if (loss !== undefined && changes.some(mayHoldCopy))
+    throw loss.refusal(pathsOf(loss.before.filter(isLost)), copyProblem);
+  checkMoves(changes, isLost);
+}
+
+/** @throws `REJECTED` if an object with unknown fields is replaced or lost while its equal appears in another place. */
+function checkMoves(
+  changes: readonly FieldChange[],
+  isLost: (field: UnknownField) => boolean,
+): void {
+  const copies = changes.flatMap((change) =>
+    (change.objects().copies ?? []).map((copy) => ({ ...copy, change })),
+  );
+  const arrivals = Map.groupBy(copies, ({ written }) => outlineOf(written));
+  const lost = changes.flatMap((change) =>
+    change.before.filter(isLost).map((field) => ({ read: field.parent, fields: [field], change })),
+  );
+  for (const { read, fields, change } of [...copies, ...lost]) {
+    if (fields.length === 0) continue;
+    for (const arrival of arrivals.get(outlineOf(read)) ?? []) {
+      // Another write may add an equal value, or undo this write, without moving anything.
+      const mayBeMove =
+        arrival.change === change ||
+        (arrival.read !== undefined &&
+          !arrival.fields.some(({ owner }) => owner === fields[0]?.owner));
+      if (mayBeMove && looksTheSame(arrival.written, read))
+        throw change.refusal(pathsOf(fields), copyProblem);
+    }
+  }
+}
+
+/** Equal objects have the same outline, which spares comparing each object with all others. */
+function outlineOf(value: unknown): string {
+  if (isPlainObject(value) || Array.isArray(value))
+    return Object.values(value).map(outlineOf).sort().join("");
+  return typeof value === "object" ? "" : String(value ?? "");
 }
 
 /** Returns the option `convertedFields` of a definition. @throws `TypeError` if it is invalid. */

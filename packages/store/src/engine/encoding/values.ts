@@ -4,6 +4,7 @@ import {
   hasSameContent,
   isPlainData,
   isSameValue,
+  looksTheSame,
   prepareValue,
   validate,
 } from "@mosaik/primitives/internal";
@@ -20,6 +21,8 @@ export interface Expected {
   /**
    * Whether this node reads stored bytes as the expected value. They may differ from `bytes` in the order of fields or entries,
    * or because another release wrote them without a newer field.
+   *
+   * @throws `INVALID_VALUE` if two reads of the bytes differ, so that no value could ever match.
    */
   matches(stored: Uint8Array): boolean;
 }
@@ -125,12 +128,18 @@ export class Values<Value> {
     }
     const matches = (stored: Uint8Array): boolean => {
       try {
-        return hasSameContent(this.decode(stored, key), copy);
+        const read = this.decode(stored, key);
+        if (hasSameContent(read, copy)) return true;
+        if (looksTheSame(read, this.decode(stored, key))) return false;
       } catch {
         // This node cannot read the stored value, so the caller must be expecting a different
         // value.
         return false;
       }
+      throw invalid(
+        place,
+        "the schema generates a default on every read, so nothing can match. Store it with update()",
+      );
     };
     if (!isOwnInput) return { bytes: undefined, matches };
     try {
