@@ -278,6 +278,15 @@ describe("the items of an array", () => {
     }));
 });
 
+test("an update in a transaction validates a stored value without unknown fields only once", () =>
+  withClients(async (node) => {
+    const check = vi.fn((_: Old) => true);
+    const Orders = defineMap("orders", { schema: Old.refine(check) });
+    await (await node.open(OldOrders)).set("7", read);
+    await node.transaction((tx) => tx.open(Orders).update("7", pay));
+    expect(check.mock.calls.filter(([order]) => order.state === "new")).toHaveLength(1);
+  }));
+
 test("a definition that has declared the fields does not warn of them", () =>
   withReleases(async ({ node }) => {
     const warn = vi.spyOn(node.data.client.context.log, "warn").mockClear();

@@ -166,7 +166,9 @@ export class UnknownFields {
     // Most outputs differ at most by a default, which shows without the cost of encoding them.
     const isSuspect = fieldsIn({ stored, read: output, converted }).length > 0;
     const reading = isSuspect ? this.#remember(bytes, key) : undefined;
-    if (!isSuspect && this.attempt !== undefined) this.#fullyKnown.set(String(key), bytes);
+    // An update decodes its own result before it writes, which must not displace the stored value.
+    if (!isSuspect && this.attempt !== undefined && !this.#encoded.has(bytes))
+      this.#fullyKnown.set(String(key), bytes);
     if (this.#isFollowing) this.origins?.add(output, reading);
     const paths = hasWarned() ? [] : pathsOf(fieldsIn(reading));
     const consequence = "A plain set() erases them, and an update may be refused";
