@@ -25,7 +25,7 @@ const namedFieldsMax = 10;
 const copyProblem =
   "Their object disappears while a new object appears, which may be a copy without them, so nothing was written. " +
   "In update() or a transaction, you can change and move the very object that you have read. " +
-  "An array item that the schema alters, as trim() does, is a copy too, so normalize it first";
+  "An array item that the schema alters, as with trim(), is a copy";
 
 /** A definition on one node. */
 interface Reader {
@@ -219,7 +219,9 @@ export class UnknownFields {
     // Most outputs differ at most by a default, which shows without the cost of encoding them.
     const isSuspect = fieldsIn({ stored, read: output, converted }).length > 0;
     const reading = isSuspect ? this.#remember(bytes, key) : undefined;
-    if (!isSuspect && this.attempt !== undefined) this.#fullyKnown.set(String(key), bytes);
+    // An update decodes its own result before it writes, which must not displace the stored value.
+    if (!isSuspect && this.attempt !== undefined && !this.#encoded.has(bytes))
+      this.#fullyKnown.set(String(key), bytes);
     if (this.#isFollowing) this.origins?.add(output, reading);
     const paths = hasWarned() ? [] : pathsOf(fieldsIn(reading));
     const consequence = "A plain set() erases them, and an update may be refused";

@@ -136,10 +136,7 @@ export class Values<Value> {
         // value.
         return false;
       }
-      throw invalid(
-        place,
-        "the schema generates a default on every read, so nothing can match. Store it with update()",
-      );
+      throw invalid(place, "the schema generates a default on every read. Store it with update()");
     };
     if (!isOwnInput) return { bytes: undefined, matches };
     try {
