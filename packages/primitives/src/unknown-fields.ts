@@ -89,7 +89,7 @@ export class ObjectOrigins {
     const items = isPlainObject(input) ? undefined : containedItems(input);
     let parts: Map<string | number, Lineage | undefined> | undefined;
     forEachObjectIn(output, (part, step) => {
-      const given = typeof step === "number" && items ? items[step] : fieldOf(input, step);
+      const given = fieldOf(items ?? input, step);
       // A schema may sort or filter a list, so an item that it has changed may be another one.
       if (items !== undefined && !isSameValue(given, part) && !looksTheSame(given, part)) return;
       parts ??= new Map();

@@ -168,7 +168,8 @@ describe("an old release keeps the fields that it does not know", () => {
   test("or refuses a move whose copy replaces a part of another value", () =>
     withReleases(async ({ node }) => {
       const Desk = defineCell("desk", { schema: z.object({ order: Old }) });
-      await (await node.open(Desk)).set({ order: paid });
+      const NewDesk = defineCell("desk", { schema: z.object({ order: Old, clerk: z.string() }) });
+      await (await node.open(NewDesk)).set({ order: paid, clerk: "Ann" });
       const move = (pass: (order?: Old) => unknown) =>
         node.transaction(async (tx) => {
           const order = pass(await tx.open(OldOrders).get("7"));

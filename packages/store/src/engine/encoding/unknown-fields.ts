@@ -82,18 +82,12 @@ export function checkFieldChanges(
   const losses = changes.filter(({ before }) => before.some(isLost));
   const loss = losses.find(({ kind }) => kind === "removal") ?? losses[0];
   if (loss === undefined) return;
-  const sentOwners = new Set(omitted.filter(isLost).map(({ owner }) => owner));
-  for (const { before, refusal } of losses) {
-    const paths = pathsOf(before.filter(({ owner }) => sentOwners.has(owner)));
-    if (paths.length > 0)
-      throw refusal(paths, "A job or an event cannot keep them, so the move was refused");
-  }
   // A removed value may also have been copied over another value or a part of one, in which case no object is new.
   const mayHoldCopy = ({ kind, objects }: FieldChange) =>
     loss.kind === "removal" ? kind === "copy" || objects().hasCopy : objects().hasNewObject;
-  if (!changes.some(mayHoldCopy)) return;
+  if (!omitted.some(isLost) && !changes.some(mayHoldCopy)) return;
   const problem =
-    "Their object disappears while a new object appears, which may be a copy without them, so nothing was written. " +
+    "Their object disappears while a new object, job or event may be a copy without them, so nothing was written. " +
     "In update() or a transaction, you can change and move the very object that you have read";
   throw loss.refusal(pathsOf(loss.before.filter(isLost)), problem);
 }
@@ -215,8 +209,8 @@ export class UnknownFields {
     const { codec } = this.#reader;
     const refusal = this.#refusal.bind(this, key);
     const problem = "The write cannot keep them, so it was refused";
-    const known = stored && this.#fullyKnown.get(String(key));
-    const isKnown = stored === undefined || (known !== undefined && equalBytes(known, stored));
+    const known = this.#fullyKnown.get(String(key));
+    const isKnown = !stored || (known && equalBytes(known, stored));
     const reading = isKnown ? undefined : this.#remember(stored, key);
     const before = fieldsIn(reading);
     // A string or a number has no identity, and may be a fallback that this definition has read.
