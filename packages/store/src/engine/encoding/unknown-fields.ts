@@ -23,7 +23,7 @@ import { decodeValue, encodeValue } from "./value-format.ts";
 const namedFieldsMax = 10;
 
 const copyProblem =
-  "Their object disappears while a new object appears, which may be a copy without them, so nothing was written. " +
+  "Their object disappears while a new object, job or event may be a copy without them, so nothing was written. " +
   "In update() or a transaction, you can change and move the very object that you have read. " +
   "An array item that the schema alters, as with trim(), is a copy";
 
@@ -94,12 +94,6 @@ export function checkFieldChanges(
   const isLost = ({ owner }: UnknownField): boolean => (counts.get(owner) ?? 0) < 0;
   const losses = changes.filter(({ before }) => before.some(isLost));
   const loss = losses.find(({ kind }) => kind === "removal") ?? losses[0];
-  const sentOwners = new Set(omitted.filter(isLost).map(({ owner }) => owner));
-  for (const { before, refusal } of losses) {
-    const paths = pathsOf(before.filter(({ owner }) => sentOwners.has(owner)));
-    if (paths.length > 0)
-      throw refusal(paths, "A job or an event cannot keep them, so the move was refused");
-  }
   const lostOwnersIn = (fields: readonly UnknownField[]) =>
     new Set(fields.filter(isLost).map(({ owner }) => owner)).size;
   const lostOwners = lostOwnersIn(losses.flatMap(({ before }) => before));
@@ -113,7 +107,7 @@ export function checkFieldChanges(
       ? kind === "copy" || hasCopy
       : hasNewObject || copies?.some(isSuspect);
   };
-  if (loss !== undefined && changes.some(mayHoldCopy))
+  if (loss !== undefined && (omitted.some(isLost) || changes.some(mayHoldCopy)))
     throw loss.refusal(pathsOf(loss.before.filter(isLost)), copyProblem);
   checkMoves(changes, isLost);
 }
@@ -268,8 +262,8 @@ export class UnknownFields {
     const { codec } = this.#reader;
     const refusal = this.#refusal.bind(this, key);
     const problem = "The write cannot keep them, so it was refused";
-    const known = stored && this.#fullyKnown.get(String(key));
-    const isKnown = stored === undefined || (known !== undefined && equalBytes(known, stored));
+    const known = this.#fullyKnown.get(String(key));
+    const isKnown = !stored || (known && equalBytes(known, stored));
     const reading = isKnown ? undefined : this.#remember(stored, key);
     const before = fieldsIn(reading);
     // A string or a number has no identity, and may be a fallback that this definition has read.
