@@ -321,13 +321,6 @@ describe("a copy in the place of another object", () => {
     ],
     ["is swapped", (a) => [["a", { ...a, now: { ...a.next }, next: { ...a.now } }]]],
     ["is rotated", (a) => [["a", { ...a, now: { ...a.next }, next: { id: "new" } }]]],
-    [
-      "is swapped between keys",
-      (a, b) => [
-        ["a", { ...b }],
-        ["b", { ...a }],
-      ],
-    ],
   ])("is refused if it %s", (_, change) =>
     withClients((node) => expect(write(node, change)).rejects.toMatchObject(refused)),
   );
@@ -372,6 +365,22 @@ describe("a copy in the place of another object", () => {
     }),
   );
 });
+
+test("a transfer keeps the fields of both accounts, even if their balances trade places", () =>
+  withClients(async (node) => {
+    const Accounts = defineMap("accounts", { schema: z.object({ cents: z.int() }) });
+    const raw = await node.open(defineMap("accounts", { schema: z.unknown() }));
+    await raw.set("a", { cents: 100, owner: "Ann" });
+    await raw.set("b", { cents: 90, owner: "Bob" });
+    await node.transaction(async (tx) => {
+      await tx.open(Accounts).update("a", ({ cents }) => ({ cents: cents - 10 }));
+      await tx.open(Accounts).update("b", ({ cents }) => ({ cents: cents + 10 }));
+    });
+    expect(await all(raw.values())).toEqual([
+      { cents: 90, owner: "Ann" },
+      { cents: 100, owner: "Bob" },
+    ]);
+  }));
 
 test("compareAndSet names a generated default that is not stored yet", () =>
   withReleases(async ({ node }) => {

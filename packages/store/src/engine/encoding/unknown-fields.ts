@@ -109,32 +109,27 @@ export function checkFieldChanges(
   };
   if (loss !== undefined && (omitted.some(isLost) || changes.some(mayHoldCopy)))
     throw loss.refusal(pathsOf(loss.before.filter(isLost)), copyProblem);
-  checkMoves(changes, isLost);
+  for (const change of changes) checkMoves(change, isLost);
 }
 
-/** @throws `REJECTED` if an object with unknown fields is replaced or lost while its equal appears in another place. */
-function checkMoves(
-  changes: readonly FieldChange[],
-  isLost: (field: UnknownField) => boolean,
-): void {
-  const copies = changes.flatMap((change) =>
-    (change.objects().copies ?? []).map((copy) => ({ ...copy, change })),
+/**
+ * Compares only within one value, because the values of two keys are often equal by chance, as after a transfer.
+ *
+ * @throws `REJECTED` if an object with unknown fields is replaced or lost while its equal appears in another place.
+ */
+function checkMoves(change: FieldChange, isLost: (field: UnknownField) => boolean): void {
+  if (change.before.length === 0) return;
+  const { copies = [] } = change.objects();
+  const arrivals = Map.groupBy(
+    copies.map(({ written }) => written),
+    outlineOf,
   );
-  const arrivals = Map.groupBy(copies, ({ written }) => outlineOf(written));
-  const lost = changes.flatMap((change) =>
-    change.before.filter(isLost).map((field) => ({ read: field.parent, fields: [field], change })),
-  );
-  for (const { read, fields, change } of [...copies, ...lost]) {
-    if (fields.length === 0) continue;
-    for (const arrival of arrivals.get(outlineOf(read)) ?? []) {
-      // Another write may add an equal value, or undo this write, without moving anything.
-      const mayBeMove =
-        arrival.change === change ||
-        (arrival.read !== undefined &&
-          !arrival.fields.some(({ owner }) => owner === fields[0]?.owner));
-      if (mayBeMove && looksTheSame(arrival.written, read))
-        throw change.refusal(pathsOf(fields), copyProblem);
-    }
+  const lost = change.before
+    .filter(isLost)
+    .map((field) => ({ read: field.parent, fields: [field] }));
+  for (const { read, fields } of [...copies, ...lost]) {
+    if (fields.length > 0 && arrivals.get(outlineOf(read))?.some((one) => looksTheSame(one, read)))
+      throw change.refusal(pathsOf(fields), copyProblem);
   }
 }
 
