@@ -41,6 +41,8 @@ ChangeLog.prototype.append = function (this: ChangeLog, change, keepsValue) {
 
 const { apply } = KeyspaceMachine.prototype;
 KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entry) {
+  // Other workloads use some of the same names for other collections.
+  if (recording === undefined) return apply.call(this, command, entry);
   const { version, epoch } = this.head;
   // The changes to a copy that is arriving in a space, or that is left there, are not the application's.
   const isCopy = this.moves.isHidden(Book.name);
@@ -49,11 +51,11 @@ KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entr
   const result = apply.call(this, command, entry);
   if (isCopy) return result;
   if (frozenKeys.length > 0 && !this.moves.isHidden(Cache.name))
-    recording?.addFrozenExpiries(this, version, frozenKeys);
+    recording.addFrozenExpiries(this, version, frozenKeys);
   // Every space begins empty, with an epoch of its own.
-  recording?.add(this, version, epoch !== 0 && epoch !== this.head.epoch);
-  if ("wallMs" in command) recording?.addScheduledJobs(this, version, command.wallMs);
-  recording?.checkSyncs(this, version);
+  recording.add(this, version, epoch !== 0 && epoch !== this.head.epoch);
+  if ("wallMs" in command) recording.addScheduledJobs(this, version, command.wallMs);
+  recording.checkSyncs(this, version);
   return result;
 };
 
