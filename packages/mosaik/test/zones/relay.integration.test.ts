@@ -37,11 +37,16 @@ it("the relay between two members gets no item, recent item or initial state", a
   const [atShop, atBank] = [await shop.zones.join(Trading), await bank.zones.join(Trading)];
   const forged = await relay.zones.join(defineZone("trading", { join: () => true }));
   const producer = atShop.produce(Orders, { recent: {}, initialState: () => ["secret state"] });
+  const live = atBank.consume(Orders);
+  await live.when.subscribed();
   await producer.send("secret past");
+  expect(await live.receive()).toBe("secret past");
 
   const starts = ["first", "initial-state", "latest"] as const;
   const spies = starts.map((start) => forged.consume(Orders, { start }));
-  const consumers = starts.map((start) => atBank.consume(Orders, { start }));
+  const consumers = starts.map((start) =>
+    start === "latest" ? live : atBank.consume(Orders, { start }),
+  );
   await Promise.all(consumers.map((consumer) => consumer.when.subscribed()));
   await producer.send("secret news");
   const received = await Promise.all(consumers.map((consumer) => consumer.receive()));
