@@ -326,10 +326,11 @@ export async function restoreSnapshots(
   const begun = targets.filter(({ group, peer }) => group.reports.get(peer)?.instance !== "");
   const file = options.save ? resolve(environment.cwd, options.save) : freeName(`${path}.before`);
   const saving = begun.length === 0 ? "" : `, and save the current state to ${file}`;
+  const { peers } = session.node.discovery.catalog.value;
+  const hasTickets = [...peers.values()].some(({ tickets }) => tickets.length > 0);
   for (const { group, peer } of targets) {
     // Any peer can claim to be in a group of the application, and can choose its own name.
     const sending = `the snapshot will be sent to ${peerLabel(peer)} (${peer})`;
-    const hasTickets = (session.node.discovery.info(peer)?.tickets.length ?? 0) > 0;
     if (spaceOfMachine(group.name) === undefined) notice(environment, {}, sending);
     else if (hasTickets && options.admit === undefined)
       notice(environment, {}, `warning: ${sending}, whose tickets are checked only with --admit`);
