@@ -110,6 +110,7 @@ export const adapters: readonly string[] = [
   "packages/mosaik/src/node/",
   "packages/mosaik/src/testing/real-work.ts", // watches real timers and requests
   "packages/mosaik/src/testing/state-checks.ts", // shows values as Node.js does
+  "packages/mosaik/src/testing/view-checks.ts", // compares instances by how Node.js shows them
   "packages/mosaik/src/operations/serve/",
   "packages/primitives/src/system/",
   "packages/primitives/src/storage/memory/",

@@ -9,8 +9,11 @@ import { removeEntry } from "./define-view.ts";
 export interface AnyViewDefinition<Value> {
   readonly name: string;
   readonly codec: Codec<Value>;
+  /** Returns the key of the entry that an event changes, or `undefined` to ignore the event. */
   key(event: unknown, info: unknown): string | undefined;
+  /** Returns the value of an entry before its first event. */
   initial(key: string): Value;
+  /** Returns the value of an entry after an event. It runs right after `key`. */
   reduce(value: Value, event: unknown, info: unknown): Value | typeof removeEntry;
 }
 

@@ -120,9 +120,10 @@ export interface WorkOptions {
    * How long the worker may be unresponsive before its jobs run elsewhere, in milliseconds, from
    * 1,000 to 10 minutes. A job may take longer than this, because the worker renews its lease. If a
    * handler blocks the event loop for that long, its job runs again under a lease that is four
-   * times as long, up to 10 minutes. If the process dies while its machine stays up, its jobs move
-   * without waiting for the lease. It is also how long an aborted handler keeps its key at most, so a
-   * job with a key can take twice as long to leave a worker that stays silent. Default: 15,000.
+   * times as long, up to 10 minutes. If the process dies, and its announced TCP address then
+   * refuses the data nodes, its jobs move without waiting for the lease. It is also how long an
+   * aborted handler keeps its key at most, so a job with a key can take twice as long to leave a
+   * worker that stays silent. Default: 15,000.
    */
   readonly leaseMs?: number | undefined;
   /**
