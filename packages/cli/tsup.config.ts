@@ -19,6 +19,10 @@ export default defineConfig({
   splitting: true,
   treeshake: false,
   esbuildPlugins: [listBundled],
+  esbuildOptions(options) {
+    // Stack traces need only the positions, and users do not step through a command as they do through a library.
+    options.sourcesContent = false;
+  },
   async onSuccess() {
     await buildTypes(modules);
     if (!existsSync(page))
