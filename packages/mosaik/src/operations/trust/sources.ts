@@ -33,8 +33,8 @@ interface ToolNode {
 type Source = PeerEntry | { readonly peer: PeerId };
 
 /** True for this node, and for a peer that a client would accept as a data node. Without grants, that is every peer. */
-export function isTrusted({ diagnostics: { context } }: ToolNode, source: Source): boolean {
-  const { gate, peer } = context;
+export function isTrusted(node: ToolNode, source: Source): boolean {
+  const { gate, peer } = node.diagnostics.context;
   return !gate.checksGrants || source.peer === peer || gate.allows(source, keepData);
 }
 
@@ -45,10 +45,11 @@ export function trustedOffers(node: ToolNode, entry: PeerEntry): Record<string, 
 }
 
 /** Sorts the peers that claim to be data nodes, once their tickets have been verified. */
-export async function findDataNodes({
-  discovery,
-  diagnostics: { context },
-}: ToolNode): Promise<{ readonly dataNodes: PeerId[]; readonly impostors: PeerId[] }> {
+export async function findDataNodes(
+  node: ToolNode,
+): Promise<{ readonly dataNodes: PeerId[]; readonly impostors: PeerId[] }> {
+  const { discovery } = node;
+  const { context } = node.diagnostics;
   const claims = discovery.catalog.value.offering(placementOffer.kind, placementOffer.id);
   const verdicts = await Promise.all(claims.map((entry) => context.gate.decide(entry, keepData)));
   return {
