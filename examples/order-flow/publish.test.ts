@@ -6,9 +6,8 @@ import { Blocks, publish, Tip } from "./publish.ts";
 
 /** Starts a new group, whose outbox has a block for each account. */
 async function chainOf(node: Node, accounts: readonly string[]): Promise<ChainGroup> {
-  const chain = await node.groups.join({
+  const chain = await node.groups.join(Chain, {
     key: createGroupKey(),
-    machine: Chain,
     founders: [node.peer],
   });
   for (const account of accounts) {

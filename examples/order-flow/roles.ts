@@ -51,7 +51,7 @@ export async function runSimulator(node: Node, zone: Zone): Promise<void> {
 /** Commits orders to the group. While it leads, it also seals and publishes the blocks. */
 export async function runBuilder(node: Node, zone: Zone): Promise<void> {
   const key = parseGroupKey(setting("FLOW_GROUP_KEY"));
-  const chain = await node.groups.join({ key, machine: Chain, founders: 3 });
+  const chain = await node.groups.join(Chain, { key, founders: 3 });
   await chain.when.online();
   zone.serve(Submit, (order) => chain.execute({ kind: "submit", order }));
   await chain.when.settled();

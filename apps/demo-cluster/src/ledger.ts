@@ -49,9 +49,8 @@ export function joinLedger(
   key: GroupKey,
   preference: Preference,
 ): Promise<LedgerGroup> {
-  return node.groups.join({
+  return node.groups.join(Ledger, {
     key,
-    machine: Ledger,
     preference,
     founders,
     timings: lanTimings,

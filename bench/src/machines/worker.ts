@@ -70,7 +70,7 @@ const answers: Answers<Calls> = {
   },
   async inspect() {
     await group.when.settled();
-    const { value: entries } = await group.query("size", { consistency: "strong" });
+    const { value: entries } = await group.query("size", undefined, { consistency: "strong" });
     const { role, term } = group.status.value;
     return { isLeader: role === "leader", term, entries };
   },

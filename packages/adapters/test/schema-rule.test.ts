@@ -168,7 +168,7 @@ const places: Record<string, (trial: Trial) => Promise<unknown>> = {
         restore: () => {},
       }),
     });
-    const group = await node.groups.join({ key: createGroupKey(), machine, founders: 1 });
+    const group = await node.groups.join(machine, { key: createGroupKey(), founders: 1 });
     return attempt(group.execute(input));
   },
   async "the gateway"({ node, name, schema, attempt }) {

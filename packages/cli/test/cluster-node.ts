@@ -42,7 +42,7 @@ const joined = {
   preference,
   timings,
 } as const;
-const group = await node.groups.join({ ...joined, machine: Counter });
+const group = await node.groups.join(Counter, { ...joined });
 const isProducer = name === "member-1";
 const filter = name === "member-3" ? { filter: { celsius: { $gt: 20 } } } : {};
 const readings = isProducer ? node.streams.produce(Reading) : node.streams.consume(Reading, filter);
@@ -70,7 +70,10 @@ await group.when.online();
 const prices = await node.open(Prices);
 for await (const { version } of group.status.changes()) if (version > 0) break; // an entry of the log
 if (isProducer) {
-  await group.executeMany([{ add: 1 }, { add: 2 }]);
+  await group.executeMany([
+    ["add", 1],
+    ["add", 2],
+  ]);
   await prices.set("apple", 3);
   await prices.set("pear", 4);
   await node.lock("stocktaking", { leaseMs: 600_000 });
@@ -81,7 +84,7 @@ if (isProducer) {
 }
 // wait until every node has everything that commands print: state, subscriptions and offers
 for await (const _ of group.status.changes()) {
-  if ((await group.query("total", { consistency: "weak" })).value === 3) break;
+  if ((await group.query("total", undefined, { consistency: "weak" })).value === 3) break;
 }
 if (isProducer) while ((await node.schedule.list().next()).done);
 await readings.when.subscribed({ atLeast: isProducer ? 2 : 1 });

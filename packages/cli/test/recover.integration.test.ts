@@ -23,16 +23,15 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   const others = ["two", "three"].map((name) =>
     startMember({ ...member, folder: join(folder, name) }),
   );
-  const group = await node.groups.join({
+  const group = await node.groups.join(Counter, {
     key,
-    machine: Counter,
     storage: fileStorage(join(folder, "one")),
     founders: 3,
     timings: lanTimings,
   });
   await group.when.settled();
   await vi.waitUntil(() => group.status.value.version > 0, { timeout: 60_000 }); // an entry of the log
-  await group.execute({ add: 5 });
+  await group.execute("add", 5);
   const lost = group.status.value.members.filter(({ id }) => id !== group.me);
   const site: Site = {
     nodes: [
@@ -45,7 +44,7 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   const snapshot = join(folder, "counter.state");
   const saved = await invoke(["groups", "snapshot", "counter", "--out", snapshot, ...site.join]);
   expect(saved.exitCode).toBe(0);
-  await group.execute({ add: 1 });
+  await group.execute("add", 1);
 
   const recover = ["groups", "recover", "counter", ...acting];
   expect((await invoke([...recover, ...site.join])).exitCode).toBe(2);
@@ -68,7 +67,7 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   const show = (out: string): string =>
     out.replace(/position (\d+)/, (text, at) => (Number(at) >= version ? "position LAST" : text));
   await golden(site, "groups-recover", { args: recover, show }, { args: recover });
-  expect(await group.execute({ add: 10 })).toBe(16);
+  expect(await group.execute("add", 10)).toBe(16);
 
   const restore = ["groups", "restore", "counter"];
   const cut = join(folder, "cut.state");
@@ -83,7 +82,7 @@ test("a group continues after most disks were lost, and from a snapshot", async 
     listen: ["127.0.0.1:0"],
     seeds: [seed],
   });
-  const observer = await screen.groups.join({ key, machine: Counter, preference: "observer" });
+  const observer = await screen.groups.join(Counter, { key, preference: "observer" });
   await observer.when.online();
 
   // The command runs twice, as text and as JSON, and the file of the first run must not block the second.
@@ -95,7 +94,7 @@ test("a group continues after most disks were lost, and from a snapshot", async 
     { args: [...restore, snapshot, ...acting], show: showRestore },
     { args: [...restore, "none.state", ...acting] },
   );
-  expect(await group.execute({ add: 0 })).toBe(5);
+  expect(await group.execute("add", 0)).toBe(5);
   expect(observer.status.value.instance).toBe(group.status.value.instance);
-  expect(await observer.execute({ add: 0 })).toBe(5);
+  expect(await observer.execute("add", 0)).toBe(5);
 });

@@ -28,9 +28,8 @@ beforeAll(async () => {
   const key = createGroupKey();
   const [group] = await Promise.all(
     nodes.map((node, at) =>
-      node.groups.join({
+      node.groups.join(noMachine, {
         key,
-        machine: noMachine,
         founders: 2,
         storage: memoryStorage(),
         preference: at === 0 ? "normal" : "reluctant", // so that the leader is always the same

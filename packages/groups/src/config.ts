@@ -63,7 +63,7 @@ export const groupTimings: GroupTimings = {
  *
  * @example
  * ```ts
- * await node.groups.join({ key, machine: Counter, timings: lanTimings });
+ * await node.groups.join(Counter, { key, timings: lanTimings });
  * ```
  */
 export const lanTimings: GroupTimings = {

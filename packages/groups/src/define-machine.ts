@@ -1,290 +1,235 @@
 import { checkPolicy } from "@mosaik/discovery/internal";
-import { type Codec, type SchemaOption, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, MosaikError, superjsonCodec } from "@mosaik/primitives";
 import {
   checkDefineArguments,
   checkInteger,
+  checkSchemas,
   checkType,
-  hideOptions,
+  encodeOutput,
   type OptionNames,
 } from "@mosaik/primitives/internal";
+import { CustomMachine, PersistentCustomMachine } from "./custom-machine.ts";
 import type {
-  GroupPolicy,
   MachineDefinition,
   MachineVersion,
   PlainMachineDefinition,
+  RawDefinition,
 } from "./machine-definition.ts";
-import { VersionedMachine, withVersionCommands } from "./machine-versions.ts";
-import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
-import { PlainMachine, type PlainMachineRules } from "./plain-machine.ts";
+import type { MachineOptions, NeededMigration, PlainMachineOptions } from "./machine-options.ts";
+import type { CommandHandlers, CommandSchemas, None, QueryHandlers } from "./machine-types.ts";
+import { UnknownVersion, VersionedMachine, withVersionCommands } from "./machine-versions.ts";
+import { callCodec, encodeCall, maxNameLength, type NamedCall } from "./named-call.ts";
+import { PlainMachine } from "./plain-machine.ts";
 import { signatureOf } from "./signature.ts";
-import { asynchronousApply, Rejection, type StateMachine } from "./state-machine.ts";
+import {
+  type ApplyContext,
+  asynchronousApply,
+  type CustomState,
+  type MachineRules,
+  Rejection,
+} from "./state-machine.ts";
 
-/** The options of {@link defineMachine} that every kind of machine has. */
-interface CommonMachineOptions<Command, Result, Input, Previous> {
-  /**
-   * The version of the machine's behaviour, from 0 to 65,535. Raise it whenever you change what a
-   * command does. A group that exists refuses a new version without `previous` with `INCOMPATIBLE`.
-   * Default: 1.
-   */
-  readonly version?: number;
-  /**
-   * The definition of the previous version, for a rolling upgrade. Members of both releases form
-   * one group. They follow the previous rules until all of them know this version, and then switch
-   * at the same log position. A command is validated by the schema of the version that applies it. A new
-   * group begins with the latest version that its members know.
-   */
-  readonly previous?: Previous;
-  /**
-   * The schema of commands. Only the node that executes a command validates it, and the schema's
-   * output is committed, so the codec must support that output. Members apply commands without the
-   * schema, which keeps their states equal even if their schemas differ.
-   */
-  readonly command?: SchemaOption<Command, Input>;
-  /** Encodes commands for the log. Default: superjson. */
-  readonly commandCodec?: Codec<Command>;
-  /** Encodes results, which members keep in order to answer retries. Default: superjson. */
-  readonly resultCodec?: Codec<Result>;
-  /**
-   * Which of the peers that know the key may read and write the state, for example by
-   * `jwtTickets()`. The `allow` rule of `join` applies as well. Default: every peer that knows the
-   * key.
-   */
-  readonly allow?: GroupPolicy;
-}
-
-/** What `migrate` gets: the state of a previous version with `initial`, or the chunks of one with `create`. */
-type StateOf<Previous> = Previous extends { readonly initial: () => infer State }
-  ? State
-  : Previous extends PreviousMachine
-    ? Iterable<Uint8Array>
-    : never;
-
-/** Options of {@link defineMachine} for the usual machine, whose state is plain data. */
-export interface PlainMachineOptions<
-  State extends object,
-  Command,
-  Result,
-  Query,
-  Answer,
-  Input = Command,
-  Previous = undefined,
-> extends CommonMachineOptions<Command, Result, Input, Previous>,
-    PlainMachineRules<State, Command, Result, Query, Answer> {
-  /**
-   * Gets the state of the previous version, which it may change, and returns the state of this version. If the previous
-   * version has `create`, it gets the chunks of its snapshot. Default: the state stays unchanged.
-   */
-  readonly migrate?: (previous: StateOf<Previous>) => NoInfer<State>;
-}
-
-/** Demands `migrate` if the previous state lacks something that the new state has. */
-type NeededMigration<Previous, State> = [StateOf<Previous>] extends [State]
-  ? unknown
-  : { readonly migrate: (previous: StateOf<Previous>) => State };
-
-/** Options of {@link defineMachine} for a machine that writes its own snapshots. */
-export interface MachineOptions<
-  Command,
-  Result,
-  Query,
-  Answer,
-  Input = Command,
-  Previous = PreviousMachine,
-> extends CommonMachineOptions<Command, Result, Input, Previous> {
-  /**
-   * Converts the chunks of a snapshot of the previous version into the chunks that this version's `restore` reads. If
-   * the previous version has `initial`, it gets its state. Default: the chunks stay unchanged.
-   */
-  readonly migrate?: (previous: StateOf<Previous>) => Iterable<Uint8Array>;
-  /**
-   * True for the machine of the key space. It never changes what it has handed out, so nothing is copied for it. Its
-   * rules change only with a feature level in the log, so its results are not stored.
-   * @internal
-   */
-  readonly isBuiltIn?: boolean;
-  /**
-   * Returns the id of the peer on whose behalf a member has sent a command. A member that halts because
-   * the command ends its process names that peer. Default: it names the member that sent the command.
-   * @internal
-   */
-  readonly authorOf?: (command: Command) => string | undefined;
-  /** Creates an in-memory machine in its initial state. */
-  readonly create: () => StateMachine<Command, Result, Query, Answer>;
-  /**
-   * Opens or creates a machine that keeps its state in files, for a state that is larger than
-   * memory. Members whose storage has a folder call it instead of `create`. Both kinds of machine
-   * can be in one group, so they must give the same results, fingerprints and snapshots. You cannot
-   * combine `open` with `previous`.
-   *
-   * If the files are damaged, it must close them and reject with `STORAGE_FAILED` and the detail
-   * `corrupt`.
-   */
-  readonly open?: (
-    files: MachineFiles,
-  ) => Promise<PersistentMachine<Command, Result, Query, Answer>>;
-}
-
-type AnyPlainOptions = PlainMachineOptions<
-  object,
-  unknown,
-  unknown,
-  unknown,
-  unknown,
-  unknown,
-  PreviousMachine
+type Handlers = Readonly<
+  Record<string, (state: object, input: unknown, context?: ApplyContext) => unknown>
 >;
-type AnyOwnOptions = MachineOptions<unknown, unknown, unknown, unknown>;
-type AnyOptions = Partial<Omit<AnyPlainOptions & AnyOwnOptions, "migrate">> & {
-  readonly migrate?: (previous: object) => object;
-};
 
-const machineOptions: OptionNames<AnyOptions> = {
+/** The options of both forms, as a caller without types may mix them. */
+interface AnyOptions
+  extends Partial<
+    Omit<
+      MachineOptions<CustomState, CommandSchemas, Handlers, Handlers, MachineDefinition>,
+      "migrate"
+    >
+  > {
+  readonly initial?: () => object;
+  readonly migrate?: (previous: object) => object;
+}
+
+const optionNames: OptionNames<AnyOptions> = {
   initial: true,
   apply: true,
   query: true,
   create: true,
   open: true,
-  command: true,
+  commands: true,
   version: true,
   previous: true,
   migrate: true,
   commandCodec: true,
   resultCodec: true,
   allow: true,
-  authorOf: true,
-  isBuiltIn: "boolean",
 };
 
 /**
- * Defines a state machine that writes its own snapshots, for a state that is very large or is not plain data.
+ * Defines a state machine whose state writes its own snapshots, because it is very large or is not plain data.
  *
  * @throws The errors of the usual form, or `TypeError` if `open` is combined with `previous`.
  * @example
  * ```ts
+ * class Tally {
+ *   total = 0;
+ *   snapshot() {
+ *     return [new TextEncoder().encode(String(this.total))];
+ *   }
+ *   restore(chunk: Uint8Array) {
+ *     this.total = Number(new TextDecoder().decode(chunk));
+ *   }
+ * }
  * const Counter = defineMachine("counter", {
- *   command: z.object({ add: z.number() }),
- *   create: () => {
- *     let total = 0;
- *     return {
- *       apply: ({ add }) => (total += add),
- *       query: (_: "total") => total,
- *       snapshot: () => [new TextEncoder().encode(String(total))],
- *       restore: (chunk) => void (total = Number(new TextDecoder().decode(chunk))),
- *     };
- *   },
+ *   create: () => new Tally(),
+ *   commands: { add: z.number() },
+ *   apply: { add: (tally, amount) => (tally.total += amount) },
+ *   query: { total: (tally) => tally.total },
  * });
  * ```
  */
 export function defineMachine<
-  Command,
-  Result,
-  Query,
-  Answer,
-  Input = Command,
-  Previous extends PreviousMachine = PreviousMachine,
+  State extends CustomState,
+  Apply extends CommandHandlers<State, Commands>,
+  Queries extends QueryHandlers<State>,
+  Commands extends CommandSchemas = None,
+  Previous extends MachineDefinition | undefined = undefined,
 >(
   name: string,
-  options: MachineOptions<Command, Result, Query, Answer, Input, Previous>,
-): MachineDefinition<Command, Result, Query, Answer, Input>;
+  options: MachineOptions<State, Commands, Apply, Queries, Previous>,
+): NoInfer<MachineDefinition<Commands, Apply, Declared<Queries>, Previous>>;
 /**
- * Defines a state machine. This starts nothing: all members import the definition and pass it to
- * {@link Groups.join}.
+ * Defines a state machine: a state, the commands that change it, and the queries that read it. This starts nothing: all
+ * members import the definition and pass it to {@link Groups.join}.
  *
- * @throws `RangeError` if the name does not have 1 to 128 characters, or the version is not an
+ * @throws `RangeError` if a name does not have 1 to 128 characters, or the version is not an
  * integer from 0 to 65,535 that is higher than the previous version.
- * @throws `TypeError` if a function is missing, `apply` is asynchronous, or the previous version has another name or
- * codec.
+ * @throws `TypeError` if a handler is missing or asynchronous, or the previous version has another name or codec, or its
+ * state has other fields and `migrate` is missing.
  * @example
  * ```ts
- * const Counter = defineMachine("counter", {
- *   command: z.object({ add: z.number() }),
- *   initial: () => ({ total: 0 }),
- *   apply: (state, { add }) => (state.total += add),
- *   query: (state, _: "total") => state.total,
+ * const Seats = defineMachine("seats", {
+ *   initial: () => ({ guests: new Map<string, string>() }),
+ *   commands: { book: z.object({ seat: z.string(), guest: z.string() }), cancel: z.string() },
+ *   apply: {
+ *     book: (state, { seat, guest }) => state.guests.set(seat, guest).size,
+ *     cancel: (state, seat) => state.guests.delete(seat),
+ *   },
+ *   query: { guest: (state, seat: string) => state.guests.get(seat) },
  * });
  * ```
  */
 export function defineMachine<
   State extends object,
-  Command,
-  Result,
-  Query,
-  Answer,
-  Input = Command,
-  Previous extends PreviousMachine | undefined = undefined,
+  Apply extends CommandHandlers<State, Commands>,
+  Queries extends QueryHandlers<State>,
+  Commands extends CommandSchemas = None,
+  Previous extends MachineDefinition | undefined = undefined,
 >(
   name: string,
-  options: PlainMachineOptions<State, Command, Result, Query, Answer, Input, Previous> &
+  options: PlainMachineOptions<State, Commands, Apply, Queries, Previous> &
     NoInfer<NeededMigration<Previous, State>>,
-): PlainMachineDefinition<State, Command, Result, Query, Answer, Input>;
+): NoInfer<PlainMachineDefinition<State, Commands, Apply, Declared<Queries>, Previous>>;
 export function defineMachine(name: string, given: object): MachineDefinition {
   const options: AnyOptions = given;
-  const known = hideOptions(machineOptions, ["authorOf", "isBuiltIn"]);
-  checkDefineArguments("defineMachine", name, options, known);
+  checkDefineArguments("defineMachine", name, options, optionNames);
+  checkNameLength("a machine's name", name);
   checkPolicy("allow", options.allow, { read: true, write: true });
-  const { version = 1 } = options;
-  if (name.length === 0 || name.length > 128) {
-    throw new RangeError("a machine's name must have 1 to 128 characters");
-  }
-  checkInteger("the version of a machine", version, 0, 0xffff);
-  const { previous, initial, open, isBuiltIn = false } = options;
-  const codecOf = (own: Codec<unknown> | undefined): Codec<unknown> =>
-    own === undefined || isBuiltIn ? (own ?? superjsonCodec) : copyingBytes(own);
-  const codec = codecOf(options.commandCodec);
+  checkHandlers(name, options);
+  const { commands = {}, apply = {}, query = {}, previous, initial, open, allow } = options;
+  const inputCodec = codecOf(options.commandCodec);
   const resultCodec = codecOf(options.resultCodec);
-  if (open !== undefined && previous !== undefined) {
-    throw new TypeError(
-      `the machine "${name}" has \`open\` and \`previous\`, but a state in files cannot be migrated in one step: keep the version, and switch the rules with a command of your own`,
-    );
-  }
-  const earlier = previous?.versions ?? [];
-  checkPrevious(previous, { name, version, codecs: [codec.id, resultCodec.id] });
-  const form = options.create ? ownForm(name, options) : plainForm(name, options);
-  if (previous && earlier.at(-1)?.isPlain !== form.isPlain && options.migrate === undefined) {
-    throw new TypeError(
-      `the machine "${name}" changes between \`create\` and \`initial\`, so it needs \`migrate\` to convert between chunks and a state`,
-    );
-  }
-  const versions = [...earlier, { version, schema: options.command, ...form }];
-  return {
+  const rules = rulesOf(options);
+  const own = versionOf(options, formOf(name, options, rules), inputCodec);
+  const isDefinition = previous === undefined || "~raw" in Object(previous);
+  checkType("previous", "a definition made by defineMachine()", previous, isDefinition);
+  const earlier = previous?.["~raw"];
+  const versions = [...(earlier?.versions ?? []), own];
+  const raw: RawDefinition<NamedCall, unknown, NamedCall> = {
     name,
-    signature: previous?.signature ?? signatureOf(version, codec.id, resultCodec.id),
-    command: { codec: withVersionCommands(codec), schema: options.command },
+    signature: earlier?.signature ?? signatureOf(own.version, inputCodec.id, resultCodec.id),
+    command: { codec: withVersionCommands(callCodec(inputCodec)) },
     result: { codec: resultCodec },
     versions,
-    ...(options.allow && { allow: options.allow }),
-    ...(options.authorOf && { authorOf: options.authorOf }),
+    ...(allow && { allow }),
     create: () => new VersionedMachine(versions),
-    ...(open && { open }),
-    ...(initial && { initial }),
-    isBuiltIn,
+    ...(open && { open: async (files) => new PersistentCustomMachine(rules, await open(files)) }),
+  };
+  if (earlier) checkContinues(raw, earlier);
+  const before = earlier?.versions.at(-1);
+  if (before) checkUpgrade(name, before, own, options);
+  return { name, commands, apply, query, previous, ...(initial && { initial }), "~raw": raw };
+}
+
+/** Without the option `query`, the compiler infers a table that has every name. */
+type Declared<Queries> = string extends keyof Queries ? None : Queries;
+
+function checkNameLength(what: string, name: string): void {
+  if (name.length > 0 && name.length <= maxNameLength) return;
+  throw new RangeError(`${what} must have 1 to ${maxNameLength} characters`);
+}
+
+function checkHandlers(machine: string, { commands = {}, apply, query = {} }: AnyOptions): void {
+  checkTable("commands", "a schema for each command, such as { add: z.number() }", commands);
+  checkTable("apply", "a function for each command, such as { add: (state, input) => … }", apply);
+  checkTable("query", "a function for each query, such as { total: (state) => … }", query);
+  checkSchemas(`the commands of "${machine}"`, commands, Object.keys(commands));
+  for (const [option, handlers] of Object.entries({ apply, query })) {
+    for (const [name, handler] of Object.entries(handlers)) {
+      checkNameLength(`each name in \`${option}\``, name);
+      checkType(`${option}.${name}`, "a function", handler, typeof handler === "function");
+    }
+  }
+  // This refuses an `async` function before it has run. The replica refuses a promise that another function returns.
+  for (const handler of Object.values(apply)) {
+    if (Reflect.get(handler, Symbol.toStringTag) === "AsyncFunction")
+      throw asynchronousApply(machine);
+  }
+  for (const name of Object.keys(commands)) {
+    if (Object.hasOwn(apply, name)) continue;
+    throw new TypeError(
+      `the command "${name}" of the machine "${machine}" has a schema, but no handler in \`apply\``,
+    );
+  }
+}
+
+function checkTable(option: string, entries: string, table: unknown): asserts table is object {
+  const isTable = typeof table === "object" && table !== null && !("~standard" in table);
+  checkType(option, `an object with ${entries}`, table, isTable);
+}
+
+/** Passes each command and query to the handler with its name. */
+function rulesOf({ apply = {}, query = {}, open }: AnyOptions): MachineRules<NamedCall> {
+  return {
+    apply: (state, { name, input }, context) => {
+      if (Object.hasOwn(apply, name)) return apply[name]?.(state, input, context);
+      if (open === undefined) throw new Rejection(`the machine has no command "${name}"`);
+      // A machine with `open` gains commands without a new version, so another member may have acknowledged this one.
+      throw new UnknownVersion(
+        `the group has committed the command "${name}", which this release lacks: install a release that has it`,
+      );
+    },
+    query: (state, { name, input }) => query[name]?.(state, input), // callers use `checkName` first
   };
 }
 
 type MachineForm = Pick<MachineVersion, "isPlain" | "create" | "migrate">;
 
-function plainForm(name: string, options: AnyOptions): MachineForm {
-  const { initial, apply, query, open, migrate = (state) => state } = options;
-  if (!initial || !apply || !query || open) throw mixedForms(name);
-  const rules = { initial, apply, query };
-  for (const [option, value] of Object.entries(rules))
-    checkType(option, "a function", value, typeof value === "function");
-  checkSynchronous(name, rules);
-  return {
-    isPlain: true,
-    create: () => new PlainMachine(rules, initial()),
-    migrate: (previous) => new PlainMachine(rules, migrate(previous)),
-  };
-}
-
-function ownForm(name: string, options: AnyOptions): MachineForm {
-  const { initial, apply, query, create, migrate = (chunks) => chunks } = options;
-  if (initial || apply || query || !create) throw mixedForms(name);
+function formOf(name: string, options: AnyOptions, rules: MachineRules<NamedCall>): MachineForm {
+  const { initial, create, open, migrate = (previous) => previous } = options;
+  if (initial && !create && !open) {
+    checkType("initial", "a function", initial, typeof initial === "function");
+    return {
+      isPlain: true,
+      create: () => new PlainMachine(rules, initial()),
+      migrate: (previous) => new PlainMachine(rules, migrate(previous)),
+    };
+  }
+  if (initial || !create) {
+    throw new TypeError(
+      `the machine "${name}" needs either \`initial\`, or else \`create\` with an optional \`open\``,
+    );
+  }
   return {
     isPlain: false,
-    create: () => checkSynchronous(name, create()),
+    create: () => new CustomMachine(rules, create()),
     migrate: (previous) => {
-      const machine = checkSynchronous(name, create());
+      const machine = new CustomMachine(rules, create());
       const chunks = migrate(previous) as Iterable<Uint8Array>; // as `MachineOptions` demands
       for (const chunk of chunks) machine.restore(chunk);
       return machine;
@@ -292,23 +237,40 @@ function ownForm(name: string, options: AnyOptions): MachineForm {
   };
 }
 
-function mixedForms(name: string): TypeError {
-  return new TypeError(
-    `the machine "${name}" needs either \`initial\`, \`apply\` and \`query\`, or else \`create\` with an optional \`open\``,
-  );
+function versionOf(options: AnyOptions, form: MachineForm, inputCodec: Codec): MachineVersion {
+  const { version = 1, commands = {}, apply = {}, query = {}, initial, open } = options;
+  checkInteger("the version of a machine", version, 0, 0xffff);
+  const names = { command: Object.keys(apply).sort(), query: Object.keys(query).sort() };
+  const schemas = new Map(Object.entries(commands));
+  let fields: readonly string[] | undefined;
+  return {
+    ...form,
+    version,
+    names,
+    // The initial state may be expensive, and a process that only imports the definition does not need it.
+    get outline() {
+      fields ??= fieldsOf(initial?.());
+      return open ? undefined : { fields, commands: names.command };
+    },
+    encode: ({ name, input }: NamedCall) => {
+      if (!Object.hasOwn(apply, name))
+        throw new MosaikError("INVALID_VALUE", `it has no command "${name}"`);
+      const schema = schemas.get(name);
+      const isEmpty = schema === undefined && input === undefined;
+      return encodeCall(name, isEmpty ? undefined : encodeOutput(schema, inputCodec, input));
+    },
+  };
 }
 
-/** Refuses an `async` function before it has run. The replica refuses a promise that another function returns. */
-function checkSynchronous<Machine extends { readonly apply: object }>(
-  name: string,
-  machine: Machine,
-): Machine {
-  if (Reflect.get(machine.apply, Symbol.toStringTag) !== "AsyncFunction") return machine;
-  throw asynchronousApply(name);
+/** The top-level keys of a state. A collection has items instead. */
+function fieldsOf(state: unknown): string[] {
+  const object: object = Object(state);
+  return Symbol.iterator in object ? [] : Object.keys(object).sort();
 }
 
 /** The values of a codec may share memory with their bytes, which would tie the caller, the log and the state together. */
-function copyingBytes(codec: Codec<unknown>): Codec<unknown> {
+function codecOf(codec: Codec | undefined): Codec {
+  if (codec === undefined) return superjsonCodec;
   return {
     id: codec.id,
     encode: (value) => new Uint8Array(codec.encode(value)),
@@ -316,28 +278,43 @@ function copyingBytes(codec: Codec<unknown>): Codec<unknown> {
   };
 }
 
-/** What `previous` needs of an earlier definition. Every result of {@link defineMachine} fits. */
-export interface PreviousMachine {
-  readonly name: string;
-  readonly signature: string;
-  readonly command: { readonly codec: { readonly id: string } };
-  readonly result: { readonly codec: { readonly id: string } };
-  readonly versions: readonly MachineVersion[];
+function checkContinues(
+  { name, command, result, open }: RawDefinition,
+  earlier: RawDefinition,
+): void {
+  if (open !== undefined) {
+    throw new TypeError(
+      `the machine "${name}" has \`open\` and \`previous\`, but a state in files cannot be migrated in one step: keep the version, and switch the rules with a command of your own`,
+    );
+  }
+  const hasSameCodecs =
+    command.codec.id === earlier.command.codec.id && result.codec.id === earlier.result.codec.id;
+  if (earlier.name === name && hasSameCodecs) return;
+  throw new TypeError(`the previous version of "${name}" must have the same name and codecs`);
 }
 
-function checkPrevious(
-  previous: PreviousMachine | undefined,
-  { name, version, codecs }: { name: string; version: number; codecs: readonly string[] },
+function checkUpgrade(
+  name: string,
+  from: MachineVersion,
+  to: MachineVersion,
+  { migrate }: AnyOptions,
 ): void {
-  if (previous === undefined) return;
-  const before = previous.versions.at(-1)?.version ?? 0;
-  if (version <= before) {
-    throw new RangeError(`the version must be above the previous one, ${before}, got ${version}`);
+  if (to.version <= from.version) {
+    throw new RangeError(
+      `the version must be above the previous one, ${from.version}, got ${to.version}`,
+    );
   }
-  const { command, result } = previous;
-  const isSame = [command.codec.id, result.codec.id].every((id, at) => id === codecs[at]);
-  if (previous.name === name && isSame) return;
-  throw new TypeError(`the previous version of "${name}" must have the same name and codecs`);
+  if (migrate !== undefined) return;
+  if (from.isPlain !== to.isPlain) {
+    throw new TypeError(
+      `the machine "${name}" changes between \`create\` and \`initial\`, so it needs \`migrate\` to convert between chunks and a state`,
+    );
+  }
+  const [before, after] = [from, to].map(({ outline }) => JSON.stringify(outline?.fields ?? []));
+  if (before === after) return;
+  throw new TypeError(
+    `the state of the machine "${name}" has the fields ${before} in version ${from.version}, and ${after} in version ${to.version}, so it needs \`migrate\` to convert a stored state`,
+  );
 }
 
 /**
@@ -345,24 +322,11 @@ function checkPrevious(
  *
  * @example
  * ```ts
- * const election = await node.groups.join({ key, machine: noMachine, founders: [node.peer] });
+ * const election = await node.groups.join(noMachine, { key, founders: [node.peer] });
  * await election.when.isLeader();
  * ```
  */
-export const noMachine: MachineDefinition<never, never, never, never> = defineMachine<
-  never,
-  never,
-  never,
-  never
->("mosaik/none", {
-  create: () => ({
-    apply: () => {
-      throw new Rejection("this group takes no commands");
-    },
-    query: () => {
-      throw new Rejection("this group answers no queries");
-    },
-    snapshot: () => [],
-    restore: () => {},
-  }),
-});
+export const noMachine: MachineDefinition<None, None, None, undefined> = defineMachine(
+  "mosaik/none",
+  { create: () => ({ snapshot: () => [], restore: () => {} }), apply: {} },
+);

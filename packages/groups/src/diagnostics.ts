@@ -6,7 +6,7 @@ import * as v from "valibot";
 import { GroupSnapshotSection, SnapshotExport } from "./backup/snapshot-export.ts";
 import { SnapshotUploads } from "./backup/snapshot-import.ts";
 import type { GroupStatus } from "./groups.ts";
-import type { MachineDefinition } from "./machine-definition.ts";
+import type { RawDefinition } from "./machine-definition.ts";
 import type { AnyMember, JoinedGroup } from "./member/joined-group.ts";
 import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
 import { settingNames, settingsOf } from "./raft/limits.ts";
@@ -348,7 +348,7 @@ function logOf(member: AnyMember, from: number): Infer<typeof GroupLogSection.va
 
 function describeEntry(
   { index, term, kind, data }: RaftEntry,
-  { command: { codec } }: Pick<MachineDefinition, "command">,
+  { command: { codec } }: Pick<RawDefinition, "command">,
 ): GroupLogEntry {
   const entry = { index, term, kind, bytes: data.byteLength };
   const frame = kind === "command" ? decodeCommandFrame(data) : undefined;

@@ -91,7 +91,7 @@ function originOf(secret: Uint8Array): Uint8Array {
  * @example
  * ```ts
  * const next = renewGroupKey(key);
- * await node.groups.join({ key: [key, next], machine: Counter });
+ * await node.groups.join(Counter, { key: [key, next] });
  * ```
  */
 export function renewGroupKey(key: GroupKey): GroupKey {

@@ -4,6 +4,17 @@ import type { Grant, Service } from "@mosaik/transport";
 import type { GroupTimings, GroupTuning } from "./config.ts";
 import type { GroupKey } from "./group-key.ts";
 import type { MachineDefinition } from "./machine-definition.ts";
+import type {
+  BatchCommand,
+  BatchOutput,
+  CallArguments,
+  CommandInput,
+  CommandName,
+  CommandOutput,
+  QueryInput,
+  QueryName,
+  QueryOutput,
+} from "./machine-types.ts";
 import type { GroupSettings } from "./raft/limits.ts";
 import type { MemberId, MemberKind } from "./raft/membership.ts";
 import type { Placement, RoleName } from "./raft/node.ts";
@@ -33,18 +44,20 @@ export interface Groups extends Service {
    * option is out of range.
    * @example
    * ```ts
-   * const counter = await node.groups.join({ key, machine: Counter, founders: [node.peer] });
+   * const counter = await node.groups.join(Counter, { key, founders: [node.peer] });
    * await counter.when.online();
    * ```
    */
-  join<Command, Result, Query, Answer, Input = Command>(
-    options: JoinOptions<Command, Result, Query, Answer, Input>,
-  ): Promise<Group<Input, Result, Query, Answer>>;
+  join<Machine extends MachineDefinition>(
+    machine: Machine,
+    options: JoinOptions,
+  ): Promise<Group<Machine>>;
   /** @internal The form that the key space calls. */
-  join<Command, Result, Query, Answer>(
-    options: JoinOptions<Command, Result, Query, Answer>,
+  join<Machine extends MachineDefinition>(
+    machine: Machine,
+    options: JoinOptions,
     wiring: MemberWiring,
-  ): Promise<Group<Command, Result, Query, Answer>>;
+  ): Promise<Group<Machine>>;
   /** The storage that `join` uses by default. */
   readonly storage: LogStorage;
   /** The ids of the groups that this node has joined. */
@@ -75,7 +88,7 @@ export type Preference = "normal" | "reluctant" | "observer";
  * `founders`, `timings` and `tuning.minVoters` apply only to a new group. A member that joins an
  * existing group uses the group's settings, which {@link Group.configure} changes.
  */
-export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
+export interface JoinOptions {
   /**
    * The group's shared secret.
    *
@@ -84,8 +97,6 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
    * members with `[current, next]`, then with `[next, current]`, and finally with `next`.
    */
   readonly key: GroupKey | readonly GroupKey[];
-  /** The state machine to replicate, from {@link defineMachine}. */
-  readonly machine: MachineDefinition<Command, Result, Query, Answer, Input>;
   /**
    * The members that bootstrap the group. Ignored once the group exists.
    *
@@ -381,13 +392,14 @@ export interface Answered<Answer> {
 }
 
 /**
- * A handle to a group that this node has joined. Its commands are applied once each and in the
+ * A handle to a group that this node has joined, such as `Group<typeof Seats>`. Its commands are applied once each and in the
  * order of the calls, even if the leader changes.
  *
  * Commands and queries do not hang. Without a leader, they fail with `NO_QUORUM` after about four
  * election timeouts.
  */
-export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
+export interface Group<Machine extends MachineDefinition = MachineDefinition>
+  extends AsyncDisposable {
   /** The group's id, which is derived from the key and the machine's name. */
   readonly id: GroupId;
   /** The id of this member. */
@@ -404,7 +416,7 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
   /** Conditions that you can wait for, such as `when.online()`. */
   readonly when: GroupConditions;
   /**
-   * Executes a command. Resolves with the machine's result once the command is durable on a
+   * Executes the command with this name. Resolves with its handler's result once the command is durable on a
    * majority of the voters and applied on this member.
    *
    * Aborting `signal` ends the wait and rejects with the signal's reason, but does not withdraw a
@@ -420,18 +432,23 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * retry.
    * @throws `INVALID_VALUE` if the command does not match the schema or codec, or `TOO_LARGE` if it
    * is larger than about 512 KiB.
+   * @throws `INCOMPATIBLE` with the detail `rollout` if the version in force lacks the command, which was not applied.
+   * `TypeError` if the latest version lacks it.
    * @throws `NOT_ALLOWED` if `allow.write` refuses this node.
    * @throws `STORAGE_FAILED` or `HALTED` if the member has stopped. The command may have been
    * applied.
    * @throws `CLOSED` if the handle was closed before the command was sent.
    * @example
    * ```ts
-   * const total = await group.execute({ add: 3 });
+   * const total = await group.execute("add", 3);
    * ```
    */
-  execute(command: Command, options?: { readonly signal?: AbortSignal }): Promise<Result>;
+  execute<Name extends CommandName<Machine>>(
+    name: Name,
+    ...call: CallArguments<CommandInput<Machine, Name>, Wait>
+  ): Promise<CommandOutput<Machine, Name>>;
   /**
-   * Executes 1 to 1,024 commands as one log entry, and resolves with their results. They are
+   * Executes 1 to 1,024 pairs of name and input as one log entry, and resolves with their results. They are
    * applied in order with no other command between them, and either all or none are committed. This
    * is not a transaction: if the machine rejects one command, the others still take effect.
    *
@@ -441,13 +458,13 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * {@link Group.execute}.
    * @example
    * ```ts
-   * const [afterFirst, afterSecond] = await group.executeMany([{ add: 3 }, { add: 4 }]);
+   * const [afterFirst, afterSecond] = await group.executeMany([["add", 3], ["add", 4]]);
    * ```
    */
-  executeMany(
-    commands: readonly Command[],
+  executeMany<const Batch extends readonly BatchCommand<Machine>[]>(
+    commands: Batch,
     options?: { readonly signal?: AbortSignal },
-  ): Promise<Result[]>;
+  ): Promise<BatchOutput<Machine, Batch>>;
   /**
    * Sends a command without waiting for its result. Resolves with its log position once a leader
    * has appended it, which is before it is committed. If that leader is lost, the command is sent
@@ -456,35 +473,43 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * @throws The errors of {@link Group.execute}, except `REJECTED`.
    * @example
    * ```ts
-   * const position = await group.feed({ add: 1 });
+   * const position = await group.feed("add", 1);
    * await group.when.committed(position);
    * ```
    */
-  feed(command: Command, options?: { readonly signal?: AbortSignal }): Promise<number>;
+  feed<Name extends CommandName<Machine>>(
+    name: Name,
+    ...call: CallArguments<CommandInput<Machine, Name>, Wait>
+  ): Promise<number>;
   /**
    * Like {@link Group.feed}, but puts 1 to 1,024 commands into one log entry.
    *
    * @throws The errors of {@link Group.executeMany}, except `REJECTED`.
    */
   feedMany(
-    commands: readonly Command[],
+    commands: readonly BatchCommand<Machine>[],
     options?: { readonly signal?: AbortSignal },
   ): Promise<number>;
   /**
-   * Reads the state by calling the machine's `query`. By default it reads the local copy, which may
+   * Reads the state with the query that has this name. By default it reads the local copy, which may
    * be out of date.
    *
-   * @throws `HANDLER_FAILED` if the machine's `query` threw.
+   * @throws `HANDLER_FAILED` if the query's handler threw.
+   * @throws `INCOMPATIBLE` with the detail `rollout` if the version in force lacks the query, or `TypeError` if the latest
+   * version lacks it.
    * @throws `NO_QUORUM` if a strong query found no leader in time, or `OVERLOADED` if too many are
    * waiting.
    * @throws `STORAGE_FAILED` or `HALTED` if the member has stopped, `CLOSED` if the handle is
    * closed, or the reason of `signal`.
    * @example
    * ```ts
-   * const { value: total } = await group.query("total", { consistency: "strong" });
+   * const { value: total } = await group.query("total", undefined, { consistency: "strong" });
    * ```
    */
-  query(query: Query, options?: QueryOptions): Promise<Answered<Answer>>;
+  query<Name extends QueryName<Machine>>(
+    name: Name,
+    ...call: CallArguments<QueryInput<Machine, Name>, QueryOptions>
+  ): Promise<Answered<QueryOutput<Machine, Name>>>;
   /**
    * Like `execute`, but sends the command only once, and the group does not remember its result. Use it if your machine
    * recognises repeated commands itself. A command is applied at most once. The proposals of one member keep their order,
@@ -494,12 +519,12 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * @throws `NO_QUORUM` or `OVERLOADED` if the command was certainly not applied. It does not wait for an election.
    * @throws `UNKNOWN_OUTCOME` as soon as the leader or the route to it changes, or after twice the time limit of
    * `execute`, and the other errors of `execute`.
-   * @example
-   * ```ts
-   * const total = await group.propose({ add: 1 });
-   * ```
+   * @internal
    */
-  propose(command: Command, options?: { readonly startsEntry?: boolean }): Promise<Result>;
+  propose(
+    command: Parameters<RawApply<Machine>>[0],
+    options?: { readonly startsEntry?: boolean },
+  ): Promise<ReturnType<RawApply<Machine>>>;
   /**
    * Waits until this member has applied every command that was acknowledged before the call, as a strong query does.
    * Returns `undefined` if there is nothing to wait for, because this member is the only voter and is up to date.
@@ -560,6 +585,8 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    */
   close(): Promise<void>;
 }
+
+type RawApply<Machine extends MachineDefinition> = ReturnType<Machine["~raw"]["create"]>["apply"];
 
 interface Wait {
   /** Aborts the wait. */

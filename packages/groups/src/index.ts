@@ -10,13 +10,7 @@
  */
 
 export { type GroupTimings, type GroupTuning, groupTimings, lanTimings } from "./config.ts";
-export {
-  defineMachine,
-  type MachineOptions,
-  noMachine,
-  type PlainMachineOptions,
-  type PreviousMachine,
-} from "./define-machine.ts";
+export { defineMachine, noMachine } from "./define-machine.ts";
 export {
   createGroupKey,
   formatGroupKey,
@@ -43,7 +37,17 @@ export type {
   MachineDefinition,
   PlainMachineDefinition,
 } from "./machine-definition.ts";
-export type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
+export type { MachineOptions, PlainMachineOptions } from "./machine-options.ts";
+export type {
+  BatchCommand,
+  CommandInput,
+  CommandName,
+  CommandOutput,
+  QueryInput,
+  QueryName,
+  QueryOutput,
+} from "./machine-types.ts";
+export type { MachineFiles, PersistentState } from "./persistent-machine.ts";
 export type { GroupSettings } from "./raft/limits.ts";
 export type { EntryKind, HardState, RaftEntry, SnapshotMeta } from "./raft/log.ts";
 export type { Configuration, Member, MemberId, MemberKind } from "./raft/membership.ts";
@@ -57,7 +61,7 @@ export {
   verifySnapshot,
 } from "./snapshot.ts";
 export type { SnapshotHead } from "./snapshots/snapshot-file.ts";
-export { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
+export { type ApplyContext, type CustomState, Rejection } from "./state-machine.ts";
 export type {
   GroupLog,
   LogBatch,

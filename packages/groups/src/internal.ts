@@ -17,11 +17,12 @@ export {
   StepDownAction,
 } from "./diagnostics.ts";
 export { groupIdentity } from "./group-key.ts";
-export type { MachineVersion } from "./machine-definition.ts";
+export type { MachineVersion, RawDefinition } from "./machine-definition.ts";
 export { VersionCommand, VersionedMachine } from "./machine-versions.ts";
 export { failureDomainOf } from "./member/failure-domains.ts";
 export { groupsMetrics } from "./member/metrics.ts";
 export { writerOf } from "./peers/frames.ts";
+export type { PersistentMachine } from "./persistent-machine.ts";
 export { copyPlain } from "./plain-state/copy.ts";
 export { findDifference } from "./plain-state/difference.ts";
 export { hashState } from "./plain-state/hash.ts";
@@ -35,6 +36,8 @@ export {
 } from "./problems.ts";
 export { compareSurvivors } from "./raft/longest-log.ts";
 export { peerOf } from "./raft/membership.ts";
+export { defineRawMachine, type RawMachine } from "./raw-machine.ts";
 export { Sessions, type SessionsCapture } from "./replica/sessions.ts";
 export { peekSnapshot } from "./snapshot.ts";
+export type { StateMachine } from "./state-machine.ts";
 export { snapshotChunkBytesMax, snapshotStagesMax } from "./storage/port.ts";

@@ -1,5 +1,5 @@
 import type { PeerRule } from "@mosaik/discovery";
-import type { Codec, Schema } from "@mosaik/primitives";
+import type { Codec } from "@mosaik/primitives";
 import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 import type { StateMachine } from "./state-machine.ts";
 
@@ -7,10 +7,19 @@ import type { StateMachine } from "./state-machine.ts";
 export interface MachineVersion {
   /** The version's number. */
   readonly version: number;
-  /** The schema of this version's commands, if it has one. */
-  readonly schema: Schema | undefined;
+  /** The names of its commands and queries. */
+  readonly names: Readonly<Record<"command" | "query", readonly string[]>>;
+  /**
+   * What may not change without a new version: the top-level keys of `initial()` and the names of the commands, both
+   * sorted. A machine with `open` cannot have a second version, so it has no outline.
+   */
+  readonly outline:
+    | { readonly fields: readonly string[]; readonly commands: readonly string[] }
+    | undefined;
   /** True if its state is plain data, which its machines have as `state`. Otherwise they write their own snapshots. */
   readonly isPlain: boolean;
+  /** Validates and encodes a command. @throws `INVALID_VALUE` if this version does not accept it. */
+  encode(command: unknown): Uint8Array;
   /** Creates a machine of this version in its initial state. */
   create(): StateMachine<never, unknown, never, unknown>;
   /** Creates a machine of this version from the plain state or the chunks of the previous version. */
@@ -29,39 +38,67 @@ export interface GroupPolicy {
 }
 
 /**
- * The definition of a state machine, which all members import. Create it with
- * {@link defineMachine}.
+ * The definition of a state machine, which all members import. Create it with {@link defineMachine}. The next version
+ * can reuse its schemas and handlers, as in `apply: { ...Seats.apply, swap }`.
  */
 export interface MachineDefinition<
+  Commands = Readonly<Record<never, never>>,
+  Apply = Readonly<Record<string, unknown>>,
+  Queries = Readonly<Record<string, unknown>>,
+  Previous = unknown,
+> {
+  /** The machine's name. */
+  readonly name: string;
+  /** The schemas of its commands. */
+  readonly commands: Commands;
+  /** The handlers of its commands. */
+  readonly apply: Apply;
+  /** The handlers of its queries. */
+  readonly query: Queries;
+  /** The definition of the previous version, if there is one. */
+  readonly previous: Previous;
+  /** @internal */
+  readonly "~raw": RawDefinition;
+}
+
+/** The definition of a machine whose state is plain data. The next version infers the argument of `migrate` from it. */
+export interface PlainMachineDefinition<State, Commands, Apply, Queries, Previous>
+  extends MachineDefinition<Commands, Apply, Queries, Previous> {
+  /** Returns the state before the first command. */
+  readonly initial: () => State;
+}
+
+/** A machine as a member runs it. A member does not look into commands and queries, so it knows nothing of their names. */
+export interface RawDefinition<
   Command = unknown,
   Result = unknown,
   Query = unknown,
   Answer = unknown,
-  Input = Command,
 > {
   /** The machine's name. */
   readonly name: string;
-  /** Exists only for the compiler, to carry the input type of the commands' schema. */
-  "~execute"?(command: Input): void;
   /**
    * The first version and the codecs, as text. A machine can only continue a state that was written
    * under the same name and signature.
    */
   readonly signature: string;
-  /** How commands are encoded and validated. */
-  readonly command: {
-    readonly codec: Codec<Command>;
-    readonly schema: Schema<Command> | undefined;
-  };
+  /** How commands are encoded. */
+  readonly command: { readonly codec: Codec<Command> };
   /** How results are encoded. */
   readonly result: { readonly codec: Codec<Result> };
   /** The versions of the machine, oldest first. */
   readonly versions: readonly MachineVersion[];
   /** Which of the peers that know the key may read and write the state. Default: all of them. */
   readonly allow?: GroupPolicy;
-  /** @internal True for the machine of the key space, as in its options. */
+  /**
+   * True for the machine of the key space. It never changes what it has handed out, so nothing is copied for it. Its
+   * rules change only with a feature level in the log, so its results are not stored.
+   */
   readonly isBuiltIn?: boolean;
-  /** The peer on whose behalf a member has sent a command, if any. */
+  /**
+   * Returns the id of the peer on whose behalf a member has sent a command. A member that halts because
+   * the command ends its process names that peer. Default: it names the member that sent the command.
+   */
   authorOf?(command: Command): string | undefined;
   /** Creates a machine in its initial state. */
   create(): StateMachine<Command, Result, Query, Answer>;
@@ -70,11 +107,4 @@ export interface MachineDefinition<
    * instead of `create`.
    */
   open?(files: MachineFiles): Promise<PersistentMachine<Command, Result, Query, Answer>>;
-}
-
-/** The definition of a machine whose state is plain data. The next version infers the argument of `migrate` from it. */
-export interface PlainMachineDefinition<State, Command, Result, Query, Answer, Input = Command>
-  extends MachineDefinition<Command, Result, Query, Answer, Input> {
-  /** Returns the state before the first command. */
-  readonly initial: () => State;
 }

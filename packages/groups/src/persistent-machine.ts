@@ -1,9 +1,9 @@
 import type { MosaikError } from "@mosaik/primitives";
 import type { Directory } from "@mosaik/primitives/storage";
-import type { StateMachine } from "./state-machine.ts";
+import type { CustomState, StateMachine } from "./state-machine.ts";
 
 /**
- * The place where a {@link PersistentMachine} keeps its state: some files in the folder of the
+ * The place where a {@link PersistentState} is kept: some files in the folder of the
  * member's log. The group decides which files are current, and removes all others.
  */
 export interface MachineFiles {
@@ -34,10 +34,10 @@ export interface MachineFiles {
 }
 
 /**
- * A state machine that keeps its state in files, so that the state can be larger than memory, and a
+ * A state that is kept in files, so that it can be larger than memory, and a
  * restart does not have to load it.
  *
- * `apply` and `restore` change only a buffer in memory, which reads merge with the files. From time to
+ * Commands and `restore` change only a buffer in memory, which reads merge with the files. From time to
  * time the group calls {@link checkpoint}, which makes the buffer durable. The group's log is the
  * write-ahead log: after a crash the machine opens its last checkpoint, and the group applies the
  * commands after it again.
@@ -46,8 +46,7 @@ export interface MachineFiles {
  * queries. Then it calls `begins` of the second machine, closes the first one, and removes its files.
  * `begins` is also called on a machine that was opened at a checkpoint.
  */
-export interface PersistentMachine<Command, Result, Query, Answer>
-  extends StateMachine<Command, Result, Query, Answer> {
+export interface PersistentState extends CustomState {
   /**
    * The `record` of the last durable checkpoint at the time when the files were opened, or `undefined`
    * if they have none. The group treats a missing, changed or outdated record as damage.
@@ -95,3 +94,8 @@ export interface PersistentMachine<Command, Result, Query, Answer>
    */
   close(): Promise<void>;
 }
+
+/** A persistent state together with its rules. */
+export interface PersistentMachine<Command, Result, Query, Answer>
+  extends PersistentState,
+    Pick<StateMachine<Command, Result, Query, Answer>, "apply" | "query"> {}

@@ -2,35 +2,16 @@ import { checkType } from "@mosaik/primitives/internal";
 import { copyPlain } from "./plain-state/copy.ts";
 import { StateDecoder } from "./plain-state/decode.ts";
 import { encodeState } from "./plain-state/encode.ts";
-import type { ApplyContext, StateMachine } from "./state-machine.ts";
-
-/** The functions of a machine whose state is plain data. They must be **deterministic**, as in a {@link StateMachine}. */
-export interface PlainMachineRules<State extends object, Command, Result, Query, Answer> {
-  /**
-   * Returns the state before the first command. The state may consist of primitives other than symbols, plain objects,
-   * arrays, `Map`, `Set`, `Date` and `Uint8Array`. A restored state has the same orders of iteration, and an object that
-   * is reachable twice stays one object.
-   */
-  readonly initial: () => State;
-  /**
-   * Changes the state in place, synchronously, and returns the result of the command, of which the caller gets a copy.
-   * To refuse a command, throw {@link Rejection} before you change anything.
-   */
-  readonly apply: (state: State, command: Command, context: ApplyContext) => Result;
-  /** Answers a query without changing the state. The caller gets a copy, so it may return a part of the state. */
-  readonly query: (state: State, query: Query) => Answer;
-}
+import type { ApplyContext, MachineRules, StateMachine } from "./state-machine.ts";
 
 /** A machine whose state is plain data, so that the library can write its snapshots. */
-export class PlainMachine<State extends object, Command, Result, Query, Answer>
-  implements StateMachine<Command, Result, Query, Answer>
-{
-  readonly #rules: PlainMachineRules<State, Command, Result, Query, Answer>;
-  #state: State;
+export class PlainMachine<Call> implements StateMachine<Call, unknown, Call, unknown> {
+  readonly #rules: MachineRules<Call>;
+  #state: object;
   #decoder: StateDecoder | undefined;
 
   /** @throws `TypeError` if the state is not plain data. */
-  constructor(rules: PlainMachineRules<State, Command, Result, Query, Answer>, state: State) {
+  constructor(rules: MachineRules<Call>, state: object) {
     const isObject = typeof state === "object" && state !== null;
     const expected = "an object, such as { total: 0 }, because `apply` changes it in place";
     checkType("the state that `initial` or `migrate` returns", expected, state, isObject);
@@ -39,15 +20,15 @@ export class PlainMachine<State extends object, Command, Result, Query, Answer>
     this.#state = copyPlain(state, "state");
   }
 
-  get state(): State {
+  get state(): object {
     return this.#state;
   }
 
-  apply(command: Command, context: ApplyContext): Result {
+  apply(command: Call, context: ApplyContext): unknown {
     return this.#rules.apply(this.#state, command, context);
   }
 
-  query(query: Query): Answer {
+  query(query: Call): unknown {
     return this.#rules.query(this.#state, query);
   }
 
@@ -61,7 +42,7 @@ export class PlainMachine<State extends object, Command, Result, Query, Answer>
     this.#decoder.take(chunk);
     const { state } = this.#decoder;
     if (state === undefined) return;
-    this.#state = state as State; // a machine of the same version has encoded it
+    this.#state = state;
     this.#decoder = undefined;
   }
 }

@@ -2,7 +2,6 @@ import type { Discovery } from "@mosaik/discovery";
 import { allRules, checkRule, PreferredPeers } from "@mosaik/discovery/internal";
 import { digest, type GroupId, MosaikError } from "@mosaik/primitives";
 import {
-  checkDefinition,
   checkInteger,
   checkOptions,
   checkType,
@@ -17,7 +16,8 @@ import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
 import { type GroupIdentity, type GroupKey, groupIdentity } from "./group-key.ts";
 import type { Group, Groups, JoinOptions, MemberWiring, Preference } from "./groups.ts";
-import type { MachineDefinition } from "./machine-definition.ts";
+import type { MachineDefinition, RawDefinition } from "./machine-definition.ts";
+import type { UntypedGroup } from "./member/group-handle.ts";
 import type { JoinedGroup } from "./member/joined-group.ts";
 import { HelloAcceptor } from "./peers/hello-acceptor.ts";
 import { foundersMax, type RaftLimits, raftLimits, settingsProblem } from "./raft/limits.ts";
@@ -39,7 +39,7 @@ export interface GroupsOptions {
    * Replaces the definition of each member by a definition with the same types. The test kit adds its checks with it.
    * @internal
    */
-  readonly adaptMachine?: (definition: MachineDefinition) => MachineDefinition;
+  readonly adaptMachine?: (definition: RawDefinition) => RawDefinition;
 }
 
 const optionNames: OptionNames<GroupsOptions> = { storage: true, adaptMachine: true };
@@ -132,28 +132,26 @@ class GroupsService implements Groups {
     return groupIdentity({ key, name }).id;
   }
 
-  join<Command, Result, Query, Answer, Input = Command>(
-    options: JoinOptions<Command, Result, Query, Answer, Input>,
+  join<Machine extends MachineDefinition>(
+    machine: Machine,
+    options: JoinOptions,
     wiring: MemberWiring = {},
-  ): Promise<Group<Input, Result, Query, Answer>> {
-    // A handle passes every command through the schema, which turns an `Input` into a `Command`.
-    return this.#joinChecked<unknown, Result, Query, Answer>(options, wiring);
+  ): Promise<Group<Machine>> {
+    // A handle passes each call to the schema and the handler from which its types were inferred.
+    return this.#joinChecked(machine, options, wiring) as Promise<Group<Machine>>;
   }
 
-  async #joinChecked<Command, Result, Query, Answer>(
-    given: JoinOptions<Command, Result, Query, Answer>,
+  async #joinChecked(
+    machine: MachineDefinition,
+    given: JoinOptions,
     wiring: MemberWiring,
-  ): Promise<Group<Command, Result, Query, Answer>> {
-    checkType(
-      "the argument of join",
-      "an object with `key` and `machine`",
-      given,
-      Object(given) === given,
-    );
+  ): Promise<UntypedGroup> {
+    const isMachine = "~raw" in Object(machine);
+    checkType("the first argument", "a definition made by defineMachine()", machine, isMachine);
+    checkType("the options of join", "an object with `key`", given, Object(given) === given);
     checkJoinOptions(given);
-    checkDefinition(given.machine, "defineMachine");
     checkRule("allow", given.allow);
-    const options = { ...given, storage: given.storage ?? this.storage };
+    const options = { ...given, machine: machine["~raw"], storage: given.storage ?? this.storage };
     const limits = limitsOf(options);
     const { name, signature } = options.machine;
     const identity = groupIdentity({ key: options.key, name });
@@ -196,7 +194,7 @@ class GroupsService implements Groups {
 
   /** Others would refuse this node: it says so itself. */
   async #checkPolicy(
-    { name, allow = {} }: Pick<MachineDefinition, "name" | "allow">,
+    { name, allow = {} }: Pick<RawDefinition, "name" | "allow">,
     preference: Preference,
   ): Promise<void> {
     const me = { ...this.#discovery.catalog.value.me, rttMs: 0 };
@@ -211,16 +209,16 @@ class GroupsService implements Groups {
     }
   }
 
-  #begin<Command, Result, Query, Answer>(
+  #begin(
     code: MemberCode,
-    options: JoinOptions<Command, Result, Query, Answer> & { readonly storage: LogStorage },
+    options: JoinOptions & { readonly machine: RawDefinition; readonly storage: LogStorage },
     identity: GroupIdentity,
     limits: RaftLimits,
     preference: Preference,
     { givesWay, placed, answersProbes = false, logFacts }: MemberWiring,
   ): JoinedGroup {
     const { storage, machine, allow, prefer } = options;
-    const definition: MachineDefinition = this.#adaptMachine?.(machine) ?? machine;
+    const definition: RawDefinition = this.#adaptMachine?.(machine) ?? machine;
     const preferred = prefer === undefined ? undefined : new PreferredPeers(prefer);
     const read = allRules(definition.allow?.read, allow);
     const context = withFacts(this.#context, logFacts);
@@ -269,17 +267,17 @@ class GroupsService implements Groups {
     return membership;
   }
 
-  async #handle<Command, Result, Query, Answer>(
+  async #handle(
     code: MemberCode,
     membership: JoinedGroup,
-    { machine }: JoinOptions<Command, Result, Query, Answer>,
+    { machine }: { readonly machine: RawDefinition },
     identity: GroupIdentity,
     limits: RaftLimits,
-  ): Promise<Group<Command, Result, Query, Answer>> {
+  ): Promise<UntypedGroup> {
     const release = membership.retain();
     try {
       await (await membership.opened).started;
-      return new code.GroupHandle<Command, Result, Query, Answer>({
+      return new code.GroupHandle({
         id: identity.id,
         definition: machine,
         commandBytesMax: limits.commandBytesMax,
@@ -307,11 +305,8 @@ class GroupsService implements Groups {
   }
 }
 
-type AnyJoinOptions = Omit<JoinOptions<never, never, never, never>, "machine">;
-
-const joinNames: OptionNames<JoinOptions<never, never, never, never>> = {
+const joinNames: OptionNames<JoinOptions> = {
   key: true,
-  machine: true,
   founders: true,
   timings: true,
   storage: true,
@@ -340,7 +335,7 @@ const tuningMinima: Readonly<Record<keyof GroupTuning, number>> = {
 };
 const preferences: readonly Preference[] = ["normal", "reluctant", "observer"];
 
-function checkJoinOptions(options: AnyJoinOptions): void {
+function checkJoinOptions(options: JoinOptions): void {
   checkOptions("join()", options, joinNames);
   checkOptions("timings", options.timings, groupTimings);
   const known = hideOptions(tuningMinima, [
@@ -375,10 +370,9 @@ function kindOf(preference: Preference): MemberKind {
   return preference === "observer" ? preference : "data";
 }
 
-type Limiting = Pick<
-  JoinOptions<never, never, never, never>,
-  "timings" | "tuning" | "founders" | "preference"
-> & { readonly storage: LogStorage };
+type Limiting = Pick<JoinOptions, "timings" | "tuning" | "founders" | "preference"> & {
+  readonly storage: LogStorage;
+};
 
 /** Browser tabs come and go: by default they observe. */
 const usualPreference: Preference = "document" in globalThis ? "observer" : "normal";

@@ -5,7 +5,10 @@ import type { DiagnosticsClient } from "@mosaik/transport";
 import { GroupSnapshotSection } from "./backup/snapshot-export.ts";
 import { recordReserveBytes } from "./config.ts";
 import { RestoreAction } from "./diagnostics.ts";
-import type { MachineDefinition } from "./machine-definition.ts";
+import type { MachineDefinition, RawDefinition } from "./machine-definition.ts";
+import type { CallArguments, QueryInput, QueryName, QueryOutput } from "./machine-types.ts";
+import { VersionedMachine } from "./machine-versions.ts";
+import { checkName } from "./named-call.ts";
 import { SnapshotRestore } from "./replica/replica.ts";
 import {
   decodeHead,
@@ -16,7 +19,6 @@ import {
   RecordJoiner,
   type SnapshotHead,
 } from "./snapshots/snapshot-file.ts";
-import type { StateMachine } from "./state-machine.ts";
 
 /**
  * Downloads the current state of a group from an inspected node. It yields the bytes of a file for
@@ -230,10 +232,13 @@ async function readChunks(
 }
 
 /** A state that was read from a file. */
-export interface ReadSnapshot<Machine> {
+export interface ReadSnapshot<Machine extends MachineDefinition> {
   readonly head: SnapshotHead;
-  /** A machine with that state. It belongs to no group. */
-  readonly machine: Machine;
+  /** Answers a query from that state. @throws `INCOMPATIBLE` if the state is of a version that lacks the query. */
+  query<Name extends QueryName<Machine>>(
+    name: Name,
+    ...call: CallArguments<QueryInput<Machine, Name>, never>
+  ): QueryOutput<Machine, Name>;
 }
 
 /**
@@ -248,23 +253,27 @@ export interface ReadSnapshot<Machine> {
  * import { createReadStream } from "node:fs";
  *
  * async function totalInBackup(path: string) {
- *   const { machine } = await readSnapshot(Counter, createReadStream(path));
- *   return machine.query("total");
+ *   const backup = await readSnapshot(Counter, createReadStream(path));
+ *   return backup.query("total");
  * }
  * ```
  */
-export async function readSnapshot<Command, Result, Query, Answer>(
-  definition: MachineDefinition<Command, Result, Query, Answer>,
+export async function readSnapshot<Machine extends MachineDefinition>(
+  { "~raw": definition }: Machine,
   file: SnapshotFile,
-): Promise<ReadSnapshot<StateMachine<Command, Result, Query, Answer>>> {
-  const machine = definition.create();
+): Promise<ReadSnapshot<Machine>> {
+  const machine = new VersionedMachine(definition.versions);
   const state = new SnapshotRestore(machine, () => {});
   const { head } = await readChunks(file, (head, chunk) => {
     checkMachine(head, definition);
     for (const isOurs of state.take(chunk)) if (!isOurs) throw bad("the file is damaged");
   });
   if (!state.finish()) throw bad("the file is incomplete or damaged");
-  return { head, machine };
+  const query = (name: string, ...[input]: unknown[]): unknown => {
+    checkName(definition, "query", name, machine.rules.version);
+    return machine.query({ name, input });
+  };
+  return { head, query } as ReadSnapshot<Machine>; // the types are those of the handlers
 }
 
 function checkMachine(head: SnapshotHead, { name, signature }: MachineIdentity): void {
@@ -273,7 +282,7 @@ function checkMachine(head: SnapshotHead, { name, signature }: MachineIdentity):
   throw bad(`the snapshot is of ${other}`);
 }
 
-type MachineIdentity = Pick<MachineDefinition, "name" | "signature">;
+type MachineIdentity = Pick<RawDefinition, "name" | "signature">;
 
 async function* framesOf(file: SnapshotFile): AsyncGenerator<Uint8Array> {
   const joiner = new RecordJoiner(recordReserveBytes);

@@ -11,23 +11,25 @@ export interface ApplyContext {
   readonly session?: string;
 }
 
-/**
- * The state that a group replicates. Every member runs its own machine, and applies the same
- * commands in the same order.
- *
- * A machine must be **deterministic**: its changes and results may depend only on the state and the
- * command. Do not use the clock, random numbers, I/O, or an iteration order that differs between
- * computers. If `apply` throws, the command is rejected on every member, but changes made before
- * the throw are not undone.
- */
-export interface StateMachine<Command, Result, Query, Answer> {
-  /**
-   * Applies a command and returns its result synchronously. The caller gets a copy. Throw
-   * {@link Rejection} to refuse the command with a reason.
-   */
+/** What commands and queries do to a state. */
+export interface MachineRules<Call> {
+  apply(state: object, command: Call, context: ApplyContext): unknown;
+  query(state: object, query: Call): unknown;
+}
+
+/** A state together with its rules. Every member runs its own machine, and applies the same commands in the same order. */
+export interface StateMachine<Command, Result, Query, Answer> extends CustomState {
+  /** Applies a command and returns its result synchronously. It throws {@link Rejection} to refuse the command. */
   apply(command: Command, context: ApplyContext): Result;
-  /** Answers a query without changing the state. The caller gets a copy, so the answer must be plain data. */
+  /** Answers a query without changing the state. */
   query(query: Query): Answer;
+}
+
+/**
+ * A state that writes its own snapshots, because it is very large or is not plain data. The `create` option of
+ * {@link defineMachine} returns it, with any further members that the handlers need.
+ */
+export interface CustomState {
   /**
    * Returns the whole state, in chunks of any size. The group reads and copies all of them before it
    * applies the next command, so a generator may read the live state.
@@ -38,14 +40,14 @@ export interface StateMachine<Command, Result, Query, Answer> {
   snapshot(): Iterable<Uint8Array>;
   /**
    * Loads one chunk of a snapshot into the state, and may keep the chunk. It is called on a fresh
-   * machine from `create`, once for each chunk, in order, and before any other method.
+   * state from `create`, once for each chunk, in order, and before any other method.
    *
-   * The current machine answers queries until the last chunk is loaded, and is then replaced. If
-   * `restore` throws, the current machine stays and the member halts.
+   * The current state answers queries until the last chunk is loaded, and is then replaced. If
+   * `restore` throws, the current state stays and the member halts.
    */
   restore(chunk: Uint8Array): void;
   /**
-   * Called when this machine replaces the current machine, such as after `restore`.
+   * Called when this state replaces the current state, such as after `restore`.
    *
    * @param startsOver - True if the member has moved to another instance of the group, whose
    * positions start again.

@@ -5,8 +5,8 @@
 //     mark 8 | start version 2 | for each version: version 2 | is like the one before 1 | [length 4 | bytes]
 
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
-import { ByteWriter, decodeTotal, encodeOutput, equalBytes } from "@mosaik/primitives/internal";
-import type { MachineDefinition } from "./machine-definition.ts";
+import { ByteWriter, decodeTotal, equalBytes } from "@mosaik/primitives/internal";
+import type { RawDefinition } from "./machine-definition.ts";
 
 /** No codec of structured values produces this prefix. */
 const mark = Uint8Array.of(0xc1, 0x6d, 0x6f, 0x73, 0x61, 0x69, 0x6b, 0x63);
@@ -18,7 +18,7 @@ interface VersionedCommand {
   readonly encodings: ReadonlyMap<number, Uint8Array>;
 }
 
-type Definition = Pick<MachineDefinition, "name" | "command" | "versions">;
+type Definition = Pick<RawDefinition, "name" | "command" | "versions">;
 
 /** A command as it was at the call, for each version that may apply it. */
 export class PreparedCommand {
@@ -36,10 +36,10 @@ export class PreparedCommand {
     this.#definition = definition;
     this.#command = command;
     let newer: Uint8Array | undefined;
-    for (const { version, schema } of definition.versions.toReversed()) {
+    for (const { version, encode } of definition.versions.toReversed()) {
       if (version < oldest) break;
       try {
-        const bytes = encodeOutput(schema, definition.command.codec, command);
+        const bytes = encode(command);
         if (newer && !equalBytes(bytes, newer)) this.#checkNothingIsIgnored(bytes, newer);
         this.#variants.push({ version, bytes });
         newer = bytes;
@@ -78,7 +78,7 @@ export class PreparedCommand {
     const decoded = (from: Uint8Array): unknown => Reflect.get(codec.decode(from), "value");
     const path = droppedField(this.#command, decoded(newer), decoded(bytes));
     if (path !== undefined)
-      throw new MosaikError("INVALID_VALUE", `it would ignore command${path}`);
+      throw new MosaikError("INVALID_VALUE", `it would ignore ${path.slice(1)}`);
   }
 
   #invalid(version: number, cause: unknown): MosaikError {

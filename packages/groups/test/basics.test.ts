@@ -8,10 +8,10 @@ it("a lone node leads and applies its commands", () =>
     if (!node) throw new Error("too few nodes");
     const group = await cluster.join(node);
     await cluster.within(11_000, group.when.isLeader());
-    expect(await group.execute({ add: 3 })).toBe(3);
-    expect(await group.execute({ add: 4 })).toBe(7);
+    expect(await group.execute("add", 3)).toBe(3);
+    expect(await group.execute("add", 4)).toBe(7);
     expect((await group.query("total")).value).toBe(7);
-    expect((await group.query("total", { consistency: "strong" })).value).toBe(7);
+    expect((await group.query("total", undefined, { consistency: "strong" })).value).toBe(7);
   }));
 
 it("three nodes agree on a leader, and each of them can execute commands", () =>
@@ -20,12 +20,14 @@ it("three nodes agree on a leader, and each of them can execute commands", () =>
     const leader = leaderOf(members);
     const followers = followersOf(members);
     expect(followers.length).toBe(2);
-    expect(await leader.execute({ add: 3 })).toBe(3);
+    expect(await leader.execute("add", 3)).toBe(3);
     let total = 3;
     for (const follower of followers) {
       total += 4;
-      expect(await follower.execute({ add: 4 })).toBe(total);
-      expect((await follower.query("total", { consistency: "strong" })).value).toBe(total);
+      expect(await follower.execute("add", 4)).toBe(total);
+      expect((await follower.query("total", undefined, { consistency: "strong" })).value).toBe(
+        total,
+      );
     }
     const { applied } = leader.status.value;
     for (const member of members) {

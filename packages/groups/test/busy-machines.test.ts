@@ -90,7 +90,7 @@ it.each([
       expect(leaderOf(members).status.value.term).toBe(term + elections);
       expect(leaderOf(members) === leader).toBe(elections === 0);
       // A transfer that was declined must not hold up commands.
-      await cluster.world.within(heartbeatMs, leaderOf(members).execute({ add: 1 }));
+      await cluster.world.within(heartbeatMs, leaderOf(members).execute("add", 1));
     }),
 );
 

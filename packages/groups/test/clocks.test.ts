@@ -13,7 +13,7 @@ test.each([-3_600_000, -60_000, 60_000, 3_600_000])(
       wrong.clock.step(-skewMs);
       const members = await cluster.within(5_000, Promise.all(joining));
       await cluster.until(() => members.every(({ status: { value } }) => value.online), 5_000);
-      expect(await members[2]?.execute({ add: 1 })).toBe(1);
+      expect(await members[2]?.execute("add", 1)).toBe(1);
     }),
 );
 

@@ -40,7 +40,7 @@ describe.each(groups)("close() waits for no timer: %s, %i members", (kind, count
         const { members } = await steadyGroup(cluster, kind, count);
         const [leader, staying] = [leaderOf(members), at(followersOf(members), 0)];
         await cluster.within(promptMs, leader.close());
-        expect(await cluster.within(promptMs, staying.execute({ add: 1 }))).toBe(1);
+        expect(await cluster.within(promptMs, staying.execute("add", 1))).toBe(1);
       };
       await inCluster(test, { seed });
     }
@@ -74,5 +74,5 @@ it("a member whose removal is pending outlasts a lost connection, so that the le
     cluster.memory.change({ connectionLoss: 0 });
     await closed;
     await cluster.sleep(30_000);
-    expect(await cluster.within(promptMs, leader.execute({ add: 1 }))).toBe(1);
+    expect(await cluster.within(promptMs, leader.execute("add", 1))).toBe(1);
   }));

@@ -23,30 +23,39 @@ const services = () => ({ discovery: discovery(), groups: groups() });
 /** A node of a simulated network. */
 export type Node = SimulatedNode<ReturnType<typeof services>>;
 
+/** A sum that writes its own snapshots. */
+export class Tally {
+  total = 0;
+
+  snapshot(): Uint8Array[] {
+    return [this.fingerprint()];
+  }
+
+  restore(chunk: Uint8Array): void {
+    this.total = Number(decodeUtf8(chunk));
+  }
+
+  fingerprint(): Uint8Array {
+    return encodeUtf8(String(this.total));
+  }
+}
+
 /** The machine of most tests: a sum. */
 export const Counter = defineMachine("counter", {
-  command: z.union([z.object({ add: z.number() }), z.object({ fail: z.string() })]),
-  create: () => {
-    let total = 0;
-    return {
-      apply: (command) => {
-        if ("fail" in command) throw new TypeError(command.fail);
-        total += command.add;
-        return total;
-      },
-      query: (_: "total") => total,
-      snapshot: () => [encodeUtf8(String(total))],
-      restore: (chunk) => {
-        total = Number(decodeUtf8(chunk));
-      },
-      fingerprint: () => encodeUtf8(String(total)),
-    };
+  create: () => new Tally(),
+  commands: { add: z.number(), fail: z.string() },
+  apply: {
+    add: (tally, amount) => (tally.total += amount),
+    fail: (_, message): number => {
+      throw new TypeError(message);
+    },
   },
+  query: { total: (tally) => tally.total },
 });
 
 /** A handle to a group of counters. */
-export type CounterGroup = Group<{ add: number } | { fail: string }, number, "total", number>;
-type CounterOptions = JoinOptions<{ add: number } | { fail: string }, number, "total", number>;
+export type CounterGroup = Group<typeof Counter>;
+type CounterOptions = JoinOptions & { readonly machine: typeof Counter };
 
 /** A key for tests, which repeats one byte. */
 export function testKey(byte = 1): GroupKey {
@@ -83,10 +92,12 @@ export class Cluster extends SimulatedNetwork {
   }
 
   /** Joins the counters' group. */
-  join(node: Node, options: Partial<CounterOptions> = {}): Promise<CounterGroup> {
-    return node.groups.join({
+  join(
+    node: Node,
+    { machine = Counter, ...options }: Partial<CounterOptions> = {},
+  ): Promise<CounterGroup> {
+    return node.groups.join(machine, {
       key: testKey(),
-      machine: Counter,
       storage: memoryStorage(),
       timings: lanTimings,
       founders: 1,

@@ -46,7 +46,7 @@ test("an inspector sees members, positions, log and events, and can make the lea
     const [first] = members;
     const [watcher] = nodes;
     if (first === undefined || watcher === undefined) throw new Error("the group has no members");
-    for (let add = 1; add <= 300; add++) await first.execute({ add });
+    for (let add = 1; add <= 300; add++) await first.execute("add", add);
     await world.sleep(1_000);
 
     const at = members.findIndex(({ status }) => status.value.role === "leader");

@@ -45,13 +45,13 @@ it("a group of five voters in three failure domains survives the loss of any dom
     const others = members.filter(({ domain }) => domain !== "b");
     for (const { node } of lost) cluster.kill(node);
     const [survivor] = others as [Member];
-    await cluster.within(20_000, survivor.group.execute({ add: 7 }));
+    await cluster.within(20_000, survivor.group.execute("add", 7));
 
     const node = await cluster.node({ tags: ["failure-domain=b"] });
     const group = await cluster.join(node, { founders: 5, storage: memoryStorage() });
     const now = [...others, { domain: "b", node, group }];
     await cluster.until(() => /^a+bc$/.test(votingDomains(now, survivor)), 120_000);
-    expect((await group.query("total", { consistency: "strong" })).value).toBe(7);
+    expect((await group.query("total", undefined, { consistency: "strong" })).value).toBe(7);
   }));
 
 it("all failure domains lose at most two of five votes, wherever the group began", () =>
@@ -67,5 +67,5 @@ it("all failure domains lose at most two of five votes, wherever the group began
     const { domain } = members.find(({ group }) => group.me === leaderOf()) ?? first;
     const [survivor] = members.filter((member) => member.domain !== domain) as [Member];
     for (const member of members) if (member.domain === domain) cluster.kill(member.node);
-    await cluster.within(20_000, survivor.group.execute({ add: 1 }));
+    await cluster.within(20_000, survivor.group.execute("add", 1));
   }));

@@ -40,14 +40,14 @@ describe("a storage that fails", () => {
       );
       await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
       const victim = at(members, 0);
-      await at(members, 1).execute({ add: 1 });
+      await at(members, 1).execute("add", 1);
       isBroken = true;
-      const onItsWay = victim.execute({ add: 10 }).catch((error: MosaikError) => error.code);
+      const onItsWay = victim.execute("add", 10).catch((error: MosaikError) => error.code);
       await cluster.until(() => victim.status.value.state === "halted");
       const reason = `the storage failed: the log of group ${victim.id} cannot be read or written (EIO)`;
       expect(victim.status.value).toMatchObject({ online: false, reason, haltedBy: "storage" });
       expect(await onItsWay).toBe("STORAGE_FAILED");
-      await expect(victim.execute({ add: 1 })).rejects.toMatchObject({
+      await expect(victim.execute("add", 1)).rejects.toMatchObject({
         code: "STORAGE_FAILED",
       });
       const rest = members.slice(1);
@@ -55,11 +55,11 @@ describe("a storage that fails", () => {
         () => rest.some(({ status: { value } }) => value.role === "leader"),
         10_000,
       );
-      const sum = await at(rest, 0).execute({ add: 2 });
+      const sum = await at(rest, 0).execute("add", 2);
       expect([3, 13]).toContain(sum);
       isBroken = false;
       await cluster.within(40_000, victim.when.settled());
-      expect(await victim.execute({ add: 100 })).toBe(sum + 100);
+      expect(await victim.execute("add", 100)).toBe(sum + 100);
     }));
 
   it("makes the join fail if it cannot be opened, and the join can be repeated", () =>
@@ -95,10 +95,9 @@ describe("a machine that is not deterministic", () => {
       });
       const members = await Promise.all(
         nodes.map((node) =>
-          node.groups.join({
+          node.groups.join(Drifting, {
             key: testKey(),
             preference: "normal",
-            machine: Drifting,
             storage: memoryStorage(),
             timings: lanTimings,
             founders: 3,
@@ -131,13 +130,13 @@ describe("two instances of one group", () => {
   it("merge if they are in memory: commands of the younger one are applied once in the older one", () =>
     inCluster(async (cluster) => {
       const { first, second, meet } = await apart(cluster, memoryStorage);
-      await first.execute({ add: 1 });
-      for (const add of [10, 100]) await second.execute({ add });
+      await first.execute("add", 1);
+      for (const add of [10, 100]) await second.execute("add", add);
       const { term } = second.status.value;
       meet();
       await cluster.until(() => second.status.value.members.length === 2, 20_000);
-      expect(await second.execute({ add: 1_000 })).toBe(1_111);
-      expect((await first.query("total", { consistency: "strong" })).value).toBe(1_111);
+      expect(await second.execute("add", 1_000)).toBe(1_111);
+      expect((await first.query("total", undefined, { consistency: "strong" })).value).toBe(1_111);
       expect(second.status.value.instance).toBe(first.status.value.instance);
       expect(first.status.value.term).toBeGreaterThan(term); // a fencing token never falls
       // The results differ from the earlier ones, which raises an alarm.
@@ -158,7 +157,7 @@ describe("two instances of one group", () => {
             const node = await cluster.node({ seededWith: "none" });
             const member = await cluster.join(node);
             await cluster.within(11_000, member.when.isLeader());
-            await member.execute({ add: 10 ** count });
+            await member.execute("add", 10 ** count);
             nodes.push(node);
             members.push(member);
           }
@@ -171,7 +170,9 @@ describe("two instances of one group", () => {
           await cluster.sleep(seed * 40);
           const isWhole = ({ status }: CounterGroup): boolean => status.value.members.length === 3;
           await cluster.until(() => members.every(isWhole), 60_000);
-          const totals = members.map((member) => member.query("total", { consistency: "strong" }));
+          const totals = members.map((member) =>
+            member.query("total", undefined, { consistency: "strong" }),
+          );
           expect((await Promise.all(totals)).map(({ value }) => value)).toEqual([111, 111, 111]);
         },
         { seed },
@@ -206,7 +207,7 @@ describe("two instances of one group", () => {
       cut[Symbol.dispose]();
       await cluster.until(() => older.group.status.value.members.length === 2, 60_000);
       await younger.group.execute({ kind: "swap", value: 0, expected: -1 }); // after what it brings
-      const { value } = await older.group.query("read", { consistency: "strong" });
+      const { value } = await older.group.query("read", undefined, { consistency: "strong" });
       expect(value).toBe(2);
     }));
 
@@ -215,15 +216,15 @@ describe("two instances of one group", () => {
       const { first, second, meet } = await apart(cluster, () =>
         memoryStorage({ disk: new MemoryDisk() }),
       );
-      await first.execute({ add: 1 });
+      await first.execute("add", 1);
       meet();
       const members = [first, second];
       await cluster.until(
         () => members.every(({ status: { value } }) => value.conflicts.length === 1),
         60_000,
       );
-      expect(await first.execute({ add: 1 })).toBe(2);
-      expect(await second.execute({ add: 5 })).toBe(5);
+      expect(await first.execute("add", 1)).toBe(2);
+      expect(await second.execute("add", 5)).toBe(5);
       expect(first.status.value.conflicts).toEqual([second.status.value.instance]);
     }));
 });
@@ -258,10 +259,9 @@ describe("under partitions, stalls, lost connections and slow links", () => {
           const tuning = { snapshotEntries: 40, snapshotTrailing: 4 };
           const members = await Promise.all(
             nodes.map((node) =>
-              node.groups.join({
+              node.groups.join(Registers, {
                 key: testKey(),
                 preference: "normal",
-                machine: Registers,
                 storage: memoryStorage({ disk: new MemoryDisk() }),
                 timings: lanTimings,
                 founders: 5,
@@ -288,7 +288,7 @@ describe("under partitions, stalls, lost connections and slow links", () => {
               try {
                 const output =
                   input.kind === "read"
-                    ? (await member.query("read", { consistency: "strong" })).value
+                    ? (await member.query("read", undefined, { consistency: "strong" })).value
                     : await member.execute({ expected: 0, ...input });
                 if (input.kind === "read") seen = output;
                 history.push({
@@ -343,14 +343,14 @@ describe("a group under load", () => {
         const leader = leaderOf(members);
         const others = followersOf(members);
         const given = Promise.all(
-          Array.from({ length: 100 }, () => at(others, round % 2).execute({ add: 1 })),
+          Array.from({ length: 100 }, () => at(others, round % 2).execute("add", 1)),
         );
         await cluster.sleep(round * 3);
         const cut = cluster.memory.partition([nodeOf(nodes, leader).peer]);
         sum += (await given).length;
         cut[Symbol.dispose]();
         await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
-        const { value } = await leader.query("total", { consistency: "strong" });
+        const { value } = await leader.query("total", undefined, { consistency: "strong" });
         expect(value).toBe(sum);
       }
     }));

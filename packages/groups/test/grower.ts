@@ -76,10 +76,9 @@ export class Member<Node extends { readonly peer: PeerId; readonly groups: Group
       ...storage,
       open: async (opening) => this.#watched(await storage.open(opening)),
     };
-    this.#group = await this.node.groups.join({
+    this.#group = await this.node.groups.join(Grower, {
       preference: "normal",
       key: testKey(),
-      machine: Grower,
       storage: watched,
       timings,
       founders,

@@ -38,7 +38,7 @@ async function withStranger(
     const { context, discovery } = await cluster.manual();
     await discovery.when.discovered({ atLeast: 2 });
     await test(cluster, context, leaderOf(members));
-    expect(await leaderOf(members).execute({ add: 1 })).toBe(1);
+    expect(await leaderOf(members).execute("add", 1)).toBe(1);
   });
 }
 
@@ -227,8 +227,8 @@ describe("a peer that may only read", () => {
   const readOnly = async (cluster: Cluster) => {
     const node = await cluster.node();
     const machine = { ...Counter, allow: { write: ({ peer }: PeerInfo) => peer === node.peer } };
-    const group = await node.groups.join({ key: testKey(), machine });
-    await group.execute({ add: 3 });
+    const group = await node.groups.join(machine, { key: testKey() });
+    await group.execute("add", 3);
     const { context } = await cluster.manual();
     await node.discovery.when.discovered({ atLeast: 1 });
     await cluster.sleep(2_000); // until the leader has nothing of its own to append
@@ -269,9 +269,9 @@ describe("a peer that may only read", () => {
     inCluster(async (cluster) => {
       const { machine } = await readOnly(cluster);
       const { groups } = await cluster.node();
-      const copy = await groups.join({ key: testKey(), machine, preference: "observer" });
-      await expect(copy.execute({ add: 1 })).rejects.toMatchObject({ code: "NOT_ALLOWED" });
-      expect((await copy.query("total", { consistency: "strong" })).value).toBe(3);
+      const copy = await groups.join(machine, { key: testKey(), preference: "observer" });
+      await expect(copy.execute("add", 1)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+      expect((await copy.query("total", undefined, { consistency: "strong" })).value).toBe(3);
     }));
 
   it("is not believed when it claims to know another instance of the group", () =>
@@ -309,7 +309,7 @@ describe("a peer that announces a group without being a member", () => {
       const node = await cluster.node();
       await node.discovery.when.discovered({ atLeast: 1 });
       const allow = async ({ peer }: PeerInfo) => peer !== stranger;
-      const group = await node.groups.join({ key: testKey(), machine: Counter, allow });
+      const group = await node.groups.join(Counter, { key: testKey(), allow });
       await cluster.until(() => group.status.value.online, 10_000);
     }));
 
@@ -319,7 +319,7 @@ describe("a peer that announces a group without being a member", () => {
       const offer = discovery.offer("group.member", identity.announced);
       const node = await cluster.node();
       await node.discovery.when.discovered({ atLeast: 1 });
-      const group = await node.groups.join({ key: testKey(), machine: Counter });
+      const group = await node.groups.join(Counter, { key: testKey() });
       await cluster.until(() => group.status.value.reason?.includes(stranger) === true, 10_000);
       offer[Symbol.dispose]();
       await cluster.until(() => group.status.value.online, 10_000);
@@ -331,7 +331,7 @@ describe("a peer that announces a group without being a member", () => {
       stranger.discovery.offer("group.member", identity.announced);
       const node = await cluster.node();
       await node.discovery.when.discovered({ atLeast: 1 });
-      const group = await node.groups.join({ key: testKey(), machine: Counter });
+      const group = await node.groups.join(Counter, { key: testKey() });
       await cluster.until(() => group.status.value.online, 10_000);
     }));
 });

@@ -110,7 +110,7 @@ it.each(["its old log", "a new log"])("a node that has left joins again with %s"
       const back = await cluster.join(nodeOf(nodes, going), { storage, founders: 3 });
       expect(back.me === going.me).toBe(log === "its old log");
       await cluster.until(() => lists(leader, back) && back.status.value.online, 10_000);
-      expect(await back.execute({ add: 1 })).toBe(1);
+      expect(await back.execute("add", 1)).toBe(1);
       await cluster.sleep(2_000);
       expect(lists(leader, back)).toBe(true);
     },

@@ -35,10 +35,10 @@ describe.each(["disk", "memory"] as const)("the only named founder (%s)", (kind)
   it("bootstraps the group at once, and is online at once after a restart", () =>
     inCluster(async (cluster) => {
       const lone = await processOf(cluster, kind);
-      expect(await cluster.within(atOnceMs, lone.group.execute({ add: 1 }))).toBe(1);
+      expect(await cluster.within(atOnceMs, lone.group.execute("add", 1))).toBe(1);
       await lone.node.close();
       await lone.startAgain("none");
-      const total = await cluster.within(atOnceMs, lone.group.execute({ add: 1 }));
+      const total = await cluster.within(atOnceMs, lone.group.execute("add", 1));
       expect(total).toBe(kind === "disk" ? 2 : 1);
     }));
 
@@ -49,19 +49,19 @@ describe.each(["disk", "memory"] as const)("the only named founder (%s)", (kind)
       await cluster.within(5_000, second.group.when.settled());
       await cluster.sleep(5_000);
       cluster.kill(second.node);
-      expect(await cluster.within(atOnceMs, first.group.execute({ add: 1 }))).toBe(1);
+      expect(await cluster.within(atOnceMs, first.group.execute("add", 1))).toBe(1);
     }));
 
   it("loses nothing and does not wait when it restarts beside a spare", () =>
     inCluster(async (cluster) => {
       const first = await processOf(cluster, kind);
       const second = await processOf(cluster, kind, first.node);
-      await cluster.within(5_000, second.group.execute({ add: 1 }));
+      await cluster.within(5_000, second.group.execute("add", 1));
       await cluster.sleep(5_000);
       await cluster.within(1_000, first.node.close());
       await first.startAgain();
-      expect(await cluster.within(2_000, first.group.execute({ add: 1 }))).toBe(2);
-      expect(await second.group.execute({ add: 1 })).toBe(3);
+      expect(await cluster.within(2_000, first.group.execute("add", 1))).toBe(2);
+      expect(await second.group.execute("add", 1)).toBe(3);
     }));
 
   it("grows to three voters, and then each member can be restarted in turn", () =>
@@ -75,12 +75,12 @@ describe.each(["disk", "memory"] as const)("the only named founder (%s)", (kind)
       const { instance } = first.group.status.value;
       for (const [index, process] of all.entries()) {
         await process.node.close();
-        expect(await at(all, (index + 1) % 3).group.execute({ add: 1 })).toBe(index + 1);
+        expect(await at(all, (index + 1) % 3).group.execute("add", 1)).toBe(index + 1);
         await process.startAgain();
         await cluster.until(isWhole, 30_000);
       }
       cluster.kill(first.node);
-      expect(await at(all, 1).group.execute({ add: 1 })).toBe(4);
+      expect(await at(all, 1).group.execute("add", 1)).toBe(4);
       expect(at(all, 1).group.status.value.instance).toBe(instance);
     }));
 });
@@ -98,7 +98,7 @@ it("a lone voter gives its spares a vote although it commits faster than they ca
       const first = await processOf(cluster, "disk");
       let isBusy = true;
       const load = (async () => {
-        for (; isBusy; await cluster.sleep(30)) await first.group.execute({ add: 1 });
+        for (; isBusy; await cluster.sleep(30)) await first.group.execute("add", 1);
       })();
       for (let count = 0; count < 2; count++) await processOf(cluster, "disk", first.node);
       await cluster.until(() => votersOf(first.group) === 3, 10_000);

@@ -65,22 +65,21 @@ it("the previous version applies until all members know the next one; then all s
     const nodes = await cluster.nodes(3);
     const storages = nodes.map(() => memoryStorage());
     const [n0, n1, n2] = nodes as [Node, Node, Node];
-    const first = (node: Node, at: number) =>
-      node.groups.join({ ...options(storages[at]), machine: First });
+    const first = (node: Node, at: number) => node.groups.join(First, { ...options(storages[at]) });
     const second = (node: Node, at: number) =>
-      node.groups.join({ ...options(storages[at]), machine: Second });
+      node.groups.join(Second, { ...options(storages[at]) });
     const a = await second(n0, 0);
     const b = await second(n1, 1);
     const old = await first(n2, 2);
     await cluster.within(20_000, Promise.all([a, b, old].map((one) => one.when.online())));
     expect(new Set([a.id, b.id, old.id]).size).toBe(1);
-    expect(await old.execute({ add: 2 })).toBe(2);
-    expect(await a.execute({ add: 3 })).toBe(5);
+    expect(await old.execute("add", 2)).toBe(2);
+    expect(await a.execute("add", 3)).toBe(5);
     await expect(a.execute({ times: 2 })).rejects.toMatchObject({
       code: "INVALID_VALUE",
       message: expect.stringContaining("version 1 of 'sum'"),
     });
-    for (let n = 0; n < 300; n++) await old.execute({ add: 1 });
+    for (let n = 0; n < 300; n++) await old.execute("add", 1);
     await cluster.sleep(2_000);
     const states = [a, b, old].map(({ status }) => status.value.state);
     expect(states).toEqual(["running", "running", "running"]);
@@ -90,18 +89,18 @@ it("the previous version applies until all members know the next one; then all s
     await cluster.within(20_000, upgraded.when.online());
     const isSwitched = async () => (await a.execute({ times: 2 }).catch(() => 0)) > 0;
     while (!(await isSwitched())) await cluster.sleep(100);
-    expect(await upgraded.execute({ add: 1 })).toBe(611);
+    expect(await upgraded.execute("add", 1)).toBe(611);
     for (const one of [a, b, upgraded]) {
-      expect((await one.query("total", { consistency: "strong" })).value).toBe(611);
+      expect((await one.query("total", undefined, { consistency: "strong" })).value).toBe(611);
     }
 
     // A new member gets the state of the second version from a snapshot, and one of the old release stops.
-    for (let n = 0; n < 100; n++) await a.execute({ add: 1 });
+    for (let n = 0; n < 100; n++) await a.execute("add", 1);
     const [n3, n4] = [await cluster.node(), await cluster.node()];
-    const late = await n3.groups.join({ ...options(), machine: Second });
+    const late = await n3.groups.join(Second, { ...options() });
     await cluster.within(20_000, late.when.online());
-    expect((await late.query("total", { consistency: "strong" })).value).toBe(711);
-    const outdated = await n4.groups.join({ ...options(), machine: First });
+    expect((await late.query("total", undefined, { consistency: "strong" })).value).toBe(711);
+    const outdated = await n4.groups.join(First, { ...options() });
     await expect(cluster.within(30_000, outdated.when.online())).rejects.toMatchObject({
       code: "INCOMPATIBLE",
     });
@@ -116,11 +115,11 @@ it("a member with too many commands in flight announces its version later", () =
   inCluster(async (cluster) => {
     const node = await cluster.node();
     const alone = { ...options(), founders: 1 };
-    const old = await node.groups.join({ ...alone, machine: First });
-    await old.execute({ add: 0 });
+    const old = await node.groups.join(First, { ...alone });
+    await old.execute("add", 0);
     await old.close();
-    const group = await node.groups.join({ ...alone, machine: Second });
-    const sent = Array.from({ length: 4_096 }, () => group.execute({ add: 1 }));
+    const group = await node.groups.join(Second, { ...alone });
+    const sent = Array.from({ length: 4_096 }, () => group.execute("add", 1));
     await cluster.within(20_000, Promise.all(sent));
     while ((await group.execute({ times: 2 }).catch(() => 0)) === 0) await cluster.sleep(100);
     expect((await group.query("total")).value).toBe(8_192);

@@ -39,7 +39,7 @@ test("metrics say how many members may fail, and when a group cannot write", () 
     }
     const [member] = await Promise.all(members);
     await cluster.until(() => meters.every(({ group }) => `${group}` === "0,1,0,0"), 20_000);
-    await member?.execute({ add: 1 });
+    await member?.execute("add", 1);
     expect(meters[0]?.all.get("mosaik_group_log_write_seconds")).toBeGreaterThan(0);
     cluster.kill(at(nodes, 2));
     await cluster.until(() => `${meters[0]?.group}` === "0,0,0,0", 20_000);
@@ -58,7 +58,7 @@ test("metrics say that a disk failed and a member stopped", () =>
     const member = await cluster.join(node, { storage: memoryStorage({ disk }) });
     await cluster.within(10_000, member.when.online());
     isBroken = true;
-    await expect(member.execute({ add: 1 })).rejects.toThrow();
+    await expect(member.execute("add", 1)).rejects.toThrow();
     expect(meter.group.slice(0, 3)).toEqual([1, 0, 1]);
     expect(meter.all.get("mosaik_group_storage_errors_total io")).toBe(1);
   }));

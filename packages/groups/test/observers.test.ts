@@ -64,7 +64,7 @@ describe("many observers", () => {
   it("have links to two members each, which share them evenly and do not list them", () =>
     inCluster(async (cluster) => {
       const { members } = await cluster.group(3);
-      await at(members, 0).execute({ add: 7 });
+      await at(members, 0).execute("add", 7);
       const observers = await observe(cluster, 40);
       await cluster.until(() => observers.every(({ group }) => group.status.value.online), 20_000);
       expect(await totalsOf(observers)).toEqual([7]);
@@ -102,15 +102,15 @@ describe("many observers", () => {
       await cluster.until(() => observers.every(({ group }) => group.status.value.online), 20_000);
       const leader = leaderOf(members);
       const rest = members.filter((member) => member !== leader);
-      await leader.execute({ add: 1 });
+      await leader.execute("add", 1);
       cluster.kill(nodeOf(nodes, leader));
-      for (let count = 0; count < 50; count++) await at(rest, 0).execute({ add: 1 });
+      for (let count = 0; count < 50; count++) await at(rest, 0).execute("add", 1);
       const { commit } = at(rest, 0).status.value;
       await cluster.until(() => haveApplied(commit, observers), 20_000);
       expect(await totalsOf(observers)).toEqual([51]);
       const sources = new Set(observers.map(({ group }) => group.status.value.source));
       expect(sources.has(leader.me)).toBe(false);
-      expect(await at(observers, 0).group.execute({ add: 1 })).toBe(52);
+      expect(await at(observers, 0).group.execute("add", 1)).toBe(52);
     }));
 
   it.each([1, 3])(
@@ -119,7 +119,7 @@ describe("many observers", () => {
       inCluster(async (cluster) => {
         await cluster.node(); // the seed of the observers
         const before = await cluster.group(founders);
-        await at(before.members, 0).execute({ add: 1 });
+        await at(before.members, 0).execute("add", 1);
         const observers = await observe(cluster, 10);
         await cluster.until(
           () => observers.every(({ group }) => group.status.value.online),
@@ -129,7 +129,7 @@ describe("many observers", () => {
         expect(await totalsOf(observers)).toEqual([1]); // they keep the old state until there is a new one
 
         const after = await cluster.group(founders);
-        await at(after.members, 0).execute({ add: 10 });
+        await at(after.members, 0).execute("add", 10);
         const { instance, commit } = at(after.members, 0).status.value;
         const follow = ({ group: { status } }: Observer): boolean =>
           status.value.instance === instance && status.value.applied >= commit;

@@ -17,7 +17,7 @@ const votersOf = ({ status }: CounterGroup): number =>
 async function timeToWrite(cluster: Cluster, member: CounterGroup): Promise<number> {
   const clock = cluster.world.clock();
   const beganMs = clock.monotonic();
-  await member.execute({ add: 1 });
+  await member.execute("add", 1);
   return clock.monotonic() - beganMs;
 }
 
@@ -41,11 +41,11 @@ describe("a group is bootstrapped once", () => {
           nodes.map((node) => cluster.join(node, { timings: groupTimings })),
         );
         await Promise.all(members.map((member) => member.when.online()));
-        await Promise.all(members.map((member, index) => member.execute({ add: 10 ** index })));
+        await Promise.all(members.map((member, index) => member.execute("add", 10 ** index)));
         await cluster.until(() => members.every(({ status }) => status.value.settled), 60_000);
         expect(instancesOf(members)).toHaveLength(1);
         const answers = await Promise.all(
-          members.map((member) => member.query("total", { consistency: "strong" })),
+          members.map((member) => member.query("total", undefined, { consistency: "strong" })),
         );
         expect(answers.map(({ value }) => value)).toEqual([111, 111, 111]);
       },
@@ -59,7 +59,7 @@ describe("a group is bootstrapped once", () => {
       for (let at = 0; at < 64; at++)
         large.discovery.offer("group.member", digest("other", `${at}`));
       const first = await cluster.join(large, { storage: durable() });
-      await cluster.within(5_000, first.execute({ add: 1 }));
+      await cluster.within(5_000, first.execute("add", 1));
       await cluster.until(() => newcomer.discovery.info(large.peer)?.more !== undefined);
 
       const cut = cluster.memory.partition([large.peer], [newcomer.peer]);
@@ -70,7 +70,7 @@ describe("a group is bootstrapped once", () => {
         reason: `${large.peer} was asked whether it is in the group, and has not answered yet`,
       });
       cut[Symbol.dispose]();
-      expect(await cluster.within(20_000, second.execute({ add: 10 }))).toBe(11);
+      expect(await cluster.within(20_000, second.execute("add", 10))).toBe(11);
       expect(instancesOf([first, second])).toHaveLength(1);
     }));
 
@@ -99,7 +99,7 @@ describe("a group is bootstrapped once", () => {
           const options = () => (kind === "disks" ? { storage: durable() } : {});
           const first = await cluster.join(one, options());
           await first.when.online();
-          await first.execute({ add: 1 });
+          await first.execute("add", 1);
           const second = await cluster.join(other, options());
           await cluster.until(() => second.status.value.instance !== "");
           expect(second.status.value.lastIndex).toBe(0);
@@ -280,7 +280,7 @@ describe("voters", () => {
         code: "NO_QUORUM",
         message: expect.stringContaining("cannot leave"),
       });
-      expect(await at(members, 1).execute({ add: 2 })).toBe(2);
+      expect(await at(members, 1).execute("add", 2)).toBe(2);
     }));
 
   it(
@@ -321,7 +321,7 @@ describe("scaling in", () => {
             members.push(await cluster.join(node, { storage: durable(), founders: 3 }));
           }
           await cluster.until(() => members.every(({ status }) => status.value.settled), 60_000);
-          await at(members, 0).execute({ add: 1 });
+          await at(members, 0).execute("add", 1);
           const stay = [0, 5, 8];
           await Promise.all(
             nodes.filter((_, index) => !stay.includes(index)).map((one) => one.close()),
@@ -329,7 +329,7 @@ describe("scaling in", () => {
           const staying = stay.map((index) => at(members, index));
           await cluster.until(() => staying.every(({ status }) => status.value.settled), 20_000);
           expect(staying.map(votersOf)).toEqual([3, 3, 3]);
-          expect(await at(staying, 2).execute({ add: 1 })).toBe(2);
+          expect(await at(staying, 2).execute("add", 1)).toBe(2);
         },
         { seed, latencyMs: [20, 60] },
       ),
@@ -355,7 +355,7 @@ it("`settled` does not change with each command", () =>
     for (const [index, { status }] of members.entries()) {
       status.subscribe(({ settled }) => void at(seen, index).add(settled));
     }
-    for (let count = 0; count < 100; count++) await at(members, count % 3).execute({ add: 1 });
+    for (let count = 0; count < 100; count++) await at(members, count % 3).execute("add", 1);
     expect(seen.map((values) => [...values])).toEqual([[true], [true], [true]]);
   }));
 
@@ -379,7 +379,7 @@ describe("a rolling restart of members in memory", () => {
         members[round] = member;
         await cluster.within(60_000, member.when.settled());
       }
-      const answer = await at(members, 0).query("total", { consistency: "strong" });
+      const answer = await at(members, 0).query("total", undefined, { consistency: "strong" });
       expect(answer.value).toBe(total);
       expect(votersOf(at(members, 0))).toBe(3);
     }),
@@ -402,7 +402,7 @@ it(
     inCluster(async (cluster) => {
       const tuning = { snapshotEntries: 20, snapshotTrailing: 2 };
       const { nodes, members } = await cluster.group(3, { tuning });
-      for (let count = 0; count < 50; count++) await at(members, 0).execute({ add: 1 });
+      for (let count = 0; count < 50; count++) await at(members, 0).execute("add", 1);
       const keys = nodes.map((node) => cluster.keyOf(node));
       for (const node of nodes.slice(1)) cluster.kill(node);
       const again = [];
@@ -413,7 +413,9 @@ it(
       const all = [at(members, 0), ...again];
       await cluster.until(() => all.every(({ status }) => status.value.settled), 60_000);
       expect(instancesOf(all)).toHaveLength(1);
-      const answers = all.map((member) => member.query("total", { consistency: "strong" }));
+      const answers = all.map((member) =>
+        member.query("total", undefined, { consistency: "strong" }),
+      );
       expect((await Promise.all(answers)).map(({ value }) => value)).toEqual([50, 50, 50]);
     }),
 );

@@ -66,9 +66,8 @@ class InspectedNetwork {
   /** Joins the group of counters with a disk, or in memory. */
   join(node: Node, disk: MemoryDisk | undefined, founders: number): Promise<CounterGroup> {
     const storage = disk ? memoryStorage({ disk }) : node.groups.storage;
-    return node.groups.join({
+    return node.groups.join(Counter, {
       key: testKey(),
-      machine: Counter,
       founders,
       timings: lanTimings,
       storage,
@@ -120,7 +119,9 @@ function inspect(from: Node, peer: PeerId) {
 }
 
 const totalsOf = async (members: readonly CounterGroup[]): Promise<number[]> => {
-  const answers = members.map((member) => member.query("total", { consistency: "strong" }));
+  const answers = members.map((member) =>
+    member.query("total", undefined, { consistency: "strong" }),
+  );
   return (await Promise.all(answers)).map(({ value }) => value);
 };
 
@@ -140,8 +141,8 @@ test.each([1, 2, 3, 4, 5])(
       await Promise.all(members.map(({ when }) => world.within(20_000, when.settled())));
       const kept = at(members, 0);
       const other = at(members, 2);
-      await kept.execute({ add: 1 });
-      await other.execute({ add: 10 });
+      await kept.execute("add", 1);
+      await other.execute("add", 10);
       at(nodes, 2).discovery.addEntry(at(nodes, 0).discovery.signedEntry);
       const isSplit = (): boolean =>
         members.every(({ status }) => status.value.conflicts.length === 1);
@@ -161,7 +162,7 @@ test.each([1, 2, 3, 4, 5])(
       expect(await tell(2, 1_000)).toMatchObject({ outcome: "moved", archive: `${group}.former` });
       await Promise.all(members.map(({ when }) => world.within(60_000, when.settled())));
       for (const member of members) expect(member.status.value.instance).toBe(instance);
-      expect(await other.execute({ add: 100 })).toBe(101);
+      expect(await other.execute("add", 100)).toBe(101);
       expect(other.status.value.term).toBeGreaterThanOrEqual(term);
       while (members.some(({ status }) => status.value.conflicts.length > 0))
         await world.sleep(100);
@@ -179,7 +180,7 @@ test.each([1, 2, 3, 4, 5])(
     const network = new InspectedNetwork(seed);
     await network.run(async () => {
       const { keys, nodes, disks, members } = await network.group();
-      for (let count = 0; count < 30; count++) await at(members, count % 3).execute({ add: 1 });
+      for (let count = 0; count < 30; count++) await at(members, count % 3).execute("add", 1);
       const [first, survivor] = [at(nodes, 0), at(members, 0)];
       await using client = await inspect(first, first.peer);
       const recover = () => client.act(RecoverAction, { group: survivor.id });
@@ -192,13 +193,13 @@ test.each([1, 2, 3, 4, 5])(
       await network.until(() => !survivor.status.value.online);
       await network.world.sleep(5_000);
       const before = survivor.status.value.instance;
-      const pending = survivor.execute({ add: 100 }).catch((error) => error.code);
+      const pending = survivor.execute("add", 100).catch((error) => error.code);
       const { instance } = await recover();
       expect(await pending).toBe("NO_QUORUM");
       expect(instance).not.toBe(before);
       await network.world.within(5_000, survivor.when.online());
       expect(await totalsOf([survivor])).toEqual([30]);
-      expect(await survivor.execute({ add: 1 })).toBe(31);
+      expect(await survivor.execute("add", 1)).toBe(31);
 
       // One disk was not lost after all: its member gives its log up, and archives it.
       const late = await network.start(3, ["/memory/1"], keys[2]);
@@ -249,10 +250,10 @@ test.each([
       const survivors = kinds.map((kind, place) =>
         kind === "voter" ? at(voters, place) : at(spares, place - 1),
       );
-      await leader.member.execute({ add: 1 });
+      await leader.member.execute("add", 1);
       await world.sleep(200);
       if (behind !== undefined) network.isolate([at(survivors, behind).node]);
-      await leader.member.execute({ add: 1 });
+      await leader.member.execute("add", 1);
       await world.sleep(200);
       for (const one of all) if (!survivors.includes(one)) network.kill(one.node);
       network.isolate([]);
@@ -313,15 +314,15 @@ test.each([
       const observer = { key: testKey(), machine: Counter, preference: "observer" } as const;
       const all = [...members, await screen.groups.join({ ...observer, timings: lanTimings })];
       await network.settled(all);
-      await restoring.execute({ add: 7 });
+      await restoring.execute("add", 7);
       const file = await fileOf(node, restoring);
-      await at(members, (place + 1) % 3).execute({ add: 100 });
+      await at(members, (place + 1) % 3).execute("add", 100);
 
       let isBusy = true;
       const errors = new Set<string>();
       const load = all.map(async (member) => {
         while (isBusy) {
-          const calls = [member.execute({ add: 0 }), totalsOf([member])];
+          const calls = [member.execute("add", 0), totalsOf([member])];
           for (const result of await Promise.allSettled(calls)) {
             if (result.status === "rejected") errors.add(result.reason.code);
           }
@@ -341,7 +342,7 @@ test.each([
       await Promise.all(load);
       expect(["UNKNOWN_OUTCOME", "NO_QUORUM"]).toEqual(expect.arrayContaining([...errors]));
       expect(await totalsOf(all)).toEqual([7, 7, 7, 7]);
-      expect(await at(all, 3).execute({ add: 1 })).toBe(8);
+      expect(await at(all, 3).execute("add", 1)).toBe(8);
       expect(restoring.status.value.term).toBeGreaterThan(before.term);
       expect(restoring.status.value.applied).toBeGreaterThan(before.applied);
       await Promise.all([...nodes, screen].map((one) => one.close()));
@@ -355,7 +356,7 @@ test("commands that were on their way to a leader do not reach the state that it
     const { nodes, members } = await network.group();
     const place = members.findIndex(({ status }) => status.value.role === "leader");
     const [node, restoring] = [at(nodes, place), at(members, place)];
-    await restoring.execute({ add: 7 });
+    await restoring.execute("add", 7);
     const file = await fileOf(node, restoring);
     const { instance } = restoring.status.value;
     await using client = await inspect(node, node.peer);
@@ -363,7 +364,7 @@ test("commands that were on their way to a leader do not reach the state that it
     const restored = uploadSnapshot(client, restoring.id, file);
     const calls: Promise<unknown>[] = [];
     while (restoring.status.value.instance === instance) {
-      for (const member of members) calls.push(member.execute({ add: 1 }).catch(() => {}));
+      for (const member of members) calls.push(member.execute("add", 1).catch(() => {}));
       await network.world.sleep(1);
     }
     await Promise.all([restored, ...calls]);
@@ -378,9 +379,9 @@ test("members that were away during two restores follow when they return, althou
   await network.run(async () => {
     const { keys, nodes, disks, members } = await network.group();
     const [node, restoring] = [at(nodes, 0), at(members, 0)];
-    await restoring.execute({ add: 7 });
+    await restoring.execute("add", 7);
     const file = await fileOf(node, restoring);
-    await restoring.execute({ add: 100 });
+    await restoring.execute("add", 100);
     await Promise.all(nodes.slice(1).map((one) => one.close()));
     await using client = await inspect(node, node.peer);
     await uploadSnapshot(client, restoring.id, file);
@@ -407,7 +408,7 @@ test("a file that cannot be restored is refused, and changes nothing", async () 
     const { nodes, members } = await network.group();
     const [node, member] = [at(nodes, 0), at(members, 0)];
     const file = await fileOf(node, member);
-    await member.execute({ add: 107 });
+    await member.execute("add", 107);
     const { instance } = member.status.value;
     const head = await verifySnapshot(file);
     await using client = await inspect(node, node.peer);

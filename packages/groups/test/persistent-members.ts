@@ -120,7 +120,7 @@ export class NotesMember {
   }
 
   async notes(consistency: "weak" | "strong" = "strong"): Promise<string[]> {
-    return (await this.group.query("all", { consistency })).value;
+    return (await this.group.query("all", undefined, { consistency })).value;
   }
 
   /** The names of its files that begin with a prefix. */

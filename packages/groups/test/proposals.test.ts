@@ -25,13 +25,19 @@ describe("proposals", () => {
   it("are refused if they are too large or too many, and the others keep their order", () =>
     inCluster(async (cluster) => {
       const member = at(followersOf((await cluster.group(3)).members), 0);
-      await expect(member.propose({ fail: "x".repeat(600_000) })).rejects.toMatchObject({
+      await expect(
+        member.propose({ name: "fail", input: "x".repeat(600_000) }),
+      ).rejects.toMatchObject({
         code: "TOO_LARGE",
       });
-      const pending = Array.from({ length: commandsMax }, () => member.propose({ add: 1 }));
-      await expect(member.propose({ add: 1 })).rejects.toMatchObject({ code: "OVERLOADED" });
+      const pending = Array.from({ length: commandsMax }, () =>
+        member.propose({ name: "add", input: 1 }),
+      );
+      await expect(member.propose({ name: "add", input: 1 })).rejects.toMatchObject({
+        code: "OVERLOADED",
+      });
       expect(await Promise.all(pending)).toEqual(pending.map((_, index) => index + 1));
-      expect(await member.propose({ add: 1 })).toBe(commandsMax + 1);
+      expect(await member.propose({ name: "add", input: 1 })).toBe(commandsMax + 1);
     }));
 
   it("end as soon as their leader is lost, and are not sent again", () =>
@@ -40,14 +46,18 @@ describe("proposals", () => {
       const leader = leaderOf(members);
       const other = at(followersOf(members), 0);
       const cut = cluster.memory.partition(peersOf([leader]));
-      await expect(cluster.within(1_000, leader.propose({ add: 10 }))).rejects.toMatchObject({
+      await expect(
+        cluster.within(1_000, leader.propose({ name: "add", input: 10 })),
+      ).rejects.toMatchObject({
         code: "UNKNOWN_OUTCOME",
       });
-      await expect(leader.propose({ add: 100 })).rejects.toMatchObject({ code: "NO_QUORUM" });
-      await other.execute({ add: 1 });
+      await expect(leader.propose({ name: "add", input: 100 })).rejects.toMatchObject({
+        code: "NO_QUORUM",
+      });
+      await other.execute("add", 1);
       cut[Symbol.dispose]();
       await leader.when.settled();
-      expect(await leader.propose({ add: 1 })).toBe(2);
+      expect(await leader.propose({ name: "add", input: 1 })).toBe(2);
     }));
 
   it("of a follower are not disturbed when another member joins", () =>
@@ -55,7 +65,7 @@ describe("proposals", () => {
       const member = at(followersOf((await cluster.group(3)).members), 0);
       const newcomer = await cluster.join(at(await cluster.nodes(1), 0), { founders: 3 });
       for (let total = 1; !newcomer.status.value.settled; total++)
-        expect(await member.propose({ add: 1 })).toBe(total);
+        expect(await member.propose({ name: "add", input: 1 })).toBe(total);
     }));
 
   it("that the leader refuses during a transfer are known not to be applied", () =>
@@ -63,8 +73,10 @@ describe("proposals", () => {
       const { members } = await cluster.group(3);
       const leader = leaderOf(members);
       leader.transferLeadership(at(followersOf(members), 0).me);
-      await expect(leader.propose({ add: 1 })).rejects.toMatchObject({ code: "NO_QUORUM" });
-      expect((await leader.query("total", strong)).value).toBe(0);
+      await expect(leader.propose({ name: "add", input: 1 })).rejects.toMatchObject({
+        code: "NO_QUORUM",
+      });
+      expect((await leader.query("total", undefined, strong)).value).toBe(0);
     }));
 
   it("take effect once when several members carry them over to another instance", () =>
@@ -74,13 +86,13 @@ describe("proposals", () => {
       const cut = cluster.memory.partition(at(pairs, 0).map(({ peer }) => peer));
       const members = await Promise.all(nodes.map((node) => cluster.join(node, { founders: 2 })));
       await Promise.all(members.map(({ when }) => when.settled()));
-      for (const member of members) await member.propose({ add: 1 });
+      for (const member of members) await member.propose({ name: "add", input: 1 });
       const instances = () => new Set(members.map(({ status }) => status.value.instance)).size;
       expect(instances()).toBe(2);
       cut[Symbol.dispose]();
       await cluster.until(() => instances() === 1, 120_000);
       for (const member of members) await member.readBarrier();
-      for (const member of members) expect(await member.propose({ add: 0 })).toBe(4);
+      for (const member of members) expect(await member.propose({ name: "add", input: 0 })).toBe(4);
     }));
 });
 
@@ -98,7 +110,7 @@ describe("the read barrier", () => {
       const { members } = await cluster.group(3);
       const leader = leaderOf(members);
       for (const follower of followersOf(members)) {
-        const total = await leader.propose({ add: 1 });
+        const total = await leader.propose({ name: "add", input: 1 });
         await follower.readBarrier();
         expect((await follower.query("total")).value).toBe(total);
       }
@@ -114,7 +126,7 @@ it("the status follows every command, and the overview follows with the heartbea
     using _counting = member.overview.subscribe(() => changes++);
     const before = member.status.value.applied;
     for (let count = 1; count <= 20; count++) {
-      await member.propose({ add: 1 });
+      await member.propose({ name: "add", input: 1 });
       expect(member.status.value.applied).toBe(before + count);
     }
     expect(changes).toBeLessThanOrEqual(1);

@@ -29,7 +29,7 @@ class Pauses {
     let lastMs = clock.monotonic();
     const write = (): void => {
       for (const member of members()) {
-        const written = member.execute({ add: 0 }).then(() => {
+        const written = member.execute("add", 0).then(() => {
           const now = clock.monotonic();
           this.longestMs = Math.max(this.longestMs, now - lastMs);
           lastMs = now;
@@ -62,7 +62,7 @@ it("new features wait for the last member to be upgraded; if it goes back, it is
 
     const former = await startLast(groups());
     await cluster.until(() => others.every(({ status }) => status.value.settled), 60_000);
-    expect(await former.member.execute({ add: 1 })).toBe(1);
+    expect(await former.member.execute("add", 1)).toBe(1);
     await cluster.sleep(10_000);
     expect(versions()).toEqual([1, 1]);
 
@@ -77,7 +77,7 @@ it("new features wait for the last member to be upgraded; if it goes back, it is
     expect(at(status.value.alarms, 0).reason).toBe(
       "the group uses version 2 of its protocol, and this member knows 1: install the release of the others",
     );
-    expect(await at(others, 0).execute({ add: 1 })).toBe(2);
+    expect(await at(others, 0).execute("add", 1)).toBe(2);
     await cluster.sleep(30_000);
     expect(lines.filter((line) => line === refused)).toHaveLength(1);
   }));
@@ -134,7 +134,7 @@ it(
         expect(statuses().map(({ version }) => version)).toEqual([1, 1, 1]);
         all[place] = await start(place, release());
         await settled();
-        for (const { member } of all) expect(await member.execute({ add: 1 })).toBe(++total);
+        for (const { member } of all) expect(await member.execute("add", 1)).toBe(++total);
       }
       await cluster.until(() => statuses().every(({ version }) => version === 2));
       await cluster.sleep(1_000);
@@ -150,7 +150,7 @@ it("a log at a later feature level is refused, and is complete when its release 
       cluster.start({ discovery: discovery(), groups: service }, { secretKey });
     const upgraded = await start(nextGroups());
     const member = await cluster.join(upgraded, { storage });
-    await member.execute({ add: 1 });
+    await member.execute("add", 1);
     await cluster.until(() => member.status.value.version === 2);
     await upgraded.close();
 
@@ -163,5 +163,5 @@ it("a log at a later feature level is refused, and is complete when its release 
     await downgraded.close();
 
     const again = await cluster.join(await start(nextGroups()), { storage });
-    expect(await again.execute({ add: 1 })).toBe(2);
+    expect(await again.execute("add", 1)).toBe(2);
   }));

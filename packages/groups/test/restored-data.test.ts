@@ -48,7 +48,7 @@ class Members {
 
   /** Executes a number of commands, each at another member. */
   async write(count: number): Promise<void> {
-    for (let one = 0; one < count; one++) await at(this.handles, one % 3).execute({ add: 1 });
+    for (let one = 0; one < count; one++) await at(this.handles, one % 3).execute("add", 1);
   }
 
   async settled(): Promise<void> {
@@ -58,11 +58,13 @@ class Members {
 
   /** A restored member that is back in time for the election may keep its data instead of giving it up (R19). */
   async electedWithout(place: number): Promise<void> {
-    await at(this.handles, (place + 1) % 3).execute({ add: 0 });
+    await at(this.handles, (place + 1) % 3).execute("add", 0);
   }
 
   async totals(): Promise<number[]> {
-    const asked = this.handles.map((one) => one.query("total", { consistency: "strong" }));
+    const asked = this.handles.map((one) =>
+      one.query("total", undefined, { consistency: "strong" }),
+    );
     return (await Promise.all(asked)).map(({ value }) => value);
   }
 
@@ -83,7 +85,7 @@ it("a member that starts again is online once it has what was acknowledged befor
     await members.write(3);
     const place = (members.handles.indexOf(leaderOf(members.handles)) + 1) % 3;
     members.kill(place);
-    await at(members.handles, (place + 1) % 3).execute({ add: 10 });
+    await at(members.handles, (place + 1) % 3).execute("add", 10);
     await members.start(place);
     const again = at(members.handles, place);
     await again.when.online();
@@ -149,7 +151,7 @@ describe("a member whose folder was restored to an older state", () => {
       await cluster.until(() =>
         members.handles.slice(0, 2).some(({ status }) => status.value.online),
       );
-      for (let count = 0; count < 20; count++) await at(members.handles, 0).execute({ add: 1 });
+      for (let count = 0; count < 20; count++) await at(members.handles, 0).execute("add", 1);
       members.kill(0);
       members.kill(1);
       at(members.disks, 1).restore(backup);
@@ -233,7 +235,7 @@ it("a group of one goes on after its folder was moved", () =>
   inCluster(async (cluster) => {
     const members = new Members(cluster);
     await members.begin(1);
-    await at(members.handles, 0).execute({ add: 4 });
+    await at(members.handles, 0).execute("add", 4);
     members.kill(0);
     at(members.disks, 0).restore(at(members.disks, 0).fork());
     await members.start(0);
@@ -284,7 +286,7 @@ describe("a member whose log is damaged", () => {
     inCluster(async (cluster) => {
       const members = new Members(cluster);
       await members.begin(1);
-      for (let count = 0; count < 30; count++) await at(members.handles, 0).execute({ add: 1 });
+      for (let count = 0; count < 30; count++) await at(members.handles, 0).execute("add", 1);
       members.kill(0);
       damage(members, 0);
       for (let restart = 0; restart < 2; restart++) {
@@ -302,7 +304,7 @@ describe("a member whose log is damaged", () => {
     inCluster(async (cluster) => {
       const members = new Members(cluster);
       await members.begin(1);
-      for (let count = 0; count < 30; count++) await at(members.handles, 0).execute({ add: 1 });
+      for (let count = 0; count < 30; count++) await at(members.handles, 0).execute("add", 1);
       members.kill(0);
       damage(members, 0);
       const disk = at(members.disks, 0);
@@ -326,9 +328,7 @@ describe("a member whose folder is removed while it runs", () => {
       await members.begin();
       await members.write(9);
       at(members.disks, 0).restore(new MemoryDisk());
-      await expect(at(members.handles, 0).execute({ add: 0 })).rejects.toThrow(
-        "the storage failed",
-      );
+      await expect(at(members.handles, 0).execute("add", 0)).rejects.toThrow("the storage failed");
       await members.settled();
       await members.write(9);
       await members.settled();
@@ -339,11 +339,9 @@ describe("a member whose folder is removed while it runs", () => {
     inCluster(async (cluster) => {
       const members = new Members(cluster);
       await members.begin(1);
-      await at(members.handles, 0).execute({ add: 1 });
+      await at(members.handles, 0).execute("add", 1);
       at(members.disks, 0).restore(new MemoryDisk());
-      await expect(at(members.handles, 0).execute({ add: 1 })).rejects.toThrow(
-        "the storage failed",
-      );
+      await expect(at(members.handles, 0).execute("add", 1)).rejects.toThrow("the storage failed");
       await cluster.sleep(30_000);
       expect(at(members.handles, 0).status.value).toMatchObject({
         instance: "",
@@ -374,7 +372,7 @@ describe("a cloned machine", () => {
           expect(twins.find(isHalted)?.status.value.reason).toContain(
             "another node with the secret key",
           );
-          for (let count = 0; count < 10; count++) await at(members.handles, 0).execute({ add: 1 });
+          for (let count = 0; count < 10; count++) await at(members.handles, 0).execute("add", 1);
           await node.close();
           await cluster.within(
             200_000,
@@ -405,7 +403,7 @@ describe("another node with the key of a member, while a third member is away", 
       const members = new Members(cluster, { minVoters: 3 });
       await members.begin();
       await meet(members, false);
-      expect(await at(members.handles, 1).execute({ add: 1 })).toBe(1);
+      expect(await at(members.handles, 1).execute("add", 1)).toBe(1);
     }));
 
   it("makes the member wait for all voters if it has joined, even after a restart", () =>

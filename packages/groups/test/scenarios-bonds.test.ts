@@ -65,9 +65,8 @@ describe("bonds", () => {
       const one = await cluster.join(a);
       const same = await cluster.join(b, { storage: memoryStorage() });
       const otherKey = await cluster.join(a, { key: testKey(2) });
-      const otherMachine = await a.groups.join({
+      const otherMachine = await a.groups.join(noMachine, {
         key: testKey(),
-        machine: noMachine,
         storage: memoryStorage(),
       });
       expect(same.id).toBe(one.id);
@@ -222,8 +221,8 @@ describe("joining", () => {
       expect(second.me).toBe(first.me);
       await cluster.within(20_000, second.when.online());
       await first.close();
-      expect(await second.execute({ add: 1 })).toBe(1);
-      await expect(first.execute({ add: 1 })).rejects.toMatchObject({ code: "CLOSED" });
+      expect(await second.execute("add", 1)).toBe(1);
+      await expect(first.execute("add", 1)).rejects.toMatchObject({ code: "CLOSED" });
       await second.close();
       expect(node.groups.joined).toEqual([one.id]);
     }));
@@ -234,9 +233,9 @@ describe("joining", () => {
       const leader = leaderOf(members);
       cluster.memory.partition(peersOf([leader]), peersOf(followersOf(members)));
       const codeOf = (call: Promise<unknown>) => call.catch((error: MosaikError) => error.code);
-      const sent = codeOf(leader.execute({ add: 1 }));
+      const sent = codeOf(leader.execute("add", 1));
       await cluster.sleep(10);
-      const unsent = codeOf(leader.execute({ add: 10 }));
+      const unsent = codeOf(leader.execute("add", 10));
       await leader.close();
       expect([await sent, await unsent]).toEqual(["UNKNOWN_OUTCOME", "CLOSED"]);
     }));
@@ -275,6 +274,6 @@ describe("joining", () => {
       const joining: Promise<CounterGroup> = cluster.join(node);
       await node.close();
       const group = await joining.catch(() => undefined);
-      if (group) await expect(group.execute({ add: 1 })).rejects.toMatchObject({ code: "CLOSED" });
+      if (group) await expect(group.execute("add", 1)).rejects.toMatchObject({ code: "CLOSED" });
     }));
 });

@@ -12,9 +12,13 @@ describe("feeding", () => {
       const leader = leaderOf(members);
       const [follower] = followersOf(members);
       if (!follower) throw new Error("too few nodes");
-      const first = await leader.feed({ add: 3 });
-      expect(await leader.feed({ add: 4 })).toBe(first + 1);
-      const last = await follower.feedMany([{ add: 1 }, { add: 2 }, { add: 5 }]);
+      const first = await leader.feed("add", 3);
+      expect(await leader.feed("add", 4)).toBe(first + 1);
+      const last = await follower.feedMany([
+        ["add", 1],
+        ["add", 2],
+        ["add", 5],
+      ]);
       expect(last).toBe(first + 2);
       for (const member of members) {
         await cluster.within(2_000, member.when.committed(last));
@@ -29,7 +33,7 @@ describe("executing", () => {
       const { members } = await cluster.group(3);
       const results = await Promise.all(
         members.map((member) =>
-          Promise.all(Array.from({ length: 40 }, () => member.execute({ add: 1 }))),
+          Promise.all(Array.from({ length: 40 }, () => member.execute("add", 1))),
         ),
       );
       for (const own of results) expect(own).toEqual([...own].sort((a, b) => a - b));
@@ -42,8 +46,15 @@ describe("executing", () => {
     inCluster(async (cluster) => {
       const { members } = await cluster.group(2);
       const batches = members.flatMap((member) => [
-        member.executeMany([{ add: 1 }, { add: 1 }, { add: 1 }]),
-        member.executeMany([{ add: 1 }, { add: 1 }]),
+        member.executeMany([
+          ["add", 1],
+          ["add", 1],
+          ["add", 1],
+        ]),
+        member.executeMany([
+          ["add", 1],
+          ["add", 1],
+        ]),
       ]);
       for (const results of await Promise.all(batches)) {
         const [first = 0] = results;
@@ -56,11 +67,17 @@ describe("executing", () => {
       const { members } = await cluster.group(2);
       const [one, two] = members;
       if (!one || !two) throw new Error("too few nodes");
-      await expect(one.execute({ fail: "x" })).rejects.toMatchObject({
+      await expect(one.execute("fail", "x")).rejects.toMatchObject({
         code: "REJECTED",
         data: { reason: "the machine threw" },
       });
-      await expect(two.executeMany([{ add: 1 }, { fail: "x" }, { add: 1 }])).rejects.toMatchObject({
+      await expect(
+        two.executeMany([
+          ["add", 1],
+          ["fail", "x"],
+          ["add", 1],
+        ]),
+      ).rejects.toMatchObject({
         code: "REJECTED",
         data: {
           outcomes: [
@@ -78,7 +95,7 @@ describe("executing", () => {
       const group = leaderOf(members);
       const wrong = { add: "1" } as unknown as { add: number };
       await expect(group.execute(wrong)).rejects.toMatchObject({ code: "INVALID_VALUE" });
-      await expect(group.execute({ fail: "x".repeat(600_000) })).rejects.toMatchObject({
+      await expect(group.execute("fail", "x".repeat(600_000))).rejects.toMatchObject({
         code: "TOO_LARGE",
       });
       await expect(group.executeMany([])).rejects.toThrow(RangeError);
@@ -90,14 +107,26 @@ describe("executing", () => {
       const leader = leaderOf(members);
       const [one, two] = followersOf(members);
       if (!one || !two) throw new Error("too few nodes");
-      expect(await leader.execute({ add: 3 })).toBe(3);
-      expect(await leader.execute({ add: 4 })).toBe(7);
-      expect(await one.execute({ add: -2 })).toBe(5);
+      expect(await leader.execute("add", 3)).toBe(3);
+      expect(await leader.execute("add", 4)).toBe(7);
+      expect(await one.execute("add", -2)).toBe(5);
       cluster.kill(nodeOf(nodes, leader));
       await cluster.until(() => one.status.value.leader !== leader.me && one.status.value.online);
       await cluster.until(() => two.status.value.leader === one.status.value.leader);
-      expect(await one.executeMany([{ add: 1 }, { add: 2 }, { add: 3 }])).toEqual([6, 8, 11]);
-      expect(await two.executeMany([{ add: 5 }, { add: 7 }, { add: 8 }])).toEqual([16, 23, 31]);
+      expect(
+        await one.executeMany([
+          ["add", 1],
+          ["add", 2],
+          ["add", 3],
+        ]),
+      ).toEqual([6, 8, 11]);
+      expect(
+        await two.executeMany([
+          ["add", 5],
+          ["add", 7],
+          ["add", 8],
+        ]),
+      ).toEqual([16, 23, 31]);
       await cluster.until(() => one.status.value.applied === two.status.value.applied);
       expect([await total(one), await total(two)]).toEqual([31, 31]);
     }));
@@ -117,7 +146,7 @@ describe("executing", () => {
           const clients = handles.map(async (member) => {
             while (!isOver) {
               try {
-                acknowledged.push(await member.execute({ add: 1 }));
+                acknowledged.push(await member.execute("add", 1));
               } catch (error) {
                 const { code } = error as MosaikError; // nothing else is thrown
                 if (code === "UNKNOWN_OUTCOME") unknown++;
@@ -144,7 +173,7 @@ describe("executing", () => {
           void Promise.allSettled(clients); // clients of killed nodes never end
           const [survivor] = alive;
           if (!survivor) throw new Error("too few nodes");
-          const { value } = await survivor.query("total", { consistency: "strong" });
+          const { value } = await survivor.query("total", undefined, { consistency: "strong" });
           expect(new Set(acknowledged).size).toBe(acknowledged.length);
           expect(acknowledged.length).toBeGreaterThan(200);
           expect(value).toBeGreaterThanOrEqual(acknowledged.length);
@@ -165,10 +194,10 @@ describe("querying", () => {
         const leader = leaderOf(members);
         const [one, two] = followersOf(members);
         if (!one || !two) throw new Error("too few nodes");
-        await leader.execute({ add: 7 });
+        await leader.execute("add", 7);
         const took = async (member: CounterGroup, consistency: "weak" | "strong") => {
           const before = cluster.world.elapsedMs;
-          const { value, position } = await member.query("total", { consistency });
+          const { value, position } = await member.query("total", undefined, { consistency });
           return { value, position, ms: cluster.world.elapsedMs - before };
         };
         const atLeader = await took(leader, "strong");
@@ -178,8 +207,8 @@ describe("querying", () => {
         expect(strong.position).toBe(atLeader.position);
         expect([atLeader.ms, strong.ms, weak.ms].map(Math.round)).toEqual([4, 4, 0]);
         for (let count = 0; count < 20; count++) {
-          const value = await leader.execute({ add: 1 });
-          const read = await two.query("total", { consistency: "strong" });
+          const value = await leader.execute("add", 1);
+          const read = await two.query("total", undefined, { consistency: "strong" });
           expect(read.value).toBe(value);
           expect(read.staleMs).toBe(0);
         }
@@ -194,10 +223,10 @@ describe("querying", () => {
       const { members } = await cluster.group(3);
       const [one] = followersOf(members);
       if (!one) throw new Error("too few nodes");
-      await one.execute({ add: 1 });
+      await one.execute("add", 1);
       const events = cluster.world.events;
       const reads = Array.from({ length: 500 }, () =>
-        one.query("total", { consistency: "strong" }),
+        one.query("total", undefined, { consistency: "strong" }),
       );
       for (const { value } of await Promise.all(reads)) expect(value).toBe(1);
       expect(cluster.world.events - events).toBeLessThan(200);
@@ -215,17 +244,19 @@ describe("without a quorum", () => {
         const others = followersOf(members);
         const [near, ...rest] = others;
         if (!near) throw new Error("too few nodes");
-        expect(await leader.execute({ add: 1 })).toBe(1);
+        expect(await leader.execute("add", 1)).toBe(1);
         cluster.memory.partition(peersOf([leader, near]), peersOf(rest));
-        const onItsWay = leader.execute({ add: 100 }).catch((error: MosaikError) => error.code);
+        const onItsWay = leader.execute("add", 100).catch((error: MosaikError) => error.code);
         await cluster.until(() => leader.status.value.role !== "leader");
         for (const member of [leader, near]) {
           const began = cluster.world.elapsedMs;
-          await expect(member.execute({ add: 1_000 })).rejects.toMatchObject({
+          await expect(member.execute("add", 1_000)).rejects.toMatchObject({
             code: "NO_QUORUM",
             retryable: true,
           });
-          await expect(member.query("total", { consistency: "strong" })).rejects.toMatchObject({
+          await expect(
+            member.query("total", undefined, { consistency: "strong" }),
+          ).rejects.toMatchObject({
             code: "NO_QUORUM",
           });
           expect(cluster.world.elapsedMs - began).toBeLessThan(11_000);
@@ -235,12 +266,12 @@ describe("without a quorum", () => {
         const [far] = rest;
         if (!far) throw new Error("too few nodes");
         await cluster.within(5_000, far.when.online());
-        expect(await far.execute({ add: 2 })).toBe(3);
+        expect(await far.execute("add", 2)).toBe(3);
         cluster.memory.heal();
         await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
-        expect(await leader.execute({ add: 4 })).toBe(7);
+        expect(await leader.execute("add", 4)).toBe(7);
         for (const member of members) {
-          expect((await member.query("total", { consistency: "strong" })).value).toBe(7);
+          expect((await member.query("total", undefined, { consistency: "strong" })).value).toBe(7);
         }
       }),
   );
@@ -252,8 +283,8 @@ describe("without a quorum", () => {
       const group = await cluster.join(node, { founders: 3, storage: memoryStorage() });
       const abort = new AbortController();
       const waits = [
-        group.execute({ add: 1 }, { signal: abort.signal }),
-        group.query("total", { consistency: "strong", signal: abort.signal }),
+        group.execute("add", 1, { signal: abort.signal }),
+        group.query("total", undefined, { consistency: "strong", signal: abort.signal }),
         group.when.online({ signal: abort.signal }),
       ].map((wait) => Promise.resolve(wait).catch((error: unknown) => error));
       abort.abort("enough");

@@ -57,7 +57,7 @@ describe("a leader", () => {
       const heir = at(followersOf(members), 0);
       at(followersOf(members), 1).transferLeadership(heir.me);
       await cluster.within(5_000, heir.when.isLeader());
-      expect(await heir.execute({ add: 1 })).toBe(1);
+      expect(await heir.execute("add", 1)).toBe(1);
     }));
 
   it("has a term that only rises, as seen by every member", () =>
@@ -85,12 +85,15 @@ describe("a member that is behind", () => {
       const nodes = await cluster.nodes(2);
       const leader = await cluster.join(at(nodes, 0));
       await cluster.within(11_000, leader.when.isLeader());
-      for (const add of [0, 1, 2, 3]) await leader.execute({ add });
+      for (const add of [0, 1, 2, 3]) await leader.execute("add", add);
       const joiner = await cluster.join(at(nodes, 1));
       await cluster.within(11_000, joiner.when.leaderIs(at(nodes, 0).peer));
       await cluster.within(5_000, joiner.when.committed(leader.status.value.commit));
       expect(await total(joiner)).toBe(6);
-      await leader.executeMany([{ add: 1 }, { add: 1 }]);
+      await leader.executeMany([
+        ["add", 1],
+        ["add", 1],
+      ]);
       await cluster.within(1_000, joiner.when.committed(leader.status.value.commit));
       expect(await total(joiner)).toBe(8);
     }));
@@ -105,16 +108,18 @@ describe("a member that is behind", () => {
       const nodes = await cluster.nodes(3);
       const leader = await cluster.join(at(nodes, 0), { tuning });
       await cluster.within(11_000, leader.when.isLeader());
-      await Promise.all(Array.from({ length: 200 }, (_, add) => leader.execute({ add })));
+      await Promise.all(Array.from({ length: 200 }, (_, add) => leader.execute("add", add)));
       const one = await cluster.join(at(nodes, 1), { tuning });
       await cluster.within(20_000, one.when.committed(leader.status.value.commit));
       expect(await total(one)).toBe(19_900);
       await cluster.within(20_000, one.when.online());
-      await Promise.all(Array.from({ length: 200 }, (_, add) => one.execute({ add })));
+      await Promise.all(Array.from({ length: 200 }, (_, add) => one.execute("add", add)));
       const two = await cluster.join(at(nodes, 2), { tuning });
       await cluster.within(20_000, two.when.committed(leader.status.value.commit));
       for (const member of [leader, one, two]) {
-        expect((await member.query("total", { consistency: "strong" })).value).toBe(39_800);
+        expect((await member.query("total", undefined, { consistency: "strong" })).value).toBe(
+          39_800,
+        );
       }
     }),
   );
@@ -131,11 +136,11 @@ describe("a member that is behind", () => {
         );
         await cluster.until(() => old.every(({ status: { value } }) => value.online), 20_000);
         const leader = leaderOf(old);
-        await Promise.all(Array.from({ length: 1_000 }, () => leader.execute({ add: 1 })));
+        await Promise.all(Array.from({ length: 1_000 }, () => leader.execute("add", 1)));
         let sum = 1_000;
         let isOver = false;
         const load = (async () => {
-          for (; !isOver; sum++) await leader.execute({ add: 1 });
+          for (; !isOver; sum++) await leader.execute("add", 1);
         })();
         const joiner = await cluster.join(at(nodes, 4), { founders: 4, tuning });
         await cluster.until(() => joiner.status.value.applied > 100, 20_000);
@@ -144,7 +149,7 @@ describe("a member that is behind", () => {
         await cluster.until(() => joiner.status.value.applied >= 1_000, 20_000);
         isOver = true;
         await load;
-        expect((await joiner.query("total", { consistency: "strong" })).value).toBe(sum);
+        expect((await joiner.query("total", undefined, { consistency: "strong" })).value).toBe(sum);
       }),
   );
 
@@ -159,9 +164,9 @@ describe("a member that is behind", () => {
         [nodeOf(nodes, leader).peer],
         [nodeOf(nodes, one).peer],
       );
-      const given = one.execute({ add: 1_000 });
+      const given = one.execute("add", 1_000);
       await cluster.sleep(50);
-      for (let count = 0; count < 60; count++) await leader.execute({ add: 1 });
+      for (let count = 0; count < 60; count++) await leader.execute("add", 1);
       cut[Symbol.dispose]();
       stall[Symbol.dispose]();
       await given.catch(() => undefined);
@@ -199,8 +204,8 @@ describe("a member that restarts", () => {
           return { nodes, members };
         };
         const before = await start();
-        await before.members[0]?.execute({ add: 5 });
-        for (let count = 0; count < 30; count++) await before.members[1]?.execute({ add: 2 });
+        await before.members[0]?.execute("add", 5);
+        for (let count = 0; count < 30; count++) await before.members[1]?.execute("add", 2);
         const ids = before.members.map(({ me }) => me);
         const { term, instance } = at(before.members, 0).status.value;
         await Promise.all(before.nodes.map((node) => node.close()));
@@ -208,7 +213,9 @@ describe("a member that restarts", () => {
         expect(after.members.map(({ me }) => me)).toEqual(ids);
         expect(at(after.members, 0).status.value.instance).toBe(instance);
         expect(at(after.members, 0).status.value.term).toBeGreaterThanOrEqual(term);
-        const answer = await at(after.members, 2).query("total", { consistency: "strong" });
+        const answer = await at(after.members, 2).query("total", undefined, {
+          consistency: "strong",
+        });
         expect(answer.value).toBe(65);
       }),
   );
@@ -218,7 +225,7 @@ describe("a member that restarts", () => {
       const { nodes, members } = await cluster.group(3);
       const gone = at(followersOf(members), 0);
       const leader = leaderOf(members);
-      await leader.execute({ add: 5 });
+      await leader.execute("add", 5);
       const node = nodeOf(nodes, gone);
       const key = cluster.keyOf(node);
       const returned = await again(cluster, node, key);
@@ -232,7 +239,7 @@ describe("a member that restarts", () => {
         30_000,
       );
       expect(voters().length).toBe(3);
-      expect((await member.query("total", { consistency: "strong" })).value).toBe(5);
+      expect((await member.query("total", undefined, { consistency: "strong" })).value).toBe(5);
     }));
 });
 
@@ -241,7 +248,7 @@ describe("leaving", () => {
     inCluster(async (cluster) => {
       const { members } = await cluster.group(3);
       const leader = leaderOf(members);
-      await leader.execute({ add: 1 });
+      await leader.execute("add", 1);
       await cluster.within(10_000, leader.leave());
       const rest = members.filter((member) => member !== leader);
       await cluster.until(
@@ -252,8 +259,8 @@ describe("leaving", () => {
         () => rest.every(({ status: { value } }) => value.members.length === 2),
         10_000,
       );
-      expect(await at(rest, 0).execute({ add: 1 })).toBe(2);
-      await expect(leader.execute({ add: 1 })).rejects.toMatchObject({ code: "CLOSED" });
+      expect(await at(rest, 0).execute("add", 1)).toBe(2);
+      await expect(leader.execute("add", 1)).rejects.toMatchObject({ code: "CLOSED" });
       await expect(Promise.resolve(leader.when.online())).rejects.toBeDefined();
     }));
 
@@ -262,7 +269,7 @@ describe("leaving", () => {
       const { nodes, members } = await cluster.group(3);
       const node = at(nodes, 1);
       const member = at(members, 1);
-      const waiting = member.execute({ add: 1 }).catch((error: unknown) => error);
+      const waiting = member.execute("add", 1).catch((error: unknown) => error);
       await Promise.all([member.close(), member.close()]);
       await waiting;
       await member.close();

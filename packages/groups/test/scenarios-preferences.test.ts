@@ -8,8 +8,8 @@ describe("members that are not full voters", () => {
       const leader = await cluster.join(at(nodes, 0));
       const observer = await cluster.join(at(nodes, 1), { preference: "observer" });
       await cluster.within(15_000, observer.when.online());
-      expect(await observer.execute({ add: 2 })).toBe(2);
-      expect((await observer.query("total", { consistency: "strong" })).value).toBe(2);
+      expect(await observer.execute("add", 2)).toBe(2);
+      expect((await observer.query("total", undefined, { consistency: "strong" })).value).toBe(2);
       const { members, observers, bonds } = leader.status.value;
       expect(members.map(({ id }) => id)).toEqual([leader.me]);
       expect([observers, bonds.length]).toEqual([1, 0]);
@@ -18,7 +18,7 @@ describe("members that are not full voters", () => {
       await cluster.until(() => !observer.status.value.online, 10_000);
       await cluster.sleep(20_000);
       expect(observer.status.value.leader).toBeUndefined();
-      await expect(observer.execute({ add: 1 })).rejects.toMatchObject({ code: "NO_QUORUM" });
+      await expect(observer.execute("add", 1)).rejects.toMatchObject({ code: "NO_QUORUM" });
     }));
 
   it("an observer sees within a second that another member leads", () =>
@@ -61,7 +61,7 @@ describe("members that are not full voters", () => {
           const first = at(members, 0);
           leaderOf(members).transferLeadership(first.me);
           await cluster.within(5_000, first.when.isLeader());
-          await first.execute({ add: 1 });
+          await first.execute("add", 1);
           const rest = members.slice(1);
           // The member with the longer log must lead, whatever its priority.
           const { lastIndex } = first.status.value;
@@ -74,7 +74,7 @@ describe("members that are not full voters", () => {
             10_000,
           );
           if (reluctant.length === 1) expect(leaderOf(rest)).toBe(at(rest, 0));
-          expect(await at(rest, 1).execute({ add: 1 })).toBe(2);
+          expect(await at(rest, 1).execute("add", 1)).toBe(2);
         },
         { seed },
       ),

@@ -26,7 +26,7 @@ describe("a condition of a group", () => {
       }
       await cluster.within(1_000, follower.when.isFollower());
       await cluster.within(1_000, follower.when.leaderIs(leading));
-      const position = await leader.feed({ add: 1 });
+      const position = await leader.feed("add", 1);
       await cluster.within(1_000, follower.when.committed(position));
       expect((await follower.query("total")).value).toBe(1);
 
@@ -69,7 +69,7 @@ describe("the status", () => {
       if (!one) throw new Error("too few nodes");
       const seen: { readonly status: GroupStatus; readonly text: string }[] = [];
       one.status.subscribe((status) => seen.push({ status, text: JSON.stringify(status) }));
-      for (let count = 0; count < 5; count++) await one.execute({ add: 1 });
+      for (let count = 0; count < 5; count++) await one.execute("add", 1);
       await cluster.until(() => seen.length > 5);
       for (const { status, text } of seen) expect(JSON.stringify(status)).toBe(text);
       for (const [at, { text }] of seen.entries()) expect(text).not.toBe(seen[at - 1]?.text);
@@ -86,7 +86,7 @@ describe("the status", () => {
       });
       const last = leader.status.value.lastIndex;
       for (let count = 0; count < 20; count++) {
-        await leader.execute({ add: 1 });
+        await leader.execute("add", 1);
         await cluster.sleep(500); // positions are updated
       }
       expect(leader.status.value.lastIndex).toBe(last + 20);
@@ -101,7 +101,7 @@ describe("the status", () => {
       if (!near || !far) throw new Error("too few nodes");
       const known = (of: { readonly me: string }) =>
         leader.status.value.members.find(({ id }) => id === of.me);
-      await leader.execute({ add: 1 });
+      await leader.execute("add", 1);
       const last = (): number => leader.status.value.lastIndex;
       await cluster.until(() => members.every((member) => known(member)?.lag === 0));
       for (const member of members) expect(known(member)?.position).toBe(last());
@@ -109,7 +109,7 @@ describe("the status", () => {
         expect([position, lag]).toEqual([undefined, undefined]);
       }
       const stall = cluster.memory.stall(nodeOf(nodes, leader).peer, nodeOf(nodes, far).peer);
-      for (let count = 0; count < 20; count++) await leader.execute({ add: 1 });
+      for (let count = 0; count < 20; count++) await leader.execute("add", 1);
       // The progress of members is sampled once per heartbeat, so wait for a sample from after the last command.
       await cluster.until(() => known(near)?.position === last());
       expect(known(far)?.lag).toBe(20);
@@ -128,7 +128,7 @@ describe("the status", () => {
       const tuning = { appendEntriesMax: 10, inflightMessagesMax: 1 };
       const leader = await cluster.join(a, { tuning });
       await cluster.within(11_000, leader.when.isLeader());
-      await Promise.all(Array.from({ length: 300 }, () => leader.execute({ add: 1 })));
+      await Promise.all(Array.from({ length: 300 }, () => leader.execute("add", 1)));
       const joiner = await cluster.join(b);
       let most = 0;
       joiner.status.subscribe(({ lag }) => {
@@ -156,10 +156,9 @@ describe("a member that cannot take snapshots", () => {
         }),
       });
       const node = await cluster.node();
-      const member = await node.groups.join({
+      const member = await node.groups.join(Fragile, {
         key: testKey(),
         preference: "normal",
-        machine: Fragile,
         storage: memoryStorage(),
         timings: lanTimings,
         tuning: { snapshotEntries: 10, snapshotTrailing: 0, minVoters: 1 },

@@ -30,7 +30,7 @@ describe("the settings of a group", () => {
       expect(other.id).toBe(at(members, 0).id);
       expect(new Set([other, ...members].map(({ status }) => status.value.instance)).size).toBe(1);
       expect([other, ...members].map(settingsOf)).toEqual([lan, lan, lan, lan]);
-      expect(await other.execute({ add: 1 })).toBe(1);
+      expect(await other.execute("add", 1)).toBe(1);
       expect(lines.filter((line) => line.includes("settings"))).toEqual([
         "the settings of the group replace options of this member: heartbeatMs 50, not 500; " +
           "electionMinMs 300, not 2000; electionMaxMs 450, not 2500; bootstrapDelayMs 500, not 3000; " +
@@ -98,7 +98,7 @@ describe("the settings of a group", () => {
       const members = await join({});
       await agreed(cluster, members);
       await at(members, 0).configure({ minVoters: 3, promoteAfterMs: 400 });
-      expect(await at(members, 1).execute({ add: 5 })).toBe(5);
+      expect(await at(members, 1).execute("add", 5)).toBe(5);
       await Promise.all(members.map((member) => member.close()));
 
       const again = await join({ timings: groupTimings });
@@ -106,7 +106,7 @@ describe("the settings of a group", () => {
         again.map(() => ({ ...lan, minVoters: 3, promoteAfterMs: 400 })),
       );
       await cluster.until(() => again.every(({ status }) => status.value.online), 20_000);
-      expect(await at(again, 2).execute({ add: 1 })).toBe(6);
+      expect(await at(again, 2).execute("add", 1)).toBe(6);
     }));
 
   it("say how many members vote: spares get a vote, and lose it again", () =>

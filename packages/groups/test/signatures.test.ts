@@ -32,13 +32,13 @@ it.each(Object.entries(incompatible))("a folder refuses %s, and stays as it is",
     const disk = new MemoryDisk();
     const storage = memoryStorage({ disk });
     const old = await cluster.join(node, { storage });
-    await old.execute({ add: 5 });
+    await old.execute("add", 5);
     await expect(cluster.join(node, { storage, machine })).rejects.toMatchObject(refusal);
     await old.close();
     const files = disk.files(old.id);
     await expect(cluster.join(node, { storage, machine })).rejects.toMatchObject(refusal);
     expect(disk.files(old.id)).toEqual(files);
-    expect(await (await cluster.join(node, { storage })).execute({ add: 1 })).toBe(6);
+    expect(await (await cluster.join(node, { storage })).execute("add", 1)).toBe(6);
   }),
 );
 
@@ -50,23 +50,23 @@ it.each([
   inCluster(async (cluster) => {
     const [a, b] = [await cluster.node(), await cluster.node()];
     const holder = await cluster.join(a, { storage: storageOf() });
-    await holder.execute({ add: 5 });
+    await holder.execute("add", 5);
     const options = { storage: storageOf(), preference };
     const newcomer = await cluster.join(b, { ...options, founders: [b.peer], machine: Unchained });
-    const pending = newcomer.execute({ add: 1 }).catch((error: unknown) => error);
+    const pending = newcomer.execute("add", 1).catch((error: unknown) => error);
     await expect(newcomer.when.online()).rejects.toMatchObject(refusal);
     expect(await pending).toMatchObject(refusal);
     await expect(newcomer.query("total")).rejects.toMatchObject(refusal);
     expect(newcomer.when.online().met).toBe(false);
     expect(newcomer.status.value).toMatchObject({ state: "halted", instance: "" });
-    expect(await holder.execute({ add: 1 })).toBe(6);
+    expect(await holder.execute("add", 1)).toBe(6);
     expect(holder.status.value.members).toHaveLength(1);
     expect([a, b].map(problemsOf)).toEqual([[], ["group.halted"]]);
 
     await newcomer.close();
     const corrected = await cluster.join(b, options);
     await corrected.when.online();
-    expect(await corrected.execute({ add: 1 })).toBe(7);
+    expect(await corrected.execute("add", 1)).toBe(7);
   }),
 );
 
@@ -75,7 +75,7 @@ it("a waiting newcomer halts when a member with a state appears, unless that lac
     const [a, b] = [await cluster.node(), await cluster.node()];
     const storage = onDisk();
     const holder = await cluster.join(a, { storage });
-    await holder.execute({ add: 5 });
+    await holder.execute("add", 5);
     await holder.close();
     const newcomer = await cluster.join(b, { machine: Unchained, founders: 3 });
     const stranger = await cluster.join(a, { storage, key: renewGroupKey(testKey()) });
@@ -91,15 +91,15 @@ it("two members that both hold a state keep it, and report each other until one 
     const [a, b] = [await cluster.node(), await cluster.node()];
     const storage = onDisk();
     const before = await cluster.join(a, { storage });
-    await before.execute({ add: 5 });
+    await before.execute("add", 5);
     await before.close();
     const other = await cluster.join(b, { machine: Unchained });
     await other.when.online();
-    await other.execute({ add: 70 });
+    await other.execute("add", 70);
     const one = await cluster.join(a, { storage });
     await cluster.sleep(100_000);
     expect([a, b].map(problemsOf)).toEqual([["group.mismatch"], ["group.mismatch"]]);
-    expect([await one.execute({ add: 1 }), await other.execute({ add: 1 })]).toEqual([6, 71]);
+    expect([await one.execute("add", 1), await other.execute("add", 1)]).toEqual([6, 71]);
     await other.close();
     await cluster.until(() => [a, b].flatMap(problemsOf).length === 0, 60_000);
   }));

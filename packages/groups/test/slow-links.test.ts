@@ -22,9 +22,8 @@ const Blobs = defineMachine("blobs", {
 /** Joins with the default timings, and records each leader that the member sees from its first leader on. */
 async function join(cluster: Cluster, tuning: GroupTuning = {}, preference: Preference = "normal") {
   const node = await cluster.node();
-  const group = await node.groups.join({
+  const group = await node.groups.join(Blobs, {
     key: testKey(),
-    machine: Blobs,
     storage: memoryStorage(),
     founders: 1,
     preference,
@@ -98,7 +97,7 @@ describe("a group on slow links", () => {
       const isCopying = () => late.group.status.value.catchUp?.phase === "download";
       await cluster.until(() => isCopying() && counter.status.value.online);
       let calls = 0;
-      for (; isCopying(); calls++) await cluster.within(3_000, counter.execute({ add: 1 }));
+      for (; isCopying(); calls++) await cluster.within(3_000, counter.execute("add", 1));
       expect(calls).toBeGreaterThan(2);
     }));
 
@@ -132,11 +131,14 @@ describe("a group on slow links", () => {
             await cluster.sleep(100);
             await Promise.all([
               writing,
-              cluster.within(3_000, leader.group.query("count", { consistency: "strong" })),
+              cluster.within(
+                3_000,
+                leader.group.query("count", undefined, { consistency: "strong" }),
+              ),
             ]);
-            expect((await follower.group.query("count", { consistency: "strong" })).value).toBe(
-              count,
-            );
+            expect(
+              (await follower.group.query("count", undefined, { consistency: "strong" })).value,
+            ).toBe(count);
           }
           await cluster.sleep(1_000);
           expect(leader.group.status.value.commit - before, "entries, without copies").toBe(8);

@@ -24,7 +24,7 @@ async function fleet(cluster: Cluster, spareCount: number, founders: Founders = 
   await cluster.until(() => voters.every((voter) => votes(voter).length === 3), 20_000);
   const spares: Process[] = [];
   while (spares.length < spareCount) spares.push(await start(cluster, founders));
-  await at(voters, 0).group.execute({ add: 7 });
+  await at(voters, 0).group.execute("add", 7);
   await cluster.within(20_000, Promise.all(spares.map(({ group }) => group.when.settled())));
   await cluster.sleep(500);
   return { voters, spares, instance: at(voters, 0).group.status.value.instance };
@@ -41,7 +41,7 @@ async function expectOneGroup(cluster: Cluster, processes: readonly Process[]): 
     patienceMs,
   );
   const { group } = at(processes, processes.length - 1);
-  expect((await group.query("total", { consistency: "strong" })).value).toBe(7);
+  expect((await group.query("total", undefined, { consistency: "strong" })).value).toBe(7);
   return group.status.value.instance;
 }
 

@@ -44,7 +44,7 @@ export {
   type MachineFiles,
   type Member,
   noMachine,
-  type PersistentMachine,
+  type PersistentState,
   type RaftEntry,
   renewGroupKey,
   type SavedCheckpoint,

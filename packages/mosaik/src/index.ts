@@ -71,7 +71,12 @@ export {
 export {
   type Answered,
   type ApplyContext,
+  type BatchCommand,
   type CatchUpProgress,
+  type CommandInput,
+  type CommandName,
+  type CommandOutput,
+  type CustomState,
   createGroupKey,
   defineMachine,
   formatGroupKey,
@@ -94,12 +99,13 @@ export {
   type PlainMachineDefinition,
   type PlainMachineOptions,
   type Preference,
-  type PreviousMachine,
   parseGroupKey,
+  type QueryInput,
+  type QueryName,
   type QueryOptions,
+  type QueryOutput,
   Rejection,
   type RoleName,
-  type StateMachine,
   stretchGroupKey,
 } from "@mosaik/groups";
 export {

@@ -172,7 +172,7 @@ it("a machine gets commands that are normalized", () =>
         restore: () => {},
       }),
     });
-    const till = await shop.groups.join({ key: createGroupKey(), machine, founders: 1 });
+    const till = await shop.groups.join(machine, { key: createGroupKey(), founders: 1 });
     expect(await till.execute({ price: "5" })).toBe(500);
   }));
 

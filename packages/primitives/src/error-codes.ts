@@ -191,7 +191,7 @@ interface Details {
     | "outdated"
     | "other-measurements"
     | "other-peer";
-  INCOMPATIBLE: "peer-version" | "runtime" | "format" | "collection" | "machine";
+  INCOMPATIBLE: "peer-version" | "runtime" | "format" | "collection" | "machine" | "rollout";
   UNSUPPORTED: "protocol" | "section";
   INVALID_CONFIG: "address" | "invite" | "group-key";
   STORAGE_FAILED:

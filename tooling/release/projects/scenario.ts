@@ -82,10 +82,10 @@ export async function runScenario(): Promise<string> {
 
     // The member of a group is loaded on first use, and must understand the versions of a machine.
     const key = createGroupKey();
-    const old = await server.groups.join({ key, machine: First, founders: 1 });
+    const old = await server.groups.join(First, { key, founders: 1 });
     await old.execute(null);
     await old.close();
-    const group = await server.groups.join({ key, machine: Second, founders: 1 });
+    const group = await server.groups.join(Second, { key, founders: 1 });
     const giveUpAt = Date.now() + 60_000;
     while ((await group.query(null)).value !== 2) {
       if (Date.now() > giveUpAt)

@@ -94,7 +94,7 @@ const node = await createNode({
 const ticks = node.streams.produce(Tick);
 const heard = node.streams.consume(Tick, { own: false });
 const view = node.views.fold(Ticks);
-const written = await node.groups.join({ key, founders: 3, timings: lanTimings, machine: Written });
+const written = await node.groups.join(Written, { key, founders: 3, timings: lanTimings });
 await node.dataNode?.when.ready();
 const [map, set, list, queue, cell] = await Promise.all([
   node.open(Items),
@@ -174,7 +174,7 @@ async function contents(): Promise<Record<string, string[]>> {
     list: await all(list.values()),
     queue: (await all(queue.entries())).map(({ key: item }) => item),
     cell: Object.entries((await cell.get()) ?? {}).map(([writer, last]) => `${writer}:${last}`),
-    machine: (await written.query("all", { consistency: "strong" })).value,
+    machine: (await written.query("all", undefined, { consistency: "strong" })).value,
     view: [...view.entries()].map(([from, last]) => `${from}:${last}`),
   };
 }

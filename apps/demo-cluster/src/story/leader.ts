@@ -29,7 +29,7 @@ async function readLedger(ledger: LedgerGroup, signal: AbortSignal): Promise<Led
   for (;;) {
     await ledger.when.online({ signal });
     try {
-      return (await ledger.query("state", { consistency: "strong" })).value;
+      return (await ledger.query("state", undefined, { consistency: "strong" })).value;
     } catch (error) {
       if (signal.aborted || !isMosaikError(error) || !error.retryable) throw error;
     }

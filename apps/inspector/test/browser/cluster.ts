@@ -87,7 +87,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
   },
   async aggregator(node, name) {
     const out = node.streams.produce(Summaries);
-    const group = await node.groups.join({ ...options, machine: Ledger, storage: memoryStorage() });
+    const group = await node.groups.join(Ledger, { ...options, storage: memoryStorage() });
     const latest = await open(node, Latest);
     const untilAborted = ({ signal }: { readonly signal: AbortSignal }) => once(signal, "abort");
     node.elect("compactor", untilAborted).catch(() => {}); // it ends with the node
@@ -109,7 +109,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     every(node, 500, () => {
       if (count === 0) return;
       out.trySend({ mean: sum / count });
-      group.execute({ add: count }).catch(() => {});
+      group.execute("add", count).catch(() => {});
       latest.set(name, Math.round((100 * sum) / count) / 100).catch(() => {});
       [sum, count] = [0, 0];
     });

@@ -161,7 +161,7 @@ export class Plant extends SimulatedNetwork {
       timings: groupTimings,
       preference: "normal",
     } as const;
-    const group = await node.groups.join({ ...init, machine: Ledger });
+    const group = await node.groups.join(Ledger, { ...init });
     this.ledger = group.id;
     const write = (): void => {
       group.execute(1).then(

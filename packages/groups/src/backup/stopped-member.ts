@@ -1,5 +1,5 @@
 import { type Clock, type GroupId, MosaikError, silentLogger } from "@mosaik/primitives";
-import type { MachineDefinition } from "../machine-definition.ts";
+import type { RawDefinition } from "../machine-definition.ts";
 import { Checkpoints, type SnapshotLoader } from "../replica/checkpoints.ts";
 import { CrashNote } from "../replica/crash-note.ts";
 import { ReplayCheck } from "../replica/replay-check.ts";
@@ -24,7 +24,7 @@ export interface StoredSnapshot {
 
 export interface StoppedMember {
   readonly group: GroupId;
-  readonly definition: MachineDefinition;
+  readonly definition: RawDefinition;
   readonly openLog: () => Promise<GroupLog>;
   readonly clock: Clock;
   readonly hash: Hash;

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import { backoffMs, equalBytes } from "@mosaik/primitives/internal";
 import { submitBytesMax } from "../config.ts";
-import type { MachineDefinition } from "../machine-definition.ts";
+import type { RawDefinition } from "../machine-definition.ts";
 import { decodeCommandFrame } from "../peers/frames.ts";
 import type { RaftEntry } from "../raft/log.ts";
 import { type Applied, type Outcome, Replica } from "../replica/replica.ts";
@@ -19,7 +19,7 @@ const retryGrowthMax = 8;
 
 export interface CarryoverInit {
   readonly clock: Clock;
-  readonly definition: MachineDefinition;
+  readonly definition: RawDefinition;
   /**
    * The complete logs of the former member: first the logs whose commands it had not carried over
    * yet, and then its own log.
@@ -167,7 +167,7 @@ function framesOf(
 function areSame(
   one: Outcome<unknown>,
   other: Outcome<unknown> | undefined,
-  { codec }: MachineDefinition["result"],
+  { codec }: RawDefinition["result"],
 ): boolean {
   if (one.kind !== "result" || other?.kind !== "result") return one.kind === other?.kind;
   if (one.result === undefined || other.result === undefined) return one.result === other.result;

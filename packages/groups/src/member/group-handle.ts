@@ -10,6 +10,7 @@ import {
 import {
   abortable,
   checkOptions,
+  checkType,
   type OptionNames,
   waitOptions,
 } from "@mosaik/primitives/internal";
@@ -17,8 +18,9 @@ import type { ClientSession, PendingCommand } from "../client/client-sessions.ts
 import { commandFailed, tooManyPending } from "../client/sender.ts";
 import { batchCommandsMax, commandsMax } from "../config.ts";
 import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from "../groups.ts";
-import type { MachineDefinition } from "../machine-definition.ts";
+import type { RawDefinition } from "../machine-definition.ts";
 import { MachineUpgrade, type VersionCommand } from "../machine-versions.ts";
+import { checkName, type NamedCall } from "../named-call.ts";
 import { commandFrameSize } from "../peers/frames.ts";
 import { UnsupportedValueError } from "../plain-state/values.ts";
 import type { GroupSettings } from "../raft/limits.ts";
@@ -28,6 +30,12 @@ import type { Outcome } from "../replica/replica.ts";
 import { PreparedCommand } from "../versioned-command.ts";
 import type { GroupNode } from "./group-node.ts";
 import type { JoinedGroup } from "./joined-group.ts";
+
+type Member = GroupNode<unknown, unknown, NamedCall, unknown>;
+type Batch = readonly (readonly [name: string, input?: unknown])[];
+
+/** The members of a handle whose types do not depend on a name. */
+export type UntypedGroup = Omit<Group, "execute" | "executeMany" | "feed" | "query">;
 
 interface Wait {
   readonly signal?: AbortSignal;
@@ -45,9 +53,9 @@ const settingNames: OptionNames<GroupSettings> = {
   votersMax: true,
 };
 
-export interface GroupHandleInit<Command, Result, Query, Answer> {
+export interface GroupHandleInit {
   readonly id: GroupId;
-  readonly definition: MachineDefinition<Command, Result, Query, Answer>;
+  readonly definition: RawDefinition;
   readonly commandBytesMax: number;
   /** The joined group, open, with a machine of the definition. */
   readonly group: JoinedGroup;
@@ -55,29 +63,27 @@ export interface GroupHandleInit<Command, Result, Query, Answer> {
   readonly release: () => Promise<void>;
 }
 
-export class GroupHandle<Command, Result, Query, Answer>
-  implements Group<Command, Result, Query, Answer>
-{
+export class GroupHandle implements UntypedGroup {
   readonly id: GroupId;
   readonly when: GroupConditions;
-  readonly #init: GroupHandleInit<Command, Result, Query, Answer>;
+  readonly #init: GroupHandleInit;
   readonly #status: WatchSource<GroupStatus>;
   readonly #overview: WatchSource<GroupStatus>;
-  readonly #session: ClientSession<Result>;
+  readonly #session: ClientSession<unknown>;
   readonly #replacing: Disposable;
   #following: Disposable[] = [];
-  #member: GroupNode<Command, Result, Query, Answer>;
+  #member: Member;
   /**
    * The member whose status is shown. After a move to another instance the former member stays
    * until the new one has caught up.
    */
-  #shown: GroupNode<Command, Result, Query, Answer>;
+  #shown: Member;
   #closing: Promise<void> | undefined;
   /** The commands that wait until the member knows the version of its group, in the order of their calls. */
   readonly #held: { readonly send: () => void; readonly failed: (error: unknown) => void }[] = [];
   readonly #machineUpgrade = new MachineUpgrade();
 
-  constructor(init: GroupHandleInit<Command, Result, Query, Answer>) {
+  constructor(init: GroupHandleInit) {
     const member = init.group.present;
     if (member === undefined) throw closed();
     this.#init = init;
@@ -105,29 +111,31 @@ export class GroupHandle<Command, Result, Query, Answer>
     return this.#overview;
   }
 
-  async execute(command: Command, options?: Wait): Promise<Result> {
-    const outcome = (await this.#send("execute()", [command], options, awaitOutcomes<Result>))[0];
+  async execute(name: string, input?: unknown, options?: Wait): Promise<unknown> {
+    const outcome = (
+      await this.#send("execute()", [[name, input]], options, awaitOutcomes<unknown>)
+    )[0];
     if (outcome?.kind === "result") return outcome.result;
     throw commandFailed(outcome ?? { kind: "lost-result" });
   }
 
-  async executeMany(commands: readonly Command[], options?: Wait): Promise<Result[]> {
-    const outcomes = await this.#send("executeMany()", commands, options, awaitOutcomes<Result>);
+  async executeMany(commands: Batch, options?: Wait): Promise<unknown[]> {
+    const outcomes = await this.#send("executeMany()", commands, options, awaitOutcomes<unknown>);
     return outcomes.map((outcome) => {
       if (outcome.kind === "result") return outcome.result;
       throw commandFailed(outcome, outcomes);
     });
   }
 
-  feed(command: Command, options?: Wait): Promise<number> {
-    return this.#send("feed()", [command], options, awaitPosition);
+  feed(name: string, input?: unknown, options?: Wait): Promise<number> {
+    return this.#send("feed()", [[name, input]], options, awaitPosition);
   }
 
-  feedMany(commands: readonly Command[], options?: Wait): Promise<number> {
+  feedMany(commands: Batch, options?: Wait): Promise<number> {
     return this.#send("feedMany()", commands, options, awaitPosition);
   }
 
-  propose(command: Command, options?: { readonly startsEntry?: boolean }): Promise<Result> {
+  propose(command: unknown, options?: { readonly startsEntry?: boolean }): Promise<unknown> {
     try {
       this.#checkMayWrite();
       const encoded = this.#prepare(command).encode(this.#member.presentVersion);
@@ -148,8 +156,13 @@ export class GroupHandle<Command, Result, Query, Answer>
     });
   }
 
-  async query(query: Query, options: QueryOptions = {}): Promise<Answered<Answer>> {
+  async query(
+    name: string,
+    input?: unknown,
+    options: QueryOptions = {},
+  ): Promise<Answered<unknown>> {
     const member = this.#member;
+    checkName(member.definition, "query", name);
     checkOptions("query()", options, queryNames);
     const { consistency = "weak", signal } = options;
     // A misspelt "strong" would otherwise read stale data.
@@ -165,8 +178,9 @@ export class GroupHandle<Command, Result, Query, Answer>
     }
     const shown = consistency === "strong" ? this.#member : this.#shown;
     const staleMs = consistency === "strong" ? 0 : shown.staleMs;
+    checkName(shown.definition, "query", name, shown.replica.versions?.rules.version);
     try {
-      return { value: shown.replica.query(query), position: shown.position, staleMs };
+      return { value: shown.replica.query({ name, input }), position: shown.position, staleMs };
     } catch (cause) {
       if (isMosaikError(cause, "STORAGE_FAILED")) throw cause;
       const why =
@@ -237,7 +251,7 @@ export class GroupHandle<Command, Result, Query, Answer>
    * Publishes the status of a member. After a replacement the last status stays until the new
    * member is online.
    */
-  #follow(member: GroupNode<Command, Result, Query, Answer> | undefined): void {
+  #follow(member: Member | undefined): void {
     this.#unfollow();
     if (member === undefined) return;
     this.#member = member;
@@ -277,7 +291,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     let isApplied = true;
     try {
       this.#checkMayWrite();
-      const encoded = this.#member.definition.command.codec.encode(command as Command); // the codec takes both
+      const encoded = this.#member.definition.command.codec.encode(command);
       await new Promise((resolve, failed) =>
         this.#session.send([encoded], awaitOutcomes(resolve, failed)),
       );
@@ -291,20 +305,26 @@ export class GroupHandle<Command, Result, Query, Answer>
   /** Sends commands; all errors reject the promise. */
   #send<Value>(
     method: string,
-    commands: readonly Command[],
+    commands: Batch,
     options: Wait | undefined,
-    awaits: Awaits<Result, Value>,
+    awaits: Awaits<unknown, Value>,
   ): Promise<Value> {
     const signal = options?.signal;
     const done = new Promise<Value>((resolve, failed) => {
       checkOptions(method, options, waitOptions);
       signal?.throwIfAborted();
       this.#checkMayWrite();
+      checkType("a batch", "an array of commands", commands, Array.isArray(commands));
       if (commands.length === 0 || commands.length > batchCommandsMax) {
         throw new RangeError(`a batch must have 1 to ${batchCommandsMax} commands`);
       }
-      const prepared = commands.map((command) => this.#prepare(command));
-      const send = (): void => this.#session.send(this.#encode(prepared), awaits(resolve, failed));
+      const calls = commands.map((pair) => this.#callOf(pair));
+      const prepared = calls.map((call) => this.#prepare(call));
+      const send = (): void => {
+        const { definition, presentVersion } = this.#member;
+        for (const { name } of calls) checkName(definition, "command", name, presentVersion);
+        this.#session.send(this.#encode(prepared), awaits(resolve, failed));
+      };
       if (this.#held.length === 0 && this.#member.knowsVersion) return send();
       if (this.#held.length >= commandsMax) throw tooManyPending(method);
       if (this.#held.push({ send, failed }) > 1) return;
@@ -336,7 +356,15 @@ export class GroupHandle<Command, Result, Query, Answer>
     }
   }
 
-  #prepare(command: Command): PreparedCommand {
+  #callOf(pair: Batch[number]): NamedCall {
+    const isPair = Array.isArray(pair) && pair.length <= 2;
+    checkType("each command of a batch", "a pair of name and input", pair, isPair);
+    const [name, input] = pair;
+    checkName(this.#member.definition, "command", name);
+    return { name, input };
+  }
+
+  #prepare(command: unknown): PreparedCommand {
     const { definition, oldestVersion } = this.#member;
     return new PreparedCommand(definition, command, oldestVersion);
   }

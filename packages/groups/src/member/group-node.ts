@@ -14,7 +14,7 @@ import { LeaderClient, ReadIndexQueue } from "../client/leader-client.ts";
 import { orphanElections, requestTimeoutMsOf, retryHeartbeats } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
-import type { GroupPolicy, MachineDefinition } from "../machine-definition.ts";
+import type { GroupPolicy, RawDefinition } from "../machine-definition.ts";
 import { UnknownVersion } from "../machine-versions.ts";
 import type { Frame } from "../peers/frames.ts";
 import { PeerLinks, type PeerLinksListener } from "../peers/peer-links.ts";
@@ -55,7 +55,7 @@ const existsObstacle = "it exists on other nodes, and this node has not been giv
 export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListener {
   readonly id: MemberId;
   /** The replicated state machine. */
-  readonly definition: MachineDefinition<Command, Result, Query, Answer>;
+  readonly definition: RawDefinition<Command, Result, Query, Answer>;
   readonly replica: Replica<Command, Result, Query, Answer>;
   /** Present if the machine keeps its state in files. */
   readonly checkpoints: Checkpoints | undefined;
@@ -816,7 +816,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   #carryOver({ logs, instance, position }: Predecessor, retryMs: number): Carryover {
     return new Carryover({
       clock: this.#init.context.clock,
-      definition: this.definition as MachineDefinition, // the log was written with the same definition
+      definition: this.definition as RawDefinition, // the log was written with the same definition
       logs,
       isCarried: (session) => this.#init.kind !== "observer" || this.commands.has(session),
       replica: this.replica,
@@ -883,7 +883,7 @@ export interface GroupNodeInit<Command, Result, Query, Answer> extends RaftNodeI
   readonly context: ServiceContext;
   readonly discovery: Discovery;
   readonly identity: GroupIdentity;
-  readonly definition: MachineDefinition<Command, Result, Query, Answer>;
+  readonly definition: RawDefinition<Command, Result, Query, Answer>;
   readonly allow: GroupPolicy;
   readonly grant?: Grant | undefined;
   readonly acceptChangedResults?: string | undefined;

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, equalBytes } from "@mosaik/primitives/internal";
 import type { OpenFile } from "@mosaik/primitives/storage";
-import type { MachineDefinition } from "../machine-definition.ts";
+import type { RawDefinition } from "../machine-definition.ts";
 import { decodeCommandFrame, writerOf } from "../peers/frames.ts";
 import type { RaftEntry } from "../raft/log.ts";
 import type { StoredState } from "../raft/node.ts";
@@ -96,7 +96,7 @@ export class CrashNote {
   }
 
   /** Names the fatal entry and the author of its fatal command. */
-  describe(entry: RaftEntry, definition: Pick<MachineDefinition, "command" | "authorOf">): string {
+  describe(entry: RaftEntry, definition: Pick<RawDefinition, "command" | "authorOf">): string {
     const text = `the process ended repeatedly while it applied entry ${entry.index} of the log`;
     const frame = decodeCommandFrame(entry.data);
     const bytes = frame?.commands[this.#suspect.command];

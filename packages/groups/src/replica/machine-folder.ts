@@ -1,6 +1,6 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { detached } from "@mosaik/primitives/internal";
-import type { MachineDefinition } from "../machine-definition.ts";
+import type { RawDefinition } from "../machine-definition.ts";
 import type { PersistentMachine } from "../persistent-machine.ts";
 import { storageFailure } from "../storage/backend.ts";
 import type { LogFolder } from "../storage/port.ts";
@@ -11,7 +11,7 @@ export type AnyPersistentMachine = PersistentMachine<any, any, any, any>;
 
 /** The function that opens a persistent machine of any type. */
 // biome-ignore lint/suspicious/noExplicitAny: as above
-export type OpenMachine = NonNullable<MachineDefinition<any, any, any, any>["open"]>;
+export type OpenMachine = NonNullable<RawDefinition<any, any, any, any>["open"]>;
 
 /** The first failure of some files. It is final, because the state in memory may be incomplete afterwards. */
 export class FailureLatch {

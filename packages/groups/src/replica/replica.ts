@@ -7,7 +7,7 @@ import {
   invariant,
 } from "@mosaik/primitives/internal";
 import { fingerprintInterval } from "../config.ts";
-import type { MachineDefinition } from "../machine-definition.ts";
+import type { RawDefinition } from "../machine-definition.ts";
 import {
   checkFirstChunk,
   copyChunk,
@@ -79,7 +79,7 @@ export class Replica<Command, Result, Query, Answer> {
   readonly scans: StateScans = new StateScans();
   /** The results at the last round position, by which an operator can compare members that are busy. */
   checkpoint: HashRecord | undefined;
-  readonly #definition: MachineDefinition<Command, Result, Query, Answer>;
+  readonly #definition: RawDefinition<Command, Result, Query, Answer>;
   readonly #onThrow: OnThrow;
   readonly #files: FailureLatch | undefined;
   #machine: StateMachine<Command, Result, Query, Answer>;
@@ -95,7 +95,7 @@ export class Replica<Command, Result, Query, Answer> {
    * restored. With `stored`, the state is that of a persistent machine.
    */
   constructor(
-    definition: MachineDefinition<Command, Result, Query, Answer>,
+    definition: RawDefinition<Command, Result, Query, Answer>,
     onThrow: OnThrow,
     startsOver = false,
     stored?: MachineInFiles,

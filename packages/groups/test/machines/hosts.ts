@@ -5,7 +5,13 @@ import {
   SimulatedNetwork,
   type SimulatedNode,
 } from "../../../discovery/test/simulated-network.ts";
-import { type Group, groups, type JoinOptions, type MachineDefinition } from "../../src/index.ts";
+import {
+  type Group,
+  groups,
+  type JoinOptions,
+  type MachineDefinition,
+  type QueryOptions,
+} from "../../src/index.ts";
 import {
   type DiskCall,
   type DiskCallResult,
@@ -16,10 +22,7 @@ import { testKey } from "../cluster.ts";
 
 const services = () => ({ discovery: discovery(), groups: groups(), diagnostics: diagnostics() });
 
-type HostOptions = Pick<
-  JoinOptions<never, never, never, never>,
-  "tuning" | "acceptChangedResults" | "preference"
->;
+type HostOptions = Pick<JoinOptions, "tuning" | "acceptChangedResults" | "preference">;
 
 /** A computer whose key and disk outlive the releases that run on it. */
 export class Host {
@@ -50,16 +53,16 @@ export class Host {
   }
 
   /** Starts a release. If another one is running, it is closed first. */
-  async start<Command, Result, Query, Answer, Input>(
-    machine: MachineDefinition<Command, Result, Query, Answer, Input>,
+  async start<Machine extends MachineDefinition>(
+    machine: Machine,
     options: HostOptions = {},
-  ): Promise<Group<Input, Result, Query, Answer>> {
+  ): Promise<Group<Machine>> {
     await this.close();
     const init = { secretKey: this.#secretKey, seededWith: "all" } as const;
     this.#node = await this.#network.start(services(), init);
     const storage = memoryStorage({ disk: this.disk });
     const founders = this.#founders;
-    return this.#node.groups.join({ key: testKey(), machine, storage, founders, ...options });
+    return this.#node.groups.join(machine, { key: testKey(), storage, founders, ...options });
   }
 
   async close(): Promise<void> {
@@ -83,10 +86,10 @@ class HostNetwork extends SimulatedNetwork {
   readonly hosts: Three<Host> = [new Host(this, 3), new Host(this, 3), new Host(this, 3)];
 
   /** Starts a release on each of the three hosts, and waits until their members have settled. */
-  async startAll<Command, Result, Query, Answer, Input>(
-    releaseOf: (host: number) => MachineDefinition<Command, Result, Query, Answer, Input>,
+  async startAll<Machine extends MachineDefinition>(
+    releaseOf: (host: number) => Machine,
     options?: HostOptions,
-  ): Promise<Three<Group<Input, Result, Query, Answer>>> {
+  ): Promise<Three<Group<Machine>>> {
     const start = (host: 0 | 1 | 2) => this.hosts[host].start(releaseOf(host), options);
     const members = [await start(0), await start(1), await start(2)] as const;
     await this.until(() => members.every(({ status }) => status.value.settled), 60_000);
@@ -103,8 +106,8 @@ class HostNetwork extends SimulatedNetwork {
 export const withHosts = runnerFor(HostNetwork);
 
 /** Reads the latest state of a machine whose only query is "all". */
-export async function read<Answer>(
-  member: Pick<Group<never, unknown, "all", Answer>, "query">,
-): Promise<Answer> {
-  return (await member.query("all", { consistency: "strong" })).value;
+export async function read(member: {
+  query(name: "all", input: undefined, options: QueryOptions): Promise<{ value: unknown }>;
+}): Promise<unknown> {
+  return (await member.query("all", undefined, { consistency: "strong" })).value;
 }

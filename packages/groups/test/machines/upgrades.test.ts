@@ -25,14 +25,14 @@ const Second = defineMachine("sum", {
 it("a command that is in flight at the switch gets the defaults and the limits of the version that applies it", () =>
   withHosts(async (network) => {
     const [member] = await network.startAll((host) => (host === 2 ? First : Second));
-    await member.execute({ add: 0 });
+    await member.execute("add", 0);
     await network.hosts[2].start(Second);
     const small: Promise<unknown>[] = [];
     const large: Promise<string>[] = [];
     while (!("origin" in (await member.query("all")).value)) {
-      small.push(member.execute({ add: 1 }));
+      small.push(member.execute("add", 1));
       large.push(
-        member.execute({ add: 1_000 }).then(
+        member.execute("add", 1_000).then(
           () => "applied",
           ({ code }) => code,
         ),
@@ -56,7 +56,7 @@ it("a field that the version in force would strip is refused", () =>
     });
     await member.when.online();
     await network.sleep(10_000); // the members have different initial states, which is no divergence
-    expect(await member.execute({ add: 5 })).toBe(5);
+    expect(await member.execute("add", 5)).toBe(5);
     await network.sleep(10_000);
     expect(network.problems).toEqual([[], [], []]);
   }));
@@ -135,7 +135,7 @@ it.each([
   ({ others, total }) =>
     withHosts(async ({ hosts }) => {
       const member = await hosts[0].start(Second);
-      const results = [1, 2].map((add) => member.execute({ add }));
+      const results = [1, 2].map((add) => member.execute("add", add));
       for (const host of hosts.slice(1)) await host.start(others);
       expect(await Promise.all(results)).toEqual([total + 1, total + 3]);
     }),

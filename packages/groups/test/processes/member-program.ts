@@ -27,9 +27,8 @@ const network = await composeNode({
   transport: libp2pTransport({ listen: [address(ports[number])] }),
   services: { discovery: discovery(), groups: groups() },
 });
-const group = await network.groups.join({
+const group = await network.groups.join(Ledger, {
   key: GroupKey.of(keyOf("group")),
-  machine: Ledger,
   storage: fileStorage(directory),
   founders: ports.length,
   timings: lanTimings,
@@ -60,7 +59,7 @@ async function answer(ask: Ask) {
     case "read":
       return (await group.query({ key: ask.key }, { consistency: "strong" })).value;
     case "book":
-      return (await group.query("everything", { consistency: "strong" })).value;
+      return (await group.query("everything", undefined, { consistency: "strong" })).value;
     default:
       return ask satisfies never;
   }

@@ -85,7 +85,7 @@ async function crashOnce(cluster: Cluster, crash: Crash): Promise<boolean> {
   const node = await cluster.node({ secretKey: cluster.keyOf(victim.node) });
   const back = { node, disk: victim.disk, group: await join(node, victim.disk) };
   const all = [...members.filter((member) => member !== victim), back].map(({ group }) => group);
-  const { position } = await client.group.query("all", { consistency: "strong" });
+  const { position } = await client.group.query("all", undefined, { consistency: "strong" });
   await Promise.all(all.map((group) => cluster.within(30_000, group.when.committed(position))));
   expect(back.group.me, "it came back as who it was").toBe(victim.group.me);
   const states = await Promise.all(all.map(async (group) => (await group.query("all")).value));

@@ -1,9 +1,10 @@
 import { inspect } from "node:util";
-import type { ApplyContext, MachineDefinition } from "@mosaik/groups";
+import type { ApplyContext } from "@mosaik/groups";
 import {
   copyPlain,
   findDifference,
   hashState,
+  type RawDefinition,
   UnsupportedValueError,
   VersionCommand,
   VersionedMachine,
@@ -28,7 +29,7 @@ export class StateChecks {
   }
 
   /** Returns a definition whose machines give the same results, and are checked. */
-  adapt(definition: MachineDefinition): MachineDefinition {
+  adapt(definition: RawDefinition): RawDefinition {
     if (definition.isBuiltIn) return definition;
     return { ...definition, create: () => new CheckedMachine(definition, this.#host) };
   }
@@ -47,14 +48,14 @@ interface CheckHost extends StateChecksListener {
 }
 
 class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown> {
-  readonly #definition: MachineDefinition;
+  readonly #definition: RawDefinition;
   readonly #host: CheckHost;
   // The budgets are separate, so the queries of a test are checked however many commands have filled the state.
   readonly #commands = new CheckBudget();
   readonly #queries = new CheckBudget();
   #lastCommand: unknown;
 
-  constructor(definition: MachineDefinition, host: CheckHost) {
+  constructor(definition: RawDefinition, host: CheckHost) {
     super(definition.versions);
     this.#definition = definition;
     this.#host = host;

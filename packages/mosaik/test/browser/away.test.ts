@@ -29,16 +29,15 @@ beforeAll(async () => {
   cluster = JSON.parse(started.line);
   tab = await commands.openTab();
   page = await createNode({ network: "browser", seeds: [cluster.invite] });
-  const group = await page.groups.join({
+  const group = await page.groups.join(Sum, {
     key: parseGroupKey(cluster.key),
-    machine: Sum,
     storage: memoryStorage(),
     founders: 3,
     timings: lanTimings,
     preference: "observer",
   });
   await group.when.online();
-  add = (amount) => group.execute({ add: amount });
+  add = (amount) => group.execute("add", amount);
   await call("join", cluster);
 });
 afterAll(async () => {

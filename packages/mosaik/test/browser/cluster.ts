@@ -32,9 +32,8 @@ const [first] = nodes;
 if (first === undefined) throw new Error("three were made");
 const members = await Promise.all(
   nodes.map(({ groups }) =>
-    groups.join({
+    groups.join(Sum, {
       key,
-      machine: Sum,
       storage: memoryStorage(),
       founders: 3,
       timings: lanTimings,
@@ -42,7 +41,7 @@ const members = await Promise.all(
   ),
 );
 await Promise.all(members.map((member) => member.when.online()));
-await members[0]?.execute({ add: 1 });
+await members[0]?.execute("add", 1);
 
 const ticks = first.streams.produce(Ticks);
 let n = 0;
@@ -87,7 +86,7 @@ void (async () => {
       await members.find(({ status }) => status.value.role === "leader")?.close();
       continue;
     }
-    await members.find(({ status }) => status.value.online)?.execute({ add: text.length });
+    await members.find(({ status }) => status.value.online)?.execute("add", text.length);
   }
 })();
 

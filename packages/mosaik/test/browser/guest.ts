@@ -23,9 +23,8 @@ let look: (() => Promise<Sight>) | undefined;
 /** Joins from whatever tab this runs in: reads the numbers, observes the group. */
 export async function join({ invite, key }: { invite: string; key: string }): Promise<void> {
   const node = await createNode({ network: "browser", seeds: [invite] });
-  const group = await node.groups.join({
+  const group = await node.groups.join(Sum, {
     key: parseGroupKey(key),
-    machine: Sum,
     storage: memoryStorage(),
     founders: 3,
     timings: lanTimings,
@@ -35,7 +34,7 @@ export async function join({ invite, key }: { invite: string; key: string }): Pr
   const numbers = node.streams.consume(Ticks);
   let [ticks, newest, inOrder] = [0, -1, true];
   look = async () => {
-    const { value: total } = await group.query("total", { consistency: "weak" });
+    const { value: total } = await group.query("total", undefined, { consistency: "weak" });
     const neighbours = (await own.read(CatalogSection)).neighbours.length;
     return { peer: node.peer, ticks, newest, inOrder, gaps: numbers.stats.gaps, total, neighbours };
   };

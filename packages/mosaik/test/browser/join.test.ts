@@ -21,9 +21,8 @@ interface Cluster {
 }
 
 function observe(page: Node, key: string) {
-  return page.groups.join({
+  return page.groups.join(Sum, {
     key: parseGroupKey(key),
-    machine: Sum,
     storage: memoryStorage(),
     founders: 3,
     timings: lanTimings,
@@ -89,19 +88,20 @@ describe("a page in a network of processes", () => {
   it("observes a group, and has commands of its own carried out", async () => {
     group = await observe(page, cluster.key);
     await group.when.online();
-    const before = await group.query("total", { consistency: "strong" });
+    const before = await group.query("total", undefined, { consistency: "strong" });
     expect(before.value).toBeGreaterThanOrEqual(1);
-    expect(await group.execute({ add: 10 })).toBe(before.value + 10);
+    expect(await group.execute("add", 10)).toBe(before.value + 10);
     const { members } = group.status.value;
     expect(members.some(({ peer }) => peer === page.peer)).toBe(false);
   });
 
   it("is read by processes that it has a connection to", async () => {
-    const before = (await group.query("total", { consistency: "strong" })).value;
+    const before = (await group.query("total", undefined, { consistency: "strong" })).value;
     await using words = page.streams.produce(Words);
     await words.when.subscribed();
     await words.send({ text: "seven c" });
-    const total = async () => (await group.query("total", { consistency: "weak" })).value;
+    const total = async () =>
+      (await group.query("total", undefined, { consistency: "weak" })).value;
     await expect.poll(total, { timeout: 60_000 }).toBe(before + 7);
   });
 
@@ -151,9 +151,8 @@ describe("a page in a network of processes", () => {
 
   it("is a member that votes, when asked to be", async () => {
     await using other = await createNode({ network: "browser", seeds: [cluster.invite] });
-    const member = await other.groups.join({
+    const member = await other.groups.join(Sum, {
       key: parseGroupKey(cluster.key),
-      machine: Sum,
       storage: memoryStorage(),
       preference: "normal",
       founders: 3,
@@ -163,6 +162,6 @@ describe("a page in a network of processes", () => {
     const isVoter = () =>
       member.status.value.members.some(({ peer, voting }) => peer === other.peer && voting);
     await expect.poll(isVoter, { timeout: 60_000 }).toBe(true);
-    expect(await member.execute({ add: 1 })).toBeGreaterThan(1);
+    expect(await member.execute("add", 1)).toBeGreaterThan(1);
   });
 });

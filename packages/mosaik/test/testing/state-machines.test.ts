@@ -20,8 +20,7 @@ const read = async (group: AnyGroup) => (await group.query("", { consistency: "s
 async function startGroup(machine: MachineDefinition, { founders = 1, hasDisk = true } = {}) {
   const cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
   const key = createGroupKey();
-  const join = (node: TestNode, release = machine) =>
-    node.groups.join({ key, machine: release, founders });
+  const join = (node: TestNode, release = machine) => node.groups.join(release, { key, founders });
   const node = await cluster.addNode({ hasDisk });
   const group = await join(node);
   const nodes = [node];
@@ -37,7 +36,7 @@ async function startGroup(machine: MachineDefinition, { founders = 1, hasDisk = 
 
 async function startAlone(machine: MachineDefinition) {
   const node = await createTestNode({ log: silentLogger });
-  const group = await node.groups.join({ key: createGroupKey(), machine, founders: [node.peer] });
+  const group = await node.groups.join(machine, { key: createGroupKey(), founders: [node.peer] });
   return { node, group };
 }
 

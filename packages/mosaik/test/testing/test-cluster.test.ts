@@ -171,8 +171,8 @@ test("only a node with a disk joins groups as a durable member", async () => {
   const machine = defineMachine("idle", {
     create: () => ({ apply: () => {}, query: () => {}, snapshot: () => [], restore: () => {} }),
   });
-  await plain.groups.join({ key: createGroupKey(), machine });
-  await expect(durable.groups.join({ key: createGroupKey(), machine })).rejects.toThrow(
+  await plain.groups.join(machine, { key: createGroupKey() });
+  await expect(durable.groups.join(machine, { key: createGroupKey() })).rejects.toThrow(
     "durable storage",
   );
 });

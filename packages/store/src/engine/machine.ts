@@ -1,4 +1,5 @@
-import type { ApplyContext, StateMachine } from "@mosaik/groups";
+import type { ApplyContext } from "@mosaik/groups";
+import type { StateMachine } from "@mosaik/groups/internal";
 import { Sessions } from "@mosaik/groups/internal";
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import {

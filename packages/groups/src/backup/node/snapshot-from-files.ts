@@ -31,17 +31,18 @@ import { type StoredSnapshot, snapshotOfStopped } from "../stopped-member.ts";
  * }
  * ```
  */
-export async function* snapshotFromFiles<Command, Result, Query, Answer, Input>(
+export async function* snapshotFromFiles(
   directory: string,
   member: {
     readonly key: GroupKey;
-    readonly machine: MachineDefinition<Command, Result, Query, Answer, Input>;
+    readonly machine: MachineDefinition;
     readonly peer: PeerId;
   },
 ): AsyncGenerator<Uint8Array, StoredSnapshot> {
   checkOptions("snapshotFromFiles()", member, { key: true, machine: true, peer: true });
   const { key, machine, peer } = member;
-  const { name, signature } = machine;
+  const definition = machine["~raw"];
+  const { name, signature } = definition;
   const { id: group } = groupIdentity({ key, name });
   // Opening the log would create it.
   if (!existsSync(join(directory, group)))
@@ -49,7 +50,7 @@ export async function* snapshotFromFiles<Command, Result, Query, Answer, Input>(
   const opening = { group, peer, signature, freshIncarnation: encodeHex(systemRandom.bytes(8)) };
   return yield* snapshotOfStopped({
     group,
-    definition: machine as MachineDefinition, // it only gets commands from its own log
+    definition,
     openLog: () => fileStorage(directory).open(opening),
     clock: systemClock,
     hash: systemSha256,

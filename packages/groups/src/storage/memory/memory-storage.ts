@@ -41,7 +41,7 @@ const optionNames: OptionNames<MemoryStorageOptions> = { disk: true, tuning: tru
  * import { memoryStorage } from "@mosaik/groups/memory";
  *
  * // This group stays in memory, even if the node has a `dir`.
- * await node.groups.join({ key, machine: Counter, storage: memoryStorage() });
+ * await node.groups.join(Counter, { key, storage: memoryStorage() });
  * ```
  */
 export function memoryStorage(options: MemoryStorageOptions = {}): LogStorage {

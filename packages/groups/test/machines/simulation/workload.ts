@@ -127,7 +127,7 @@ class Banks implements WorkloadRun {
   }
 
   async #read({ process }: Machine): Promise<Books | undefined> {
-    const answer = this.#banks.get(process)?.query("books", { consistency: "strong" });
+    const answer = this.#banks.get(process)?.query("books", undefined, { consistency: "strong" });
     return (await answer?.catch(tolerate))?.value;
   }
 

@@ -1,4 +1,5 @@
-import type { MachineFiles, PersistentMachine } from "@mosaik/groups";
+import type { MachineFiles } from "@mosaik/groups";
+import type { PersistentMachine } from "@mosaik/groups/internal";
 import type { CommandResult, KeyspaceCommand } from "../commands.ts";
 import { KeyspaceMachine, type MachineHost } from "../machine.ts";
 import type { Registry } from "../registry.ts";

@@ -1,16 +1,14 @@
 import type { Discovery } from "@mosaik/discovery";
-import {
-  defineMachine,
-  type GroupKey,
-  type GroupStatus,
-  type Groups,
-  type GroupTimings,
-  type JoinOptions,
-  type LogStorage,
-  type MachineDefinition,
-  type MachineFiles,
+import type {
+  GroupKey,
+  GroupStatus,
+  Groups,
+  GroupTimings,
+  JoinOptions,
+  LogStorage,
+  MachineFiles,
 } from "@mosaik/groups";
-import { peerOf } from "@mosaik/groups/internal";
+import { defineRawMachine, peerOf, type RawMachine } from "@mosaik/groups/internal";
 import type { LogFacts, Watch } from "@mosaik/primitives";
 import { every, layout, OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
@@ -147,9 +145,8 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
   const founderCount = typeof named === "number" ? named : named.length;
   const hasOneFounder = founderCount === 1;
   const hasCommittedFounders = storage.durable && space !== defaultSpace;
-  const joining: JoinOptions<KeyspaceCommand, CommandResult, null, KeyspaceMachine> = {
+  const joining: JoinOptions = {
     key,
-    machine,
     storage,
     founders: named,
     preference: "normal",
@@ -163,14 +160,14 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
   };
   // The group reads the tags when it is joined, and nobody else needs this tag.
   if (founders === "this-node") discovery.addTags(loneFounder);
-  const group = await groups.join(joining, {
+  const group = await groups.join(machine, joining, {
     givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
     placed: storage.durable ? { exists } : undefined,
     answersProbes: true,
     logFacts: init.logFacts,
   });
   if (founders === "this-node") discovery.removeTags(loneFounder);
-  const current = await group.query(null).then(
+  const current = await group.query("state").then(
     ({ value }) => value,
     (error: unknown) => {
       if (!isEngineFailure(error)) throw error;
@@ -196,9 +193,9 @@ export function keyspaceMachine(
   space: string,
   host: MachineHost = { changed: () => {}, settled: () => {}, failed: () => {} },
   engine?: DataEngine,
-): MachineDefinition<KeyspaceCommand, CommandResult, null, KeyspaceMachine> {
+): RawMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine> {
   const registry = new Registry(builtInKinds);
-  return defineMachine(keyspaceMachineName(space), {
+  return defineRawMachine(keyspaceMachineName(space), {
     commandCodec: layout.codec("keyspace-command/1", commandLayout),
     resultCodec: layout.codec("keyspace-result/1", resultLayout),
     isBuiltIn: true,

@@ -1,4 +1,5 @@
 import type { Group } from "@mosaik/groups";
+import type { RawMachine } from "@mosaik/groups/internal";
 import type { CommandResult, KeyspaceCommand, ReplacedState } from "../../engine/commands.ts";
 import type { Capacity } from "../../engine/head.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
@@ -7,7 +8,9 @@ import type { AgreedClock } from "./agreed-clock.ts";
 import type { LeaseTimers } from "./lease-timers.ts";
 
 /** The group that replicates the key space. */
-export type KeyspaceGroup = Group<KeyspaceCommand, CommandResult, null, KeyspaceMachine>;
+export type KeyspaceGroup = Group<
+  RawMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine>
+>;
 
 /** What the parts of a data node share: its membership of the group, and what it derives from that. */
 export interface KeyspaceMember {

@@ -17,7 +17,8 @@ export async function readBackedUpSpace(file: AsyncIterable<Uint8Array>): Promis
   const { head, firstChunk } = await peekSnapshot(file);
   const space = spaceOfMachine(head.machine);
   // The data nodes refuse a state with another signature, and explain why.
-  const isKnown = space !== undefined && head.signature === keyspaceMachine(space).signature;
+  const isKnown =
+    space !== undefined && head.signature === keyspaceMachine(space)["~raw"].signature;
   const chunk = isKnown && firstChunk !== undefined ? readChunk(firstChunk) : undefined;
   const { move = null, pastMoves = noPastMoves } = chunk?.kind === "head" ? chunk.head : {};
   return { machine: head.machine, space, move, lastMoves: pastMoves.lastMoves };

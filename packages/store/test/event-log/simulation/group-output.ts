@@ -106,7 +106,7 @@ class Builders implements WorkloadRun {
     for (const endMs = sim.now + recoveryMs; sim.now < endMs; await sim.sleep(500)) {
       const committed = [...this.#committed];
       const answer = await this.#leader?.[1]
-        .query("status", { consistency: "strong" })
+        .query("status", undefined, { consistency: "strong" })
         .catch(tolerate);
       if (!answer || answer.value.pending > 0 || answer.value.unpublished) continue;
       if (answer.value.height !== this.#nextOffset) continue;
@@ -130,9 +130,8 @@ class Builders implements WorkloadRun {
 
   async #build(process: Process): Promise<void> {
     const { node, clock, dice, machine, life } = process;
-    const chain = await node.groups.join({
+    const chain = await node.groups.join(Chain, {
       key: this.#key,
-      machine: Chain,
       founders: 3,
       timings: lanTimings,
       tuning: { snapshotEntries: 50, snapshotTrailing: 10 },

@@ -1,0 +1,115 @@
+// The types of a handle's calls, which are inferred from the schemas and handlers of a machine.
+
+import type { Infer, Schema } from "@mosaik/primitives";
+import type { MachineDefinition } from "./machine-definition.ts";
+import type { ApplyContext } from "./state-machine.ts";
+
+/** The schemas of commands, by name. */
+export type CommandSchemas = Readonly<Record<string, Schema>>;
+
+/** A handler for each command that has a schema, and for any further commands. */
+export type CommandHandlers<State, Schemas extends CommandSchemas> = {
+  readonly [Name in keyof Schemas]: (
+    state: State,
+    input: Infer<Schemas[Name]>,
+    context: ApplyContext,
+  ) => unknown;
+} & Readonly<Record<string, (state: State, input: never, context: ApplyContext) => unknown>>;
+
+/** The handlers of queries, by name. */
+export type QueryHandlers<State> = Readonly<
+  Record<string, (state: State, input: never) => unknown>
+>;
+
+/** A table without entries. */
+export type None = Record<never, never>;
+
+/** The names of a machine's commands. */
+export type CommandName<Machine extends MachineDefinition> = keyof Machine["apply"] & string;
+
+/** The names of a machine's queries. */
+export type QueryName<Machine extends MachineDefinition> = keyof Machine["query"] & string;
+
+/** What a caller passes to a command: the input of its schema, or else the second parameter of its handler. */
+export type CommandInput<
+  Machine extends MachineDefinition,
+  Name extends CommandName<Machine>,
+> = (Name extends keyof Machine["commands"]
+  ? SchemaInput<Machine["commands"][Name]>
+  : HandlerInput<Machine["apply"][Name], undefined>) &
+  UncheckedInput<Machine["previous"], "apply", Name>;
+
+/** What a caller passes to a query: the second parameter of its handler. */
+export type QueryInput<
+  Machine extends MachineDefinition,
+  Name extends QueryName<Machine>,
+> = HandlerInput<Machine["query"][Name], undefined> &
+  UncheckedInput<Machine["previous"], "query", Name>;
+
+/** What a command returns. Any version that has the command may be in force, so this is the union of their results. */
+export type CommandOutput<
+  Machine extends MachineDefinition,
+  Name extends CommandName<Machine>,
+> = Output<Machine, "apply", Name>;
+
+/** What a query returns. Any version that has the query may be in force, so this is the union of their answers. */
+export type QueryOutput<
+  Machine extends MachineDefinition,
+  Name extends QueryName<Machine>,
+> = Output<Machine, "query", Name>;
+
+/** One command of a batch: its name and its input, such as `["cancel", "1A"]`. */
+export type BatchCommand<Machine extends MachineDefinition> = {
+  [Name in CommandName<Machine>]: undefined extends CommandInput<Machine, Name>
+    ? readonly [name: Name, input?: CommandInput<Machine, Name>]
+    : readonly [name: Name, input: CommandInput<Machine, Name>];
+}[CommandName<Machine>];
+
+/** The results of a batch, in the order of its commands. */
+export type BatchOutput<Machine, Batch> = {
+  -readonly [At in keyof Batch]: Batch[At] extends readonly [infer Name, ...unknown[]]
+    ? Output<Machine, "apply", Name>
+    : never;
+};
+
+/** The arguments after a name. The input may be left out if it can be `undefined`, but the options are always third. */
+export type CallArguments<Input, Options> = undefined extends Input
+  ? [input?: Input, options?: Options]
+  : [input: Input, options?: Options];
+
+type Table = "apply" | "query";
+
+/** A schema that does not declare its input takes its output. */
+type SchemaInput<Given> =
+  Given extends Schema<infer Parsed, infer Input>
+    ? unknown extends Input
+      ? Parsed
+      : Input
+    : never;
+
+type HandlerInput<Handler, IfIgnored> = Handler extends (
+  state: never,
+  ...rest: infer Rest
+) => unknown
+  ? Rest extends [] | [never, ...unknown[]]
+    ? IfIgnored
+    : Rest[0]
+  : unknown;
+
+/** The input must also suit each earlier handler that no schema protects, because that handler may be in force. */
+type UncheckedInput<Earlier, Kind extends Table, Name> = Earlier extends MachineDefinition
+  ? ([Kind, Name] extends ["apply", keyof Earlier["commands"]]
+      ? unknown
+      : Name extends keyof Earlier[Kind]
+        ? HandlerInput<Earlier[Kind][Name], unknown>
+        : unknown) &
+      UncheckedInput<Earlier["previous"], Kind, Name>
+  : unknown;
+
+type Output<Machine, Kind extends Table, Name> = Machine extends MachineDefinition
+  ?
+      | (Name extends keyof Machine[Kind] ? Returned<Machine[Kind][Name]> : never)
+      | Output<Machine["previous"], Kind, Name>
+  : never;
+
+type Returned<Handler> = Handler extends (...parameters: never) => infer Value ? Value : unknown;

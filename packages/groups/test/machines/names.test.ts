@@ -1,0 +1,160 @@
+import { rawCodec } from "@mosaik/primitives";
+import { expect, expectTypeOf, test } from "vitest";
+import { z } from "zod";
+import {
+  type CommandInput,
+  defineMachine,
+  type Group,
+  type QueryInput,
+  type QueryName,
+} from "../../src/index.ts";
+import { withHosts } from "./hosts.ts";
+
+const Seats = defineMachine("seats", {
+  initial: () => ({ guests: new Map<string, string>() }),
+  commands: {
+    book: z.object({ seat: z.string(), guest: z.string().default("nobody") }),
+    cancel: z.string(),
+  },
+  apply: {
+    book: (state, { seat, guest }) => state.guests.set(seat, guest).size,
+    cancel: (state, seat) => state.guests.delete(seat),
+    block: (state, seats: string[]) => seats.map((seat) => state.guests.set(seat, "").size),
+    clear: (state) => state.guests.clear(),
+    term: (_state, _input, { term }) => term,
+  },
+  query: {
+    guest: (state, seat: string) => state.guests.get(seat),
+    sold: (state) => state.guests.size,
+  },
+});
+
+const SeatsWithTips = defineMachine("seats", {
+  version: 2,
+  previous: Seats,
+  migrate: (state) => ({ ...state, tips: 0 }),
+  initial: () => ({ ...Seats.initial(), tips: 0 }),
+  commands: { ...Seats.commands, tip: z.number() },
+  apply: {
+    ...Seats.apply,
+    tip: (state, cents) => (state.tips += cents),
+    cancel: (state, seat) => ({ wasBooked: state.guests.delete(seat) }),
+  },
+  query: { ...Seats.query, tips: (state) => state.tips, sold: (state) => [...state.guests.keys()] },
+});
+
+const strong = { consistency: "strong" } as const;
+
+test("each command and query has its own types, with or without a schema and an input", () =>
+  withHosts(async ({ host }) => {
+    const seats: Group<typeof Seats> = await host.start(Seats);
+    const results = [
+      await seats.execute("book", { seat: "1A" }),
+      await seats.execute("cancel", "1B"),
+      await seats.execute("block", ["2A"]),
+      await seats.execute("term"),
+      (await seats.query("guest", "1A")).value,
+      (await seats.query("sold", undefined, strong)).value,
+    ] as const;
+    expect(results).toEqual([1, false, [2], seats.status.value.term, "nobody", 2]);
+    expectTypeOf(results).toEqualTypeOf<
+      readonly [number, boolean, number[], number, string | undefined, number]
+    >();
+
+    const batch = await seats.executeMany([["cancel", "1A"], ["term"], ["block", ["3A"]]]);
+    expect(batch).toEqual([true, seats.status.value.term, [2]]);
+    expectTypeOf(batch).toEqualTypeOf<[boolean, number, number[]]>();
+    const mapped = await seats.executeMany(["2A", "9Z"].map((seat) => ["cancel", seat]));
+    expect(mapped).toEqual([true, false]);
+    expectTypeOf(mapped).toEqualTypeOf<boolean[]>();
+    // So the compiler refuses options in the place of the input.
+    expectTypeOf<QueryInput<typeof Seats, "sold">>().toEqualTypeOf<undefined>();
+    expectTypeOf<CommandInput<typeof Seats, "clear">>().toEqualTypeOf<undefined>();
+  }));
+
+test("a call that the compiler refuses is refused at run time too, and nothing is applied", () =>
+  withHosts(async ({ host }) => {
+    const seats = await host.start(Seats);
+    // @ts-expect-error: there is no such command
+    await expect(seats.execute("toString")).rejects.toThrow(
+      'has no command "toString": it has "block", "book"',
+    );
+    // @ts-expect-error: the name is missing
+    await expect(seats.execute({ seat: "1A" })).rejects.toThrow("needs its name before its input");
+    // @ts-expect-error: there is no such query
+    await expect(seats.query("free")).rejects.toThrow('has no query "free"');
+    // @ts-expect-error: the input belongs to another command
+    await expect(seats.execute("book", "1A")).rejects.toMatchObject({ code: "INVALID_VALUE" });
+    const mixed = [["book", { seat: "1A" }], "clear"] as const;
+    // @ts-expect-error: the second command is not a pair
+    await expect(seats.executeMany(mixed)).rejects.toThrow("a pair of name and input");
+    expect((await seats.query("sold", undefined, strong)).value).toBe(0);
+  }));
+
+test("until the switch, new names are refused and old names give the old types", () =>
+  withHosts(async (network) => {
+    const [first, ...others] = network.hosts;
+    await (await network.startAll(() => Seats))[0].execute("book", { seat: "1A" });
+    const seats = await first.start(SeatsWithTips);
+    const refusal = { code: "INCOMPATIBLE", detail: "rollout" };
+    await expect(seats.execute("tip", 5)).rejects.toMatchObject(refusal);
+    await expect(seats.feed("tip", 5)).rejects.toMatchObject(refusal);
+    await expect(seats.executeMany([["clear"], ["tip", 5]])).rejects.toMatchObject(refusal);
+    await expect(seats.query("tips")).rejects.toMatchObject(refusal);
+    await expect(seats.query("tips", undefined, strong)).rejects.toMatchObject(refusal);
+    const ask = async () =>
+      [await seats.execute("cancel", "9Z"), (await seats.query("sold")).value] as const;
+    expectTypeOf(ask).returns.resolves.toEqualTypeOf<
+      readonly [boolean | { wasBooked: boolean }, number | string[]]
+    >();
+    expect(await ask()).toEqual([false, 1]);
+
+    for (const host of others) await (await host.start(SeatsWithTips)).when.settled();
+    await network.sleep(5_000);
+    expect(await ask()).toEqual([{ wasBooked: false }, ["1A"]]);
+    expect((await seats.execute("tip", 5)) satisfies number).toBe(5);
+  }));
+
+test("an input must also suit the earlier handlers that have no schema", () => {
+  const Next = defineMachine("seats", {
+    version: 2,
+    previous: Seats,
+    initial: Seats.initial,
+    apply: { cancel: (_, row: number) => row, block: (_, seats: string[] | "all") => seats },
+    query: { guest: (_, seat: string | number) => seat },
+  });
+  expectTypeOf<CommandInput<typeof Next, "cancel">>().toEqualTypeOf<number>();
+  expectTypeOf<"all">().not.toExtend<CommandInput<typeof Next, "block">>();
+  expectTypeOf<QueryInput<typeof Next, "guest">>().toEqualTypeOf<string>();
+  expect(Next.previous).toBe(Seats);
+});
+
+test("a version with other fields needs `migrate`, even if the compiler is content", () => {
+  const next = { version: 2, previous: Seats, apply: {} };
+  expect(() => defineMachine("seats", { ...next, initial: () => ({}) })).toThrow(
+    'has the fields ["guests"] in version 1, and [] in version 2, so it needs `migrate`',
+  );
+});
+
+test("a schema without a handler is refused", () => {
+  const options = { initial: Seats.initial, commands: Seats.commands, apply: {} };
+  // @ts-expect-error: the handlers are missing
+  expect(() => defineMachine("seats", options)).toThrow("has a schema, but no handler");
+});
+
+test("a codec sees only inputs, and is not asked for a command without one", () =>
+  withHosts(async ({ host }) => {
+    const Blobs = defineMachine("blobs", {
+      initial: () => ({}),
+      commandCodec: rawCodec,
+      apply: { measure: (_, bytes?: Uint8Array) => bytes?.length ?? "none" },
+    });
+    expectTypeOf<QueryName<typeof Blobs>>().toBeNever();
+    const blobs = await host.start(Blobs);
+    const results = blobs.executeMany([
+      ["measure"],
+      ["measure", new Uint8Array()],
+      ["measure", Uint8Array.of(1)],
+    ]);
+    expect(await results).toEqual(["none", 0, 1]);
+  }));
