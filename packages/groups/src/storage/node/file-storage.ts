@@ -32,6 +32,9 @@ const tuningNames: OptionNames<FileStorageTuning> = { segmentBytesMax: true };
  * snapshots and an append-only log, with checksums over every byte. Writes are synced to the disk
  * before they are acknowledged.
  *
+ * A log belongs to the node that created it, so the node needs the same `identity` or `secretKey` at
+ * every start. The option `dir` of `createNode` sets up both the identity and this storage.
+ *
  * Use a local disk. Only one process at a time can open a group's log. If the directory was copied
  * or restored from a backup, the node joins as a new member, because it may have forgotten what it
  * acknowledged.
@@ -40,9 +43,22 @@ const tuningNames: OptionNames<FileStorageTuning> = { segmentBytesMax: true };
  * @throws `TypeError` if an option is unknown.
  * @example
  * ```ts
+ * import { tmpdir } from "node:os";
+ * import { join } from "node:path";
+ * import { discovery } from "@mosaik/discovery";
  * import { fileStorage } from "@mosaik/groups/node";
+ * import { openIdentity } from "@mosaik/primitives/storage/node";
+ * import { composeNode } from "@mosaik/transport";
+ * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
- * const services = { groups: groups({ storage: fileStorage("./data/groups") }) };
+ * const folder = join(tmpdir(), "group-member");
+ * const storage = fileStorage(join(folder, "groups"));
+ * const node = await composeNode({
+ *   network: "shop",
+ *   identity: await openIdentity(folder),
+ *   transport: libp2pTransport(),
+ *   services: { discovery: discovery(), groups: groups({ storage }) },
+ * });
  * ```
  */
 export function fileStorage(directory: string, options: FileStorageOptions = {}): LogStorage {
