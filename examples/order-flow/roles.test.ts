@@ -24,7 +24,8 @@ async function setUpFlow() {
     log.mockRestore();
     await cluster.close();
   });
-  const addNode = (tags: string[]) => cluster.addNode({ tags, services: { zones: zones() } });
+  const addNode = (tags: string[]) =>
+    cluster.addNode({ tags, hasDisk: tags.includes("builder"), services: { zones: zones() } });
   const addMember = async (...tags: string[]) => {
     const node = await addNode(tags);
     node.discovery.addTicket((await issueTicket({ ...claims, peer: node.peer })).ticket);

@@ -63,7 +63,7 @@ export const groupTimings: GroupTimings = {
  *
  * @example
  * ```ts
- * await node.groups.join(Counter, { key, timings: lanTimings });
+ * await node.groups.join(Counter, { key, timings: lanTimings, storage: "memory" });
  * ```
  */
 export const lanTimings: GroupTimings = {

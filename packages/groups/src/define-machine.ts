@@ -322,7 +322,7 @@ function checkUpgrade(
  *
  * @example
  * ```ts
- * const election = await node.groups.join(noMachine, { key, founders: [node.peer] });
+ * const election = await node.groups.join(noMachine, { key, founders: [node.peer], storage: "memory" });
  * await election.when.isLeader();
  * ```
  */

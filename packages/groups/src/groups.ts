@@ -26,6 +26,8 @@ export interface Groups extends Service {
    * Joins a group, or bootstraps it if it does not exist yet. Resolves once the storage is open, so
    * wait for `when.online()` before you rely on a leader.
    *
+   * A node for which no {@link JoinOptions.storage | storage} was chosen joins as an observer.
+   *
    * Joining the same group again returns another handle to the same member, which runs until its
    * last handle is closed.
    *
@@ -40,11 +42,12 @@ export interface Groups extends Service {
    * machine lacks. A durable member loads its state before `join` resolves.
    * @throws `TypeError` if the initial state is not plain data, or `apply` is asynchronous.
    * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` if `preference` is `normal` or `reluctant`, and no storage was chosen.
    * @throws `TypeError` if the storage is durable and `founders` is missing, or `RangeError` if an
    * option is out of range.
    * @example
    * ```ts
-   * const counter = await node.groups.join(Counter, { key, founders: [node.peer] });
+   * const counter = await node.groups.join(Counter, { key, founders: [node.peer], storage: "memory" });
    * await counter.when.online();
    * ```
    */
@@ -58,7 +61,7 @@ export interface Groups extends Service {
     options: JoinOptions,
     wiring: MemberWiring,
   ): Promise<Group<Machine>>;
-  /** The storage that `join` uses by default. */
+  /** The storage that `join` uses by default. If none was chosen, it is the memory in which observers keep their copies. */
   readonly storage: LogStorage;
   /** The ids of the groups that this node has joined. */
   readonly joined: readonly GroupId[];
@@ -98,7 +101,7 @@ export interface JoinOptions {
    */
   readonly key: GroupKey | readonly GroupKey[];
   /**
-   * The members that bootstrap the group. Ignored once the group exists.
+   * The members that bootstrap the group. Ignored once the group exists, and if no storage was chosen.
    *
    * - A number `n`, from 1 to 7: any `n` members that meet. **With more than `2 * n - 1` nodes, two
    *   halves that cannot see each other may create two groups (split brain).**
@@ -117,13 +120,17 @@ export interface JoinOptions {
    */
   readonly timings?: Partial<GroupTimings>;
   /**
-   * Where this member stores its log. Default: the node's storage, which is on disk if `createNode`
-   * was given a `dir`. Otherwise it is in memory, and is lost when the process stops.
+   * Where this member stores its log. `"memory"` is short for `memoryStorage()`: **the state of a group in
+   * memory is lost when its members stop.** A member with a disk never joins such a group, and both report the
+   * problem `group.mixed-storage`. A member in memory may join a durable group, but gets no vote.
+   *
+   * Default: the storage that `dir` or `groups()` gave the node. If there is none, the node is an observer, which
+   * sends commands and reads, but never bootstraps the group or votes.
    */
-  readonly storage?: LogStorage;
+  readonly storage?: LogStorage | "memory";
   /**
    * Whether this member votes, leads and keeps the state. Default: `normal`, or `observer` in a
-   * browser tab.
+   * browser tab and on a node without a storage.
    */
   readonly preference?: Preference;
   /**

@@ -35,7 +35,7 @@ export {
   GroupSplit,
 } from "./problems.ts";
 export { compareSurvivors } from "./raft/longest-log.ts";
-export { peerOf } from "./raft/membership.ts";
+export { isMemoryInstance, peerOf } from "./raft/membership.ts";
 export { defineRawMachine, type RawMachine } from "./raw-machine.ts";
 export { Sessions, type SessionsCapture } from "./replica/sessions.ts";
 export { peekSnapshot } from "./snapshot.ts";

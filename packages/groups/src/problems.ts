@@ -42,6 +42,18 @@ export const GroupMismatch = defineProblem<{ group: string; machine: string; pee
   },
 );
 
+/** A member with a disk has met a member of an instance in memory, which it never joins. Both report it. */
+export const GroupMixedStorage = defineProblem<{ group: string; machine: string }>(
+  "group.mixed-storage",
+  {
+    severity: "error",
+    title: ({ machine }, node) =>
+      `${node} has met a member of ${machine} with another kind of storage`,
+    remedy:
+      "to keep the group on disks, save its state with `mosaik groups snapshot`, stop all members in memory, and run `mosaik groups restore`; if the state may be lost, choose memory on all members",
+  },
+);
+
 /** The results or the states of the members differ, and no majority says which are right. */
 export const GroupDiverged = defineProblem<{ group: string; machine: string; subject: string }>(
   "group.diverged",

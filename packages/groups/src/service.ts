@@ -25,16 +25,17 @@ import type { MemberKind } from "./raft/membership.ts";
 import type { NamedFounders } from "./raft/node.ts";
 import { cannotContinue } from "./signature.ts";
 import { volatileStorage } from "./storage/memory/memory-storage.ts";
-import type { LogStorage } from "./storage/port.ts";
+import { type LogStorage, storageRemedy } from "./storage/port.ts";
 import { version } from "./version.ts";
 import { GroupProtocol } from "./wire.ts";
 
 /** Options of {@link groups}. */
 export interface GroupsOptions {
   /**
-   * The storage that `join` uses by default. Default: memory, which is lost when the process stops.
+   * The storage that `join` uses by default. `"memory"` is short for `memoryStorage()`. Default: none, so the
+   * node only observes a group unless `join` is given a storage.
    */
-  readonly storage?: LogStorage;
+  readonly storage?: LogStorage | "memory";
   /**
    * Replaces the definition of each member by a definition with the same types. The test kit adds its checks with it.
    * @internal
@@ -51,18 +52,16 @@ const optionNames: OptionNames<GroupsOptions> = { storage: true, adaptMachine: t
  * @example
  * ```ts
  * import { discovery } from "@mosaik/discovery";
- * import { fileStorage } from "@mosaik/groups/node";
  *
- * const services = {
- *   discovery: discovery(),
- *   groups: groups({ storage: fileStorage("./data/groups") }),
- * };
+ * // For states that may be lost. The example of `fileStorage` keeps them on disk.
+ * const services = { discovery: discovery(), groups: groups({ storage: "memory" }) };
  * ```
  */
 export function groups(
   options: GroupsOptions = {},
 ): ServiceFactory<Groups, { discovery: Discovery }> {
   checkOptions("groups()", options, hideOptions(optionNames, ["adaptMachine"]));
+  checkStorage(options.storage);
   return groupsSpeaking(GroupProtocol, options);
 }
 
@@ -81,8 +80,20 @@ export function groupsSpeaking(
 /** The code of a member, which is loaded when a node first joins a group. */
 type MemberCode = typeof import("./member/index.ts");
 
+/** The options of `join` that depend on whether a storage was chosen. */
+interface Participation {
+  readonly storage: LogStorage;
+  readonly preference: Preference;
+  /** Replaces the caller's `founders`, if those are ignored. */
+  readonly founders?: number | readonly string[];
+  /** True if the node would be a member if it had a storage. */
+  readonly lacksStorage: boolean;
+}
+
 class GroupsService implements Groups {
   readonly storage: LogStorage;
+  readonly #memory = volatileStorage();
+  readonly #chosenStorage: GroupsOptions["storage"];
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
   readonly #protocol: GroupProtocol;
@@ -99,7 +110,8 @@ class GroupsService implements Groups {
     protocol: GroupProtocol,
     options: GroupsOptions,
   ) {
-    this.storage = options.storage ?? volatileStorage();
+    this.#chosenStorage = options.storage;
+    this.storage = this.#storageOf(options.storage);
     this.#context = context;
     this.#discovery = discovery;
     this.#protocol = protocol;
@@ -151,11 +163,11 @@ class GroupsService implements Groups {
     checkType("the options of join", "an object with `key`", given, Object(given) === given);
     checkJoinOptions(given);
     checkRule("allow", given.allow);
-    const options = { ...given, machine: machine["~raw"], storage: given.storage ?? this.storage };
+    const options = { ...given, machine: machine["~raw"], ...this.#participationOf(given) };
     const limits = limitsOf(options);
     const { name, signature } = options.machine;
     const identity = groupIdentity({ key: options.key, name });
-    const { preference = usualPreference, storage } = options;
+    const { preference, storage } = options;
     const { gate, peer } = this.#context;
     const { grant } = options;
     if (grant !== undefined && gate.checksGrants && !(await gate.decide({ peer }, { grant }))) {
@@ -180,6 +192,24 @@ class GroupsService implements Groups {
     }
     const membership = this.#begin(code, options, identity, limits, preference, wiring);
     return this.#handle(code, membership, options, identity, limits);
+  }
+
+  #storageOf(chosen: GroupsOptions["storage"]): LogStorage {
+    return chosen === undefined || chosen === "memory" ? this.#memory : chosen;
+  }
+
+  /** A node without a chosen storage observes. As a founder, it would decide that the whole group lives in memory. */
+  #participationOf(given: JoinOptions): Participation {
+    const { storage: chosen = this.#chosenStorage, preference = usualPreference } = given;
+    const storage = this.#storageOf(chosen);
+    if (chosen !== undefined) return { storage, preference, lacksStorage: false };
+    const lacksStorage = preference !== "observer";
+    if (lacksStorage && given.preference !== undefined) {
+      throw new TypeError(
+        `the preference "${preference}" needs a storage, and none was chosen: ${storageRemedy}`,
+      );
+    }
+    return { storage, preference: "observer", founders: raftLimits.founders, lacksStorage };
   }
 
   close(): Promise<void> {
@@ -211,7 +241,7 @@ class GroupsService implements Groups {
 
   #begin(
     code: MemberCode,
-    options: JoinOptions & { readonly machine: RawDefinition; readonly storage: LogStorage },
+    options: JoinOptions & { readonly machine: RawDefinition } & Participation,
     identity: GroupIdentity,
     limits: RaftLimits,
     preference: Preference,
@@ -244,6 +274,7 @@ class GroupsService implements Groups {
           kind: kindOf(preference),
           named: this.#named(options.founders),
           isVolatile: !storage.durable,
+          lacksStorage: options.lacksStorage,
           predecessor,
           joinsOnly,
           placed,
@@ -335,8 +366,15 @@ const tuningMinima: Readonly<Record<keyof GroupTuning, number>> = {
 };
 const preferences: readonly Preference[] = ["normal", "reluctant", "observer"];
 
+function checkStorage(storage: GroupsOptions["storage"]): void {
+  if (storage === undefined || storage === "memory") return;
+  const expected = '"memory" or a storage such as fileStorage(directory)';
+  checkType("storage", expected, storage, typeof storage?.open === "function");
+}
+
 function checkJoinOptions(options: JoinOptions): void {
   checkOptions("join()", options, joinNames);
+  checkStorage(options.storage);
   checkOptions("timings", options.timings, groupTimings);
   const known = hideOptions(tuningMinima, [
     "membersMax",
@@ -370,19 +408,13 @@ function kindOf(preference: Preference): MemberKind {
   return preference === "observer" ? preference : "data";
 }
 
-type Limiting = Pick<JoinOptions, "timings" | "tuning" | "founders" | "preference"> & {
-  readonly storage: LogStorage;
-};
+type Limiting = Pick<JoinOptions, "timings" | "tuning"> & Participation;
 
 /** Browser tabs come and go: by default they observe. */
 const usualPreference: Preference = "document" in globalThis ? "observer" : "normal";
 
 function foundersOf({ founders, storage, preference }: Limiting): number {
-  if (
-    founders === undefined &&
-    storage.durable &&
-    kindOf(preference ?? usualPreference) === "data"
-  ) {
+  if (founders === undefined && storage.durable && kindOf(preference) === "data") {
     throw new TypeError(
       "a group with durable storage needs `founders`: the number of members that bootstrap it " +
         "(3 for three machines), or their names (peer ids or tags)",

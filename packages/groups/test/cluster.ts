@@ -18,7 +18,7 @@ import {
 } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 
-const services = () => ({ discovery: discovery(), groups: groups() });
+const services = () => ({ discovery: discovery(), groups: groups({ storage: "memory" }) });
 
 /** A node of a simulated network. */
 export type Node = SimulatedNode<ReturnType<typeof services>>;

@@ -65,7 +65,7 @@ class InspectedNetwork {
 
   /** Joins the group of counters with a disk, or in memory. */
   join(node: Node, disk: MemoryDisk | undefined, founders: number): Promise<CounterGroup> {
-    const storage = disk ? memoryStorage({ disk }) : node.groups.storage;
+    const storage = disk ? memoryStorage({ disk }) : "memory";
     return node.groups.join(Counter, {
       key: testKey(),
       founders,

@@ -57,7 +57,7 @@ export interface NodeOptions
    * the node a **data node**, which stores the network's collections, queues, locks and schedules.
    * The folder also holds the node's identity, the addresses of its peers and the logs of its
    * groups. Default: none, so the node stores nothing on disk, and is a client unless `data` is
-   * `"memory"`.
+   * `"memory"`. It then only observes a group, unless `join` is given a `storage`.
    *
    * **Never start a node on a copy of the folder**: two nodes with the same identity can cause data
    * loss in groups.

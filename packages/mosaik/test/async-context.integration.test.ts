@@ -72,7 +72,11 @@ test("no callback runs in the context of a request, and each request keeps its o
     node.discovery.catalog.subscribe(() => note("watch listener"));
     const mails = await node.open(Mails);
     mails.work(() => void note("job handler"), { concurrency: 3 });
-    const tally = await node.groups.join(Tally, { key: createGroupKey(), founders: 1 });
+    const tally = await node.groups.join(Tally, {
+      key: createGroupKey(),
+      founders: 1,
+      storage: "memory",
+    });
     await tally.when.online();
     const [sales, count] = [node.streams.produce(Sales), node.views.fold(Count)];
     const [elected, scheduled] = [Promise.withResolvers<true>(), Promise.withResolvers<true>()];

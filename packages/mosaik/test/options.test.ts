@@ -50,7 +50,7 @@ const services = () => ({
   discovery: discovery(),
   streams: streams(),
   functions: functions(),
-  groups: groups(),
+  groups: groups({ storage: "memory" }),
   ...keyspaceClient(),
   views: views(),
   zones: zones(),

@@ -36,7 +36,7 @@ const start = (network: SimulatedNetwork, founders: "this-node" | "another-node"
     discovery: discovery(),
     streams: streams(),
     functions: functions(),
-    groups: groups(),
+    groups: groups({ storage: "memory" }),
     dataNode: dataNode({ founders }),
     ...keyspaceClient(),
     views: views(),

@@ -71,7 +71,7 @@ export async function start() {
   const node = await createNode({ network: "shop", services: { zones: zones() } });
   const mails = await node.open(Mails);
   const prices = await node.open(Prices);
-  const group = await node.groups.join(Echo, { key });
+  const group = await node.groups.join(Echo, { key, storage: "memory" });
   const producer = node.streams.produce(Sales);
   return {
     key,

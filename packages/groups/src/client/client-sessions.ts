@@ -216,7 +216,7 @@ export class ClientSession<Result> implements Sender<Result> {
         return;
       }
       this.#inflight.settle(next.sequence);
-      next.callbacks.failed(next.wasSent ? unknownOutcome() : noQuorum());
+      next.callbacks.failed(next.wasSent ? unknownOutcome() : noQuorum(this.#init.whyNoGroup?.()));
     }
   }
 
@@ -252,7 +252,7 @@ const retryGrowthMax = 32;
 /** The member that the sessions send commands through. */
 type MemberPort<Result> = Pick<
   SenderInit<Result>,
-  "position" | "isOpen" | "isCongested" | "submit"
+  "position" | "isOpen" | "whyNoGroup" | "isCongested" | "submit"
 > & {
   readonly replica: AnyReplica<Result>;
 };
@@ -278,6 +278,7 @@ export class ClientSessions<Result> {
       ...init,
       position: () => this.#member?.position() ?? 0,
       isOpen: () => this.#member?.isOpen() === true,
+      whyNoGroup: () => this.#member?.whyNoGroup?.(),
       isCongested: () => this.#member?.isCongested?.() === true,
       submit: (entries, answered) => {
         const member = this.#member;

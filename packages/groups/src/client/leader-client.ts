@@ -201,6 +201,8 @@ export interface ReadIndexQueueInit {
 interface ReadMember {
   readonly position: () => number;
   readonly isOpen: () => boolean;
+  /** Why this node has no group, if there is more to say than that a leader is missing. */
+  readonly whyNoGroup?: () => string | undefined;
   /**
    * Asks the leader for its read index. The index is undefined if the leader could not confirm that
    * it still leads.
@@ -347,7 +349,7 @@ export class ReadIndexQueue {
       reads: keep(reads, behind),
     }));
     if (this.#round) this.#round.reads = keep(this.#round.reads, unanswered);
-    this.#waiting = keep(this.#waiting, noQuorum);
+    this.#waiting = keep(this.#waiting, () => noQuorum(this.#member?.whyNoGroup?.()));
     this.#size -= late.length;
     if (Number.isFinite(next)) this.#expiry = clock.after(next - now, () => this.#expire());
     for (const { read, error } of late) read.failed(error());

@@ -44,6 +44,8 @@ export interface SenderInit<Result> {
   readonly position: () => number;
   /** True if a leader can be reached. */
   readonly isOpen: () => boolean;
+  /** Why this node has no group, if there is more to say than that a leader is missing. */
+  readonly whyNoGroup?: () => string | undefined;
   /** True while commands may be waiting on a full link, where copies of them would only add to the delay. */
   readonly isCongested?: () => boolean;
   /** Sends entries to the leader. */
@@ -65,7 +67,9 @@ export function closedInFlight(cause: MosaikError): MosaikError {
 }
 
 /** The error for a missing leader. */
-export function noQuorum(): MosaikError {
+export function noQuorum(whyNoGroup?: string): MosaikError {
+  if (whyNoGroup !== undefined)
+    return new MosaikError("NO_QUORUM", `${whyNoGroup}; the command or query was not sent`);
   return new MosaikError(
     "NO_QUORUM",
     "the group has no leader, so the command or query was not sent: more than half of its members must run",

@@ -38,6 +38,7 @@ import type { StoredMachine } from "../replica/stored-state.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
 import { Departure, type Predecessor } from "./departure.ts";
 import { FailureDomains } from "./failure-domains.ts";
+import { noGroupText } from "./group-problems.ts";
 import { type Conflict, DepartedNodes, DuplicateWatch, mayBeMember } from "./instances.ts";
 import { MachineChecks } from "./machine-checks.ts";
 import { OperatorActions } from "./operator-actions.ts";
@@ -62,6 +63,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly commands: ClientSessions<Result>;
   /** Called when a member of another instance of the group was met. */
   onConflict: (conflict: Conflict) => void = () => {};
+  /** Called with a member that its storage keeps apart from this member (R25), and again when there is none. */
+  onMixed: (other: MemberId | undefined) => void = () => {};
   /** Called when the stored data is older than what this member had confirmed. */
   onOutdated: () => void = () => {};
   /** Called when this member has stopped, but may continue once `mayContinue` resolves. */
@@ -105,6 +108,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #departed: DepartedNodes;
   readonly #closing = new AbortController();
   #isRetired = false;
+  #mixedWith: MemberId | undefined;
   #obstacle: string | undefined = "";
   readonly #duplicates: DuplicateWatch;
   readonly #recordWrite: (ms: number) => void;
@@ -224,15 +228,25 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     const sessions = { peer: context.peer, clock, random, timeoutMs, retryMs, recordDuration };
     this.commands = predecessor?.commands ?? new ClientSessions<Result>(sessions);
     const isOpen = (): boolean => this.#leaderClient.isOpen && this.#carryover === undefined;
+    const whyNoGroup = (): string | undefined => {
+      const { obstacle, mixedWith } = this.#driver.status;
+      return kind === "observer" || mixedWith !== undefined ? obstacle : undefined;
+    };
     this.commands.connect({
       position,
       isOpen,
+      whyNoGroup,
       isCongested: () => this.bonds.isCongested,
       replica: this.replica,
       submit: (entries, answered) => this.#leaderClient.submit(entries, answered),
     });
     this.reads = predecessor?.reads ?? new ReadIndexQueue({ clock, timeoutMs, retryMs });
-    this.reads.connect({ position, isOpen, ask: (answered) => this.#leaderClient.read(answered) });
+    this.reads.connect({
+      position,
+      isOpen,
+      whyNoGroup,
+      ask: (answered) => this.#leaderClient.read(answered),
+    });
     if (predecessor) this.#carryover = this.#carryOver(predecessor, retryMs);
     const node = createRaftNode(init, this.id);
     this.#driver = new RaftDriver({
@@ -693,12 +707,19 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   performed(): void {
     const status = this.#driver.status;
     this.#statusSource.show(status, this.#queue.position, this.bonds);
+    this.#showMix(status.mixedWith);
     this.departure.review();
     if (this.#isOrphaned && this.#driver.hasLongestLog) this.operator.continueAlone();
     if (!this.#leaderClient.update(status, (member) => this.bonds.has(member))) return;
     this.#carryover?.look();
     this.commands.routeChanged();
     this.reads.routeChanged();
+  }
+
+  #showMix(other: MemberId | undefined): void {
+    if (other === this.#mixedWith) return;
+    this.#mixedWith = other;
+    this.onMixed(other);
   }
 
   broken(reason: unknown, cause?: unknown): void {
@@ -805,7 +826,10 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#domains.review(this.#statusSource.peers);
     if (this.#hasStopped || this.#driver.status.lastIndex > 0) return;
     const exists = this.#init.placed?.exists.value === true;
-    const obstacle = exists ? existsObstacle : this.bonds.obstacle;
+    const { kind, lacksStorage } = this.#init;
+    let obstacle = exists ? existsObstacle : this.bonds.obstacle;
+    if (kind === "observer")
+      obstacle = noGroupText({ hasBonds: this.bonds.peers.length > 0, obstacle, lacksStorage });
     if (obstacle === this.#obstacle) return;
     this.#obstacle = obstacle;
     this.#init.context.log.debug("before the group begins", { obstacle });
@@ -876,6 +900,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       this.reads.close(error);
     }
     this.bonds.close(reason);
+    this.#showMix(undefined);
   }
 }
 
@@ -884,6 +909,8 @@ export interface GroupNodeInit<Command, Result, Query, Answer> extends RaftNodeI
   readonly discovery: Discovery;
   readonly identity: GroupIdentity;
   readonly definition: RawDefinition<Command, Result, Query, Answer>;
+  /** True for an observer that would be a member if a storage had been chosen. */
+  readonly lacksStorage: boolean;
   readonly allow: GroupPolicy;
   readonly grant?: Grant | undefined;
   readonly acceptChangedResults?: string | undefined;

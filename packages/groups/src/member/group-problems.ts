@@ -2,17 +2,26 @@ import type { GroupId, Timer, Watch } from "@mosaik/primitives";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { notBegunReportMs, offlineReportMs } from "../config.ts";
 import type { GroupMember, GroupStatus } from "../groups.ts";
-import { GroupAlarmRaised, GroupHalted, GroupOffline, GroupSplit } from "../problems.ts";
-import { ancestorsMax, areTooFarApart } from "../raft/membership.ts";
+import {
+  GroupAlarmRaised,
+  GroupHalted,
+  GroupMixedStorage,
+  GroupOffline,
+  GroupSplit,
+} from "../problems.ts";
+import { ancestorsMax, areTooFarApart, type MemberId, peerOf } from "../raft/membership.ts";
+import { storageRemedy } from "../storage/port.ts";
 
 /** The problems of a group in the status of its node, for all members that it has here one after the other. */
 export class GroupProblems {
   readonly #context: ServiceContext;
   readonly #facts: { readonly group: string; readonly machine: string };
   readonly #problems: ProblemReporter;
+  readonly #isObserver: boolean;
   #offline: Timer | undefined;
 
-  constructor(context: ServiceContext, group: GroupId, machine: string) {
+  constructor(context: ServiceContext, group: GroupId, machine: string, isObserver: boolean) {
+    this.#isObserver = isObserver;
     this.#context = context;
     this.#problems = context.diagnostics.problems();
     this.#facts = { group, machine };
@@ -53,8 +62,20 @@ export class GroupProblems {
     }
   }
 
+  /** Shows a member that its storage keeps apart from this member (R25), or that there is none. */
+  showMix(other: MemberId | undefined, hasDisk: boolean): void {
+    if (other === undefined) return this.#problems.clear(GroupMixedStorage);
+    const [inMemory, onDisk] = hasDisk
+      ? [peerOf(other), "this node"]
+      : ["this node", peerOf(other)];
+    const text = `${inMemory} keeps the group of '${this.#facts.machine}' in memory, so ${onDisk}, which has a disk, does not join it: ${GroupMixedStorage.remedy}`;
+    this.#problems.set(GroupMixedStorage, this.#facts, this.#context.names.inText(text));
+  }
+
   #reportOffline(status: GroupStatus): void {
-    this.#problems.set(GroupOffline, this.#facts, this.#context.names.inText(offlineText(status)));
+    // An observer cannot tell whether the group has begun.
+    const text = (this.#isObserver ? status.reason : undefined) ?? offlineText(status);
+    this.#problems.set(GroupOffline, this.#facts, this.#context.names.inText(text));
   }
 }
 
@@ -63,6 +84,20 @@ function splitText({ instance, conflicts }: GroupStatus): string {
     ? `, and a member follows at most ${ancestorsMax} restores or recoveries that it has missed`
     : "";
   return `a group has split in two (split brain)${cause}: ${GroupSplit.remedy}`;
+}
+
+/** The cause and the remedy for an observer that has found no group. */
+export function noGroupText(observer: {
+  readonly hasBonds: boolean;
+  readonly obstacle: string | undefined;
+  readonly lacksStorage: boolean;
+}): string {
+  const { hasBonds, obstacle, lacksStorage } = observer;
+  const cause = hasBonds
+    ? "this node has reached no member of the group that has a leader: start the other members"
+    : `this node has reached no member of the group: ${obstacle ?? "check that the members run, with the same key and machine name"}`;
+  if (!lacksStorage) return cause;
+  return `${cause}; it has no storage, so it only observes; if it should be a member itself, ${storageRemedy}`;
 }
 
 /** The cause and the remedy for a member that stays offline. */

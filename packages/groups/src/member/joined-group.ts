@@ -4,7 +4,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
 import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
-import { hasReplaced, type InstanceId, isMemoryInstance, noInstance } from "../raft/membership.ts";
+import { hasReplaced, type InstanceId, mayJoin, noInstance } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
 import { CrashNote } from "../replica/crash-note.ts";
@@ -107,7 +107,7 @@ export class JoinedGroup {
     this.machineName = init.machineName;
     this.signature = init.signature;
     this.answersProbes = init.answersProbes;
-    this.#problems = new GroupProblems(init.context, init.group, init.machineName);
+    this.#problems = new GroupProblems(init.context, init.group, init.machineName, !this.#hasState);
     this.opened = this.#open(undefined);
     this.opened.catch(() => {}); // callers of `join` handle it
   }
@@ -194,6 +194,11 @@ export class JoinedGroup {
     if (storage.durable && storage.archive === undefined) {
       throw new RangeError("the storage of this member cannot archive its log");
     }
+    if (!this.#mayJoin(instance)) {
+      throw new RangeError(
+        `this member has a disk, so it cannot join ${instance}, which is in memory`,
+      );
+    }
     const { committed } = member;
     if (!conflicts.includes(instance)) return { outcome: "unmet", position: committed };
     if (committed > position) return { outcome: "advanced", position: committed };
@@ -210,6 +215,10 @@ export class JoinedGroup {
   /** True unless the member is an observer. */
   get #hasState(): boolean {
     return this.preference !== "observer";
+  }
+
+  #mayJoin(instance: string): boolean {
+    return !this.#hasState || mayJoin({ isVolatile: !this.storage.durable }, instance);
   }
 
   async #open(predecessor: Predecessor | undefined, isRepair = false): Promise<AnyMember> {
@@ -256,6 +265,7 @@ export class JoinedGroup {
       throw error;
     }
     member.onConflict = (conflict) => this.#met(member, conflict);
+    member.onMixed = (other) => this.#problems.showMix(other, this.storage.durable);
     member.onOutdated = () => this.#rejoin(member);
     member.onStopped = (cause, mayContinue) => this.#reopen(member, cause, mayContinue);
     reportChanges(context, group, member, this.#problems);
@@ -296,6 +306,11 @@ export class JoinedGroup {
     const { storage, context, group, signature, level: known } = this.#init;
     const freshIncarnation = encodeHex(context.random.bytes(8));
     const log = await storage.open({ group, peer: context.peer, signature, freshIncarnation });
+    if (!this.#mayJoin(log.stored?.hard.instance ?? noInstance)) {
+      await log.close();
+      const message = `the storage holds an observer's copy of group ${group}, which lives in memory and takes no member with a disk: join as an observer, or delete the folder of that group`;
+      throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
+    }
     const level = levelOf(log.stored);
     if (level <= known) return log;
     await log.close();
@@ -565,13 +580,12 @@ function hasGivenUp(member: AnyMember, durable: boolean): boolean {
  * needs a current or very recent leader, and a spare or enough voters among the members that stay.
  */
 function canBeSpared(member: AnyMember, durable: boolean, leaderlessMsMax: number): boolean {
-  const { members, instance } = member.status.value;
+  const { members } = member.status.value;
   const own = members.find(({ id }) => id === member.id);
   const { staying } = member.departure;
   if (own === undefined || staying.length === 0 || member.staleMs > leaderlessMsMax) return false;
   if (!durable) return true;
-  const isSpare = (one: GroupMember): boolean =>
-    one.kind === "data" && !one.voting && (one.durable || isMemoryInstance(instance));
+  const isSpare = (one: GroupMember): boolean => one.kind === "data" && !one.voting && one.durable;
   const voters = members.filter(({ voting }) => voting);
   const spares = staying.filter(isSpare).length;
   if (staysAlone(voters.length, spares, member.limits.minVoters)) return false;

@@ -112,11 +112,17 @@ export class OperatorActions {
    * an operator restores a state.
    */
   continueAlone(snapshot?: SnapshotMeta): InstanceId {
-    const { commands, context, driver, log } = this.#init;
+    const { commands, context, driver, log, isVolatile } = this.#init;
     const { clock, random } = context;
     const { instance: previous } = driver.status;
     const how = snapshot ? "restored" : "continued";
-    const instance = successorName(previous, clock.now(), encodeHex(random.bytes(12)), how);
+    const instance = successorName(
+      previous,
+      clock.now(),
+      encodeHex(random.bytes(12)),
+      how,
+      isVolatile,
+    );
     const why = snapshot ? "a state is restored" : "most voters are gone";
     log.warn(`${why}: this member continues the group`, { previous, instance });
     // Pending commands were decided on a state that the new instance may not have.

@@ -56,7 +56,7 @@ function setUp() {
   } as unknown as ServiceContext; // no more is used
   const group = "group" as GroupId;
   const member = { id: me, overview: source.overview };
-  const groupProblems = new GroupProblems(context, group, "ledger");
+  const groupProblems = new GroupProblems(context, group, "ledger", false);
   reportChanges(context, group, member, groupProblems);
   return { source, meter, group, registry, groupProblems };
 }

@@ -14,6 +14,7 @@ import {
   isMemoryInstance,
   type Member,
   type MemberId,
+  mayJoin,
   noInstance,
   peerOf,
 } from "./membership.ts";
@@ -111,15 +112,19 @@ export class GroupBootstrap implements Bootstrapping {
     this.#obstacle = obstacleFor(core, others);
     if (this.#obstacle !== undefined) return;
     const founders = others.filter(([, hello]) => isBootstrapMember(core, hello));
+    const asked = founders.map(([id]) => id);
+    const there = this.#identities(core, [core.id, ...asked]);
+    if (!isQuorum(core, there)) {
+      this.#obstacle = `${there.size} of ${core.limits.founders} founders are present`;
+      if (!core.isVolatile && others.some(([, one]) => one.isVolatile && one.memberKind === "data"))
+        this.#obstacle += ", because members in memory do not count beside members with disks";
+    }
     const isFirst = !founders.some(([id, hello]) => hello.mayBootstrap && id < core.id);
     // Competing proposers keep cancelling each other's ballots, so the lowest id goes first. The
     // wait is limited, in case that node is stuck.
     if (!isFirst && this.#deferrals++ < deferralsMax) return;
     this.#deferrals = 0;
-    const asked = founders.map(([id]) => id);
-    const there = this.#identities(core, [core.id, ...asked]);
-    if (isQuorum(core, there)) return this.#propose(core, asked);
-    this.#obstacle = `${there.size} of ${core.limits.founders} founders are present`;
+    if (isQuorum(core, there)) this.#propose(core, asked);
   }
 
   /** Continues once the own promise or acceptance is durable. */
@@ -351,8 +356,12 @@ function obstacleFor(core: Core, others: readonly (readonly [MemberId, Hello])[]
     return `this node has joined it, and waits for a member that has the data (${remedy})`;
   }
   for (const [id, hello] of others) {
-    if (hello.founded && isAlive(core, hello)) return `${peerOf(id)} is in a group that exists`;
+    if (isMixed(core, hello))
+      return `${peerOf(id)} keeps the group in memory, so this member with a disk does not join it`;
+    if (hello.founded && isAlive(hello)) return `${peerOf(id)} is in a group that exists`;
     if (hello.founded || hello.memberKind === "observer" || !isOutranked(core, hello)) continue;
+    if (hello.isVolatile !== core.isVolatile)
+      return `${peerOf(id)} has a disk, so this member in memory waits for founders with disks`;
     return `${peerOf(id)} begins the group with other founders`;
   }
   return undefined;
@@ -363,15 +372,24 @@ function obstacleFor(core: Core, others: readonly (readonly [MemberId, Hello])[]
  * none of its members can be reached.
  */
 function hasJoined({ instance, isVolatile }: Core): boolean {
-  return !isVolatile && instance !== noInstance && !isMemoryInstance(instance);
+  return !isVolatile && instance !== noInstance;
 }
 
 /**
  * True if the group of a member in sight may still have a leader. An in-memory group of which only
  * observers and spares without a leader are left is gone, and a new one is bootstrapped.
  */
-function isAlive(core: Core, hello: Hello): boolean {
-  return !core.isVolatile || !isMemoryInstance(hello.instance) || hello.isLed || hello.voting;
+function isAlive(hello: Hello): boolean {
+  return !isMemoryInstance(hello.instance) || hello.isLed || hello.voting;
+}
+
+/** True if one of two members has a disk, and the other belongs to an instance in memory (R25). */
+function isMixed(core: Core, hello: Hello): boolean {
+  if (core.kind === "observer" || hello.memberKind === "observer") return false;
+  return (
+    (hello.founded && !mayJoin(core, hello.instance)) ||
+    (core.isFounded && !mayJoin(hello, core.instance))
+  );
 }
 
 /**
@@ -470,8 +488,12 @@ export interface Company {
 /** The company of a member, as the bonds and the latest hellos show it. */
 export function companyOf(core: Core): Company {
   const { bonds, logEnds, namedFounders: named, limits } = core;
-  const others = [...bonds].filter(([id, kind]) => kind !== "observer" && !core.leaving.has(id));
-  const hellos = [...logEnds.values()].filter(({ memberKind }) => memberKind !== "observer");
+  const others = [...bonds].filter(
+    ([id, kind]) => kind !== "observer" && !core.leaving.has(id) && !core.mixedMembers.has(id),
+  );
+  const hellos = [...logEnds.values()].filter(
+    (one) => one.memberKind !== "observer" && !isMixed(core, one),
+  );
   const agreeing = hellos.filter(({ founderNames }) => founderNames === named?.key);
   const places = new Set([named?.place ?? 0, ...agreeing.map(({ founder }) => founder)]);
   places.delete(0);
@@ -596,11 +618,14 @@ function hasMajorityWithout(core: Core, leader: Leader, member: MemberId): boole
 export function onHello(core: Core, from: MemberId, message: Hello): void {
   const { role } = core;
   const mine = message.instance === core.instance || !message.founded;
+  const isMix = isMixed(core, message);
+  if (isMix && core.bonds.has(from)) core.mixedMembers.add(from);
+  else core.mixedMembers.delete(from);
   // The leader has a majority without us, so nothing depends on our doubtful data. Drop it and join
   // as a new member (R19).
   if (message.isReplaced && core.mayHaveLostData && (mine || !core.isFounded))
     return core.giveUpState();
-  if (message.isCopy && mine) {
+  if (message.isCopy && mine && !isMix) {
     // Tell it to drop its data only if the others are a majority. Otherwise the group may need that
     // member's vote and log to elect anyone again (R19).
     const isReplaced = role.state === "leader" && hasMajorityWithout(core, role, from);
@@ -619,6 +644,7 @@ export function onHello(core: Core, from: MemberId, message: Hello): void {
   const { memberKind: kind, isVolatile } = message;
   const joins =
     mine &&
+    !isMix &&
     !message.answer &&
     !message.isCopy &&
     kind !== "observer" &&

@@ -307,6 +307,8 @@ export interface RaftStatus {
   readonly obstacle: string | undefined;
   /** Number of observers with this member as their source. */
   readonly observers: number;
+  /** A member that has a disk while our instance is in memory, or the other way round (R25). */
+  readonly mixedWith?: MemberId | undefined;
   /**
    * An observer's source, and the position at which it has all entries that were committed when it
    * joined.

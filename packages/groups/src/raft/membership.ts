@@ -39,13 +39,16 @@ export function successorName(
   nowMs: number,
   drawn: string,
   how: "continued" | "restored",
+  isVolatile = false,
 ): InstanceId {
   const bornMs = previous === noInstance ? nowMs : Number.parseInt(previous, 36); // up to the "-"
   const known = previous === noInstance ? [] : [digitsOf(previous), ...ancestorsOf(previous)];
   const ancestors = known
     .slice(0, ancestorsMax)
     .map((digits) => (how === "restored" ? replacedMark + digits.slice(-ancestorDigits) : digits));
-  return instanceName(bornMs, [drawn, ...ancestors].join("."), isMemoryInstance(previous));
+  // A state that is restored before any bootstrap lives where the restoring member keeps it.
+  const isInMemory = previous === noInstance ? isVolatile : isMemoryInstance(previous);
+  return instanceName(bornMs, [drawn, ...ancestors].join("."), isInMemory);
 }
 
 /** True if an instance succeeds another instance, directly or not. */
@@ -83,6 +86,11 @@ function ancestorsOf(instance: string): string[] {
 /** True for a group in memory: its state is lost once a majority has stopped. */
 export function isMemoryInstance(instance: string): boolean {
   return instance.endsWith(memoryInstanceMark);
+}
+
+/** False for a member with a disk and an instance in memory (R25). */
+export function mayJoin(member: { readonly isVolatile: boolean }, instance: string): boolean {
+  return member.isVolatile || !isMemoryInstance(instance);
 }
 
 /** The member id of a node's incarnation. Neither part contains `#`. */

@@ -49,7 +49,7 @@ import {
 } from "./leader.ts";
 import type { RaftEntry } from "./log.ts";
 import { hasLongestLog } from "./longest-log.ts";
-import { isSuccessor, type MemberId, type MemberKind, noInstance } from "./membership.ts";
+import { isSuccessor, type MemberId, type MemberKind, mayJoin, noInstance } from "./membership.ts";
 import type { BootstrapReply, BootstrapRequest, Message } from "./messages.ts";
 import { ObserverRole } from "./observer.ts";
 import { ObserverFeed, onLogRead, replicate } from "./replication.ts";
@@ -313,6 +313,7 @@ export class RaftNode {
       // our link broke, the pre-vote fails and does no harm (R11).
       if (core.role.state !== "leader" && member === core.leader) core.hurryElection();
       core.unmetMembers.delete(member);
+      core.mixedMembers.delete(member);
       core.logEnds.delete(member);
       core.feed.lost(member);
       core.logFetch?.vanished(core, member);
@@ -410,6 +411,7 @@ export class RaftNode {
       if (!core.unmetMembers.has(from)) introduce(core, from); // its reply describes it
       return false;
     }
+    if (!mayJoin(core, instance)) return false;
     // The chosen instance may have been restored or recovered again before this node could join it.
     if (core.joins !== undefined && !isSuccessor(instance, core.joins)) return false;
     if (adoptAccepted(core, instance)) return true;
@@ -485,10 +487,7 @@ function obstacleOf(core: Core): string | undefined {
   if (joins !== undefined && !core.isFounded) return `waiting for a leader of instance ${joins}`;
   if (core.joinsOnly && !core.isFounded) return lostDataObstacle;
   if (!observer) return bootstrap && (bootstrap.obstacle ?? obstacle);
-  if (instance !== noInstance) return undefined;
-  return (
-    obstacle ?? "no member that has a leader has been found, and observers do not begin a group"
-  );
+  return instance === noInstance ? obstacle : undefined;
 }
 
 function statusOf(core: Core): RaftStatus {
@@ -510,6 +509,7 @@ function statusOf(core: Core): RaftStatus {
     knowsCommits: log.termAt(commit) === term,
     halted,
     obstacle: obstacleOf(core),
+    mixedWith: core.mixedMembers.values().next().value,
     observers: core.feed.size,
     source: core.observer?.source,
     startIndex: core.observer?.startIndex,

@@ -82,6 +82,8 @@ export class Core {
   domains: ReadonlyMap<string, string> = new Map();
   /** Members of other instances in sight: they regularly receive a hello. */
   readonly unmetMembers = new Set<MemberId>();
+  /** Bonded members that have a disk while our instance is in memory, or the other way round (R25). */
+  readonly mixedMembers = new Set<MemberId>();
   unmetDeadlineMs = 0;
   /** True from the restore of a state by an operator until this member leads the new instance. */
   hasRestored = false;

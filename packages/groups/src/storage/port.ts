@@ -240,3 +240,7 @@ export const snapshotChunkBytesMax: number = snapshotBufferBytes - 64;
  * one in reserve.
  */
 export const snapshotStagesMax = 3;
+
+/** How to choose a storage, for error messages. */
+export const storageRemedy =
+  'give the node a `dir`, or pass `storage: "memory"` if the state may be lost';

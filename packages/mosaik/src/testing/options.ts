@@ -67,7 +67,8 @@ export interface AddNodeOptions<Added = ServiceFactories, Services = unknown>
   readonly name?: string | undefined;
   /**
    * Keeps the logs of the node's groups on a simulated disk, as `dir` does in production, so that
-   * they survive a crash. Default: false, or true with `space`.
+   * they survive a crash. Without a disk, the node only observes a group, unless `join` is given a `storage`.
+   * Default: false, or true with `space`.
    */
   readonly hasDisk?: boolean | undefined;
   /**

@@ -25,7 +25,7 @@ const print = (facts: object): void => void process.stdout.write(`${JSON.stringi
 
 async function serve(): Promise<void> {
   node.functions.serve(Greet, (name) => `hello ${name}`);
-  await node.groups.join(machine, { key, founders: 2 });
+  await node.groups.join(machine, { key, founders: 2, storage: "memory" });
   const producer = node.streams.produce(Greetings);
   setInterval(() => void producer.trySend("hello"), 100);
 }
@@ -50,7 +50,7 @@ async function ask(): Promise<void> {
     for await (const _ of node.streams.consume(Greetings)) return;
   };
   const group = async (): Promise<void> => {
-    await (await node.groups.join(machine, { key, founders: 2 })).when.online();
+    await (await node.groups.join(machine, { key, founders: 2, storage: "memory" })).when.online();
   };
   await Promise.all([
     stream().then(report("stream")),

@@ -98,7 +98,13 @@ test("the secret does not open what a rule or a group key protects", async () =>
     node.streams.consume(Consumed);
     const key = GroupKey.of(new Uint8Array(32).fill(3));
     // The grant of the data nodes does not make the key of a group public.
-    const joining = { key, machine: noMachine, founders: 1, grant: "keep:data" } as const;
+    const joining = {
+      key,
+      machine: noMachine,
+      founders: 1,
+      storage: "memory",
+      grant: "keep:data",
+    } as const;
     const { id: group } = await node.groups.join(joining);
 
     const client = await inspect();

@@ -20,7 +20,8 @@ const read = async (group: AnyGroup) => (await group.query("", { consistency: "s
 async function startGroup(machine: MachineDefinition, { founders = 1, hasDisk = true } = {}) {
   const cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
   const key = createGroupKey();
-  const join = (node: TestNode, release = machine) => node.groups.join(release, { key, founders });
+  const join = (node: TestNode, release = machine) =>
+    node.groups.join(release, { key, founders, ...(!hasDisk && { storage: "memory" }) });
   const node = await cluster.addNode({ hasDisk });
   const group = await join(node);
   const nodes = [node];

@@ -9,5 +9,6 @@ export const context = {
   Blocks: () => Blocks,
   Tip: () => Tip,
   block: () => ({ height: 0, parent: "", hash: "5b38e33a", orders: [] }),
-  chain: (node) => node.groups.join(Chain, { key: createGroupKey(), founders: [node.peer] }),
+  chain: (node) =>
+    node.groups.join(Chain, { key: createGroupKey(), founders: [node.peer], storage: "memory" }),
 } satisfies Context;

@@ -11,7 +11,7 @@ const Counter = defineMachine("counter", {
 
 async function joinAlone(node: Node) {
   const key = createGroupKey();
-  const group = await node.groups.join(Counter, { key, founders: [node.peer] });
+  const group = await node.groups.join(Counter, { key, founders: [node.peer], storage: "memory" });
   await group.when.online();
   return group;
 }

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { downloadSnapshot } from "@mosaik/groups";
-import { JoinInstanceAction } from "@mosaik/groups/internal";
+import { isMemoryInstance, JoinInstanceAction } from "@mosaik/groups/internal";
 import type { GroupId, PeerId } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
@@ -68,6 +68,11 @@ export async function keepInstance(
     if (others.length === 0) {
       const message = `all members of ${group.name} that can be inspected belong to ${kept.id}`;
       throw new CliError("NOT_FOUND", message, { hint: "mosaik doctor" });
+    }
+    if (isMemoryInstance(kept.id) && others.some(({ id }) => !isMemoryInstance(id))) {
+      throw new CliError("USAGE", `${kept.id} is in memory, so members with disks cannot join it`, {
+        hint: "keep the instance on disks, then pass the saved file to mosaik groups restore",
+      });
     }
     const open: OpenDiagnostics = (peer) => inspectToWrite(environment, options, session, peer);
     for (const other of others)

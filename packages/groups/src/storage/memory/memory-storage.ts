@@ -32,7 +32,7 @@ const optionNames: OptionNames<MemoryStorageOptions> = { disk: true, tuning: tru
 /**
  * Creates an in-memory storage, which **forgets everything when the process stops.** The node is a
  * new member at every start, and joins as a learner. If a majority restarts at once, the group's
- * state is lost.
+ * state is lost. `storage: "memory"` is short for it.
  *
  * With a `disk`, the storage keeps its data for as long as that object exists.
  *

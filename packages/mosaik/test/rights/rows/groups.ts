@@ -28,7 +28,7 @@ function counter(allow?: GroupPolicy) {
 
 async function startGroup(scene: Scene, allow: GroupPolicy) {
   const owner = await scene.start();
-  const group = await owner.groups.join({ key, machine: counter(allow) });
+  const group = await owner.groups.join({ key, machine: counter(allow), storage: "memory" });
   await group.when.online();
   return { owner, group };
 }
