@@ -16,7 +16,7 @@ import type {
   RawDefinition,
 } from "./machine-definition.ts";
 import type { MachineOptions, NeededMigration, PlainMachineOptions } from "./machine-options.ts";
-import type { CommandHandlers, CommandSchemas, None, QueryHandlers } from "./machine-types.ts";
+import type { CommandHandlers, CommandSchemas, QueryHandlers } from "./machine-types.ts";
 import { UnknownVersion, VersionedMachine, withVersionCommands } from "./machine-versions.ts";
 import { callCodec, encodeCall, maxNameLength, type NamedCall } from "./named-call.ts";
 import { PlainMachine } from "./plain-machine.ts";
@@ -155,6 +155,9 @@ export function defineMachine(name: string, given: object): MachineDefinition {
   if (before) checkUpgrade(name, before, own, options);
   return { name, commands, apply, query, previous, ...(initial && { initial }), "~raw": raw };
 }
+
+/** A table without entries. It is not exported, so the declarations of an application spell it out. */
+type None = Record<never, never>;
 
 /** Without the option `query`, the compiler infers a table that has every name. */
 type Declared<Queries> = string extends keyof Queries ? None : Queries;

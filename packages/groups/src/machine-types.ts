@@ -21,9 +21,6 @@ export type QueryHandlers<State> = Readonly<
   Record<string, (state: State, input: never) => unknown>
 >;
 
-/** A table without entries. */
-export type None = Record<never, never>;
-
 /** The names of a machine's commands. */
 export type CommandName<Machine extends MachineDefinition> = keyof Machine["apply"] & string;
 
