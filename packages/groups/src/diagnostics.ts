@@ -7,7 +7,9 @@ import { GroupSnapshotSection, SnapshotExport } from "./backup/snapshot-export.t
 import { SnapshotUploads } from "./backup/snapshot-import.ts";
 import type { GroupStatus } from "./groups.ts";
 import type { RawDefinition } from "./machine-definition.ts";
+import { VersionCommand } from "./machine-versions.ts";
 import type { AnyMember, JoinedGroup } from "./member/joined-group.ts";
+import type { NamedCall } from "./named-call.ts";
 import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
 import { settingNames, settingsOf } from "./raft/limits.ts";
 import type { RaftEntry } from "./raft/log.ts";
@@ -107,7 +109,7 @@ const entry = v.object({
   term: count,
   kind: text,
   bytes: count,
-  /** Commands as JSON, each cut to 512 characters; those that cannot be decoded by their size. */
+  /** Commands as `name(input as JSON)`, or as JSON if they have no names, each cut to 512 characters; those that cannot be decoded by their size. */
   commands: v.optional(v.array(text)),
   /** The first 16 digits of the id of the peer that gave the commands. */
   by: v.optional(text),
@@ -348,16 +350,20 @@ function logOf(member: AnyMember, from: number): Infer<typeof GroupLogSection.va
 
 function describeEntry(
   { index, term, kind, data }: RaftEntry,
-  { command: { codec } }: Pick<RawDefinition, "command">,
+  { command: { codec }, versions }: RawDefinition,
 ): GroupLogEntry {
   const entry = { index, term, kind, bytes: data.byteLength };
   const frame = kind === "command" ? decodeCommandFrame(data) : undefined;
   if (frame === undefined) return entry;
+  const hasNames = versions.some(({ names }) => names.command.length > 0);
   const commands = frame.commands.map((bytes) => {
     const decoded = codec.decode(bytes);
-    return decoded.ok
-      ? summarizeValue(decoded.value, commandLengthMax)
-      : `${bytes.byteLength} bytes`;
+    if (!decoded.ok) return `${bytes.byteLength} bytes`;
+    if (!hasNames || decoded.value instanceof VersionCommand)
+      return summarizeValue(decoded.value, commandLengthMax);
+    const { name, input } = decoded.value as NamedCall; // as `callCodec` decodes it
+    const shown = input === undefined ? "" : summarizeValue(input, commandLengthMax);
+    return `${name}(${shown})`.slice(0, commandLengthMax);
   });
   return { ...entry, commands, by: writerOf(frame.session) };
 }

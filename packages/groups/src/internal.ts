@@ -21,6 +21,7 @@ export type { MachineVersion, RawDefinition } from "./machine-definition.ts";
 export { VersionCommand, VersionedMachine } from "./machine-versions.ts";
 export { failureDomainOf } from "./member/failure-domains.ts";
 export { groupsMetrics } from "./member/metrics.ts";
+export type { NamedCall } from "./named-call.ts";
 export { writerOf } from "./peers/frames.ts";
 export type { PersistentMachine } from "./persistent-machine.ts";
 export { copyPlain } from "./plain-state/copy.ts";

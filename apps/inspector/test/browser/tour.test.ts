@@ -32,7 +32,7 @@ const stops: readonly Stop[] = [
     "Attempts to connect",
   ),
   at("g", "groups", "ledger", "3 of 3"),
-  one("ledger", "group", "Behind leader", "Leaders by term", '{"add":', "Command latency"),
+  one("ledger", "group", "Behind leader", "Leaders by term", "add(", "Command latency"),
   at("s", "streams", "readings", "summaries", "json"),
   one("readings", "stream", "climate", "drops the oldest", "left out", "celsius", "As JSON"),
   at("f", "functions", "weather.forecast", "Served by", "/s"),

@@ -4,6 +4,7 @@ import {
   copyPlain,
   findDifference,
   hashState,
+  type NamedCall,
   type RawDefinition,
   UnsupportedValueError,
   VersionCommand,
@@ -79,7 +80,7 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
       return result;
     } finally {
       const path = this.#read(
-        () => `the command ${show(command)}`,
+        () => `the command ${showCall(command)}`,
         () => {
           this.#commands.charge(state);
           return isRejected ? findDifference(before, state) : undefined;
@@ -87,7 +88,7 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
       );
       if (path !== undefined) {
         this.#fail(
-          `has rejected the command ${show(command)} after changing ${path}. The change is not undone, so throw before you change anything, and return a result that can be encoded`,
+          `has rejected the command ${showCall(command)} after changing ${path}. The change is not undone, so throw before you change anything, and return a result that can be encoded`,
         );
       }
     }
@@ -101,7 +102,7 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
       return super.query(query);
     } finally {
       const path = this.#read(
-        () => `the query ${show(query)}`,
+        () => `the query ${showCall(query)}`,
         () => {
           this.#queries.charge(state);
           return findDifference(before, state);
@@ -109,7 +110,7 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
       );
       if (path !== undefined) {
         this.#fail(
-          `has changed ${path} in the query ${show(query)}. A query runs on one member only, so change the state only in \`apply\``,
+          `has changed ${path} in the query ${showCall(query)}. A query runs on one member only, so change the state only in \`apply\``,
         );
       }
     }
@@ -129,7 +130,7 @@ class CheckedMachine extends VersionedMachine<unknown, unknown, unknown, unknown
   checkedCopy(): object | undefined {
     this.#host.unchecked.delete(this);
     return this.#read(
-      () => `the command ${show(this.#lastCommand)} or an earlier command`,
+      () => `the command ${showCall(this.#lastCommand)} or an earlier command`,
       () => copyPlain(this.plainState, "state"),
     );
   }
@@ -203,6 +204,13 @@ class CheckBudget {
     while (!step.done) step = hashing.next();
     if (step.value.words > stateChecking.smallWordsMax) this.#words -= step.value.words;
   }
+}
+
+/** Formats a command or a query, such as `cancel('1A')`. There is none if no command has been applied yet. */
+function showCall(call: unknown): string {
+  if (call === undefined) return "(none)";
+  const { name, input } = call as NamedCall; // only built-in machines have other calls
+  return `${name}(${input === undefined ? "" : show(input)})`;
 }
 
 /** Formats a value of the application for one line of an error message. */
