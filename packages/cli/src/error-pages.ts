@@ -114,7 +114,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   INCOMPATIBLE: {
     meaning:
-      "The peer's version, or the JavaScript runtime, is incompatible with this version of mosaik, or a state machine cannot continue the state of its group.",
+      "The peer's version, or the JavaScript runtime, is incompatible with this version of mosaik, or a state machine cannot continue the state of its group, or lacks a command or query until its rollout is complete.",
     hint: "run the same major version of mosaik on both sides",
   },
   UNSUPPORTED: {

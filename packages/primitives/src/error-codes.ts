@@ -117,7 +117,8 @@ export type ErrorCode =
    * The version of the peer or of the JavaScript runtime does not work with this one, or stored data has a
    * format that this release does not know. Upgrade the older side. With the detail `collection`, a
    * collection is stored with another kind or codec: use the definition that created it. With `machine`, a
-   * state machine cannot continue the state of its group: check `version`, `previous` and the codecs.
+   * state machine cannot continue the state of its group: check `version`, `previous` and the codecs. With `rollout`,
+   * the version in force lacks a command or query: try again when all members have the new release.
    */
   | "INCOMPATIBLE"
   /**
