@@ -22,13 +22,6 @@ export const Block = z.object({
 });
 export type Block = z.infer<typeof Block>;
 
-const Command = z.discriminatedUnion("kind", [
-  z.object({ kind: z.literal("submit"), order: PricedOrder }),
-  z.object({ kind: z.literal("seal") }),
-  z.object({ kind: z.literal("published"), hash: z.string() }),
-]);
-type Command = z.infer<typeof Command>;
-
 type ChainStatus = {
   /** The number of blocks so far, and of the orders that wait for the next block. */
   readonly height: number;
@@ -50,25 +43,22 @@ type State = {
 };
 
 export const Chain = defineMachine("chain", {
-  command: Command,
+  commands: { submit: PricedOrder, markPublished: z.string() },
   initial: (): State => ({
     next: { height: 0, parent: "", orders: [] },
     nonces: new Map(),
     outbox: [],
   }),
-  apply(state, command) {
-    if (command.kind === "submit") submit(state, command.order);
-    else if (command.kind === "seal") seal(state);
-    // Two leaders may both report the same block.
-    else if (state.outbox[0]?.hash === command.hash) state.outbox.shift();
+  apply: { submit, seal, markPublished },
+  query: {
+    status: ({ next, outbox }): ChainStatus => ({
+      height: next.height,
+      pending: next.orders.length,
+      unpublished: outbox[0],
+    }),
   },
-  query: ({ next, outbox }, _: "status"): ChainStatus => ({
-    height: next.height,
-    pending: next.orders.length,
-    unpublished: outbox[0],
-  }),
 });
-export type ChainGroup = Group<Command, void, "status", ChainStatus>;
+export type ChainGroup = Group<typeof Chain>;
 
 function submit({ next, nonces }: State, order: PricedOrder): void {
   // Orders arrive at least once, and those of one account arrive in order.
@@ -84,4 +74,9 @@ function seal(state: State): void {
   const hash = createHash("sha256").update(JSON.stringify(next)).digest("hex");
   outbox.push({ ...next, hash });
   state.next = { height: next.height + 1, parent: hash, orders: [] };
+}
+
+function markPublished({ outbox }: State, hash: string): void {
+  // Two leaders may both report the same block.
+  if (outbox[0]?.hash === hash) outbox.shift();
 }

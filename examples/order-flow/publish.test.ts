@@ -11,8 +11,8 @@ async function chainOf(node: Node, accounts: readonly string[]): Promise<ChainGr
     founders: [node.peer],
   });
   for (const account of accounts) {
-    await chain.execute({ kind: "submit", order: { account, nonce: 0, amount: 1, fee: 1 } });
-    await chain.execute({ kind: "seal" });
+    await chain.execute("submit", { account, nonce: 0, amount: 1, fee: 1 });
+    await chain.execute("seal");
   }
   return chain;
 }

@@ -20,6 +20,6 @@ export async function publish(node: Node, chain: ChainGroup): Promise<void> {
       await tx.open(Blocks).append(block);
       await tx.open(Tip).set(block.hash);
     });
-    await chain.execute({ kind: "published", hash: block.hash });
+    await chain.execute("markPublished", block.hash);
   }
 }

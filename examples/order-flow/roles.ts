@@ -53,7 +53,7 @@ export async function runBuilder(node: Node, zone: Zone): Promise<void> {
   const key = parseGroupKey(setting("FLOW_GROUP_KEY"));
   const chain = await node.groups.join(Chain, { key, founders: 3 });
   await chain.when.online();
-  zone.serve(Submit, (order) => chain.execute({ kind: "submit", order }));
+  zone.serve(Submit, (order) => chain.execute("submit", order));
   await chain.when.settled();
   console.log("ready");
 
@@ -63,7 +63,7 @@ export async function runBuilder(node: Node, zone: Zone): Promise<void> {
     console.log(`leading in term ${chain.status.value.term}`);
     while (leading.met && !node.closing.aborted) {
       try {
-        if ((await chain.query("status")).value.pending > 0) await chain.execute({ kind: "seal" });
+        if ((await chain.query("status")).value.pending > 0) await chain.execute("seal");
         await publish(node, chain);
       } catch (error) {
         if (!node.closing.aborted) console.warn(`will try again after ${error}`);

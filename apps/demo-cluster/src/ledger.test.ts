@@ -19,26 +19,27 @@ test("numbers become ranges, and one that is not above the others is refused", (
 });
 
 test("an acknowledged entry that is not recorded is a loss, one recorded twice is told", () => {
-  const ledger = Ledger.create();
-  for (const number of [1, 2, 4]) ledger.apply({ writer: "a", number, readings: 5 }, context);
-  expect(ledger.query("state")).toMatchObject({ entries: 3, readings: 15, repeated: 0 });
-  expect(discrepancies(new Map([["a", [[1, 2]]]]), ledger.query("state"))).toEqual([]);
+  const ledger = Ledger.initial();
+  for (const number of [1, 2, 4]) Ledger.apply.record(ledger, { writer: "a", number, readings: 5 });
+  expect(ledger).toMatchObject({ entries: 3, readings: 15, repeated: 0 });
+  expect(discrepancies(new Map([["a", [[1, 2]]]]), ledger)).toEqual([]);
   const acknowledged = new Map<string, Ranges>([
     ["a", [[2, 4]]],
     ["b", [[1, 7]]],
   ]);
-  expect(discrepancies(acknowledged, ledger.query("state"))).toEqual([
-    "1 of a are lost",
-    "7 of b are lost",
-  ]);
-  ledger.apply({ writer: "a", number: 4, readings: 5 }, context);
-  expect(discrepancies(new Map(), ledger.query("state"))).toEqual(["1 were carried out twice"]);
+  expect(discrepancies(acknowledged, ledger)).toEqual(["1 of a are lost", "7 of b are lost"]);
+  Ledger.apply.record(ledger, { writer: "a", number: 4, readings: 5 });
+  expect(discrepancies(new Map(), ledger)).toEqual(["1 were carried out twice"]);
 });
 
 test("a copy made from a snapshot goes on as the original", () => {
-  const [ledger, copy] = [Ledger.create(), Ledger.create()];
-  ledger.apply({ writer: "a", number: 1, readings: 5 }, context);
+  const [ledger, copy] = [Ledger["~raw"].create(), Ledger["~raw"].create()];
+  const record = (number: number, readings: number) => ({
+    name: "record",
+    input: { writer: "a", number, readings },
+  });
+  ledger.apply(record(1, 5), context);
   for (const chunk of ledger.snapshot()) copy.restore(chunk);
-  for (const one of [ledger, copy]) one.apply({ writer: "a", number: 2, readings: 6 }, context);
-  expect(copy.query("state")).toEqual(ledger.query("state"));
+  for (const one of [ledger, copy]) one.apply(record(2, 6), context);
+  expect(copy.query({ name: "state" })).toEqual(ledger.query({ name: "state" }));
 });

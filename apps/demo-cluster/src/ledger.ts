@@ -10,8 +10,6 @@ const Entry = z.object({
   number: z.number().int().positive(),
   readings: z.number().int().nonnegative(),
 });
-/** See {@link Entry}. */
-type Entry = z.infer<typeof Entry>;
 
 /** The replicated state of the ledger. */
 export interface LedgerState {
@@ -24,20 +22,22 @@ export interface LedgerState {
 }
 
 /** A membership of the group that keeps the ledger. */
-export type LedgerGroup = Group<Entry, number, "state", LedgerState>;
+export type LedgerGroup = Group<typeof Ledger>;
 
 /** The replicated state machine of the aggregators. */
 export const Ledger = defineMachine("demo.ledger", {
-  command: Entry,
+  commands: { record: Entry },
   initial: (): LedgerState => ({ recorded: new Map(), entries: 0, readings: 0, repeated: 0 }),
-  apply(state, { writer, number, readings }) {
-    const recorded = add(state.recorded.get(writer) ?? [], number);
-    if (recorded === undefined) state.repeated++;
-    else state.recorded.set(writer, recorded);
-    state.readings += readings;
-    return ++state.entries;
+  apply: {
+    record(state, { writer, number, readings }) {
+      const recorded = add(state.recorded.get(writer) ?? [], number);
+      if (recorded === undefined) state.repeated++;
+      else state.recorded.set(writer, recorded);
+      state.readings += readings;
+      return ++state.entries;
+    },
   },
-  query: (state, _: "state") => state,
+  query: { state: (state) => state },
 });
 
 /** Number of aggregators that must be present to bootstrap the group. */

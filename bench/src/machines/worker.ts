@@ -10,10 +10,10 @@ const pending = 128;
 const entriesPerFill = 10_000;
 
 /** Increments the nonces of `count` accounts. */
-const Command = z.object({ first: z.int(), count: z.int() });
-type Command = z.infer<typeof Command>;
+const Accounts = z.object({ first: z.int(), count: z.int() });
+type Accounts = z.infer<typeof Accounts>;
 
-function increment(nonces: Map<string, number>, { first, count }: Command): number {
+function increment(nonces: Map<string, number>, { first, count }: Accounts): number {
   for (let number = first; number < first + count; number++) {
     const account = `account-${number}`;
     nonces.set(account, (nonces.get(account) ?? 0) + 1);
@@ -21,51 +21,48 @@ function increment(nonces: Map<string, number>, { first, count }: Command): numb
   return nonces.size;
 }
 
-// These are functions, because a baseline may be older than the usual form.
 const machines = {
-  usual: () =>
-    defineMachine("nonces", {
-      command: Command,
-      initial: () => new Map<string, number>(),
-      apply: increment,
-      query: (nonces, _: "size") => nonces.size,
-    }),
-  handWritten: () =>
-    defineMachine("nonces", {
-      command: Command,
-      create: () => {
-        const nonces = new Map<string, number>();
-        return {
-          apply: (command) => increment(nonces, command),
-          query: (_: "size") => nonces.size,
-          snapshot: () =>
-            Array.from(nonces, ([account, nonce]) => ({ account, nonce })).map((part) =>
-              new TextEncoder().encode(JSON.stringify(part)),
-            ),
-          restore(chunk) {
-            const { account, nonce } = JSON.parse(new TextDecoder().decode(chunk));
-            nonces.set(account, nonce);
-          },
-        };
-      },
-    }),
+  usual: defineMachine("nonces", {
+    commands: { increment: Accounts },
+    initial: () => new Map<string, number>(),
+    apply: { increment },
+    query: { size: (nonces) => nonces.size },
+  }),
+  handWritten: defineMachine("nonces", {
+    commands: { increment: Accounts },
+    create: () => {
+      const nonces = new Map<string, number>();
+      return {
+        nonces,
+        snapshot: () =>
+          Array.from(nonces, ([account, nonce]) => ({ account, nonce })).map((part) =>
+            new TextEncoder().encode(JSON.stringify(part)),
+          ),
+        restore(chunk: Uint8Array) {
+          const { account, nonce } = JSON.parse(new TextDecoder().decode(chunk));
+          nonces.set(account, nonce);
+        },
+      };
+    },
+    apply: { increment: ({ nonces }, accounts) => increment(nonces, accounts) },
+    query: { size: ({ nonces }) => nonces.size },
+  }),
 };
 
-let group: Group<Command, number, "size", number>;
+let group: Group<(typeof machines)[keyof typeof machines]>;
 
 async function incrementAny(entries: number): Promise<void> {
-  const size = await group.execute({ first: Math.floor(Math.random() * entries), count: 1 });
+  const size = await group.execute("increment", {
+    first: Math.floor(Math.random() * entries),
+    count: 1,
+  });
   if (size !== entries) throw new Error(`the state has ${size} entries instead of ${entries}`);
 }
 
 const answers: Answers<Calls> = {
   async join({ key, form, ...place }) {
     const node = await createNode({ ...place, data: false, listen: ["127.0.0.1:0"], mdns: false });
-    group = await node.groups.join({
-      key: parseGroupKey(key),
-      machine: machines[form](),
-      founders: 3,
-    });
+    group = await node.groups.join(machines[form], { key: parseGroupKey(key), founders: 3 });
     return node.invite();
   },
   async inspect() {
@@ -76,7 +73,7 @@ const answers: Answers<Calls> = {
   },
   async fill({ entries }) {
     for (let first = 0; first < entries; first += entriesPerFill)
-      await group.execute({ first, count: Math.min(entriesPerFill, entries - first) });
+      await group.execute("increment", { first, count: Math.min(entriesPerFill, entries - first) });
   },
   async rate({ entries, ms }) {
     const { seconds, timesUs } = await keepPending(pending, ms, () => incrementAny(entries));

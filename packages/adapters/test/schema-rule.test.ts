@@ -160,16 +160,12 @@ const places: Record<string, (trial: Trial) => Promise<unknown>> = {
   },
   async "the command of a machine"({ node, name, schema, attempt }) {
     const machine = defineMachine(name, {
-      command: schema,
-      create: () => ({
-        apply: (text) => text,
-        query: () => undefined,
-        snapshot: () => [],
-        restore: () => {},
-      }),
+      initial: () => ({}),
+      commands: { echo: schema },
+      apply: { echo: (_state, text) => text },
     });
     const group = await node.groups.join(machine, { key: createGroupKey(), founders: 1 });
-    return attempt(group.execute(input));
+    return attempt(group.execute("echo", input));
   },
   async "the gateway"({ node, name, schema, attempt }) {
     const { start } = connect(node, { maps: [defineMap(name, { schema })] });

@@ -42,7 +42,7 @@ const joined = {
   preference,
   timings,
 } as const;
-const group = await node.groups.join(Counter, { ...joined });
+const group = await node.groups.join(Counter, joined);
 const isProducer = name === "member-1";
 const filter = name === "member-3" ? { filter: { celsius: { $gt: 20 } } } : {};
 const readings = isProducer ? node.streams.produce(Reading) : node.streams.consume(Reading, filter);

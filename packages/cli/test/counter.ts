@@ -1,20 +1,21 @@
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { defineMachine } from "mosaik";
 
+class Tally {
+  total = 0;
+
+  snapshot(): Uint8Array[] {
+    return [encodeUtf8(String(this.total))];
+  }
+
+  restore(chunk: Uint8Array): void {
+    this.total = Number(decodeUtf8(chunk));
+  }
+}
+
 /** The state machine of the test cluster: a sum. */
 export const Counter = defineMachine("counter", {
-  create: () => {
-    let total = 0;
-    return {
-      apply: (command: { readonly add: number }) => {
-        total += command.add;
-        return total;
-      },
-      query: (_: "total") => total,
-      snapshot: () => [encodeUtf8(String(total))],
-      restore: (chunk) => {
-        total = Number(decodeUtf8(chunk));
-      },
-    };
-  },
+  create: () => new Tally(),
+  apply: { add: (tally, amount: number) => (tally.total += amount) },
+  query: { total: (tally) => tally.total },
 });

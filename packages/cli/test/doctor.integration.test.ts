@@ -76,10 +76,10 @@ test("a healthy node has no findings", async () => {
   const first = await node();
   const second = await node({ seeds: [at(first)] });
   const key = createGroupKey();
-  const joined = { key, machine: noMachine, founders: 2, storage: memoryStorage() };
+  const joined = { key, founders: 2, storage: memoryStorage() };
   const [one] = await Promise.all([
-    first.groups.join(joined),
-    second.groups.join({ ...joined, storage: memoryStorage() }),
+    first.groups.join(noMachine, joined),
+    second.groups.join(noMachine, { ...joined, storage: memoryStorage() }),
   ]);
   await one.when.online();
   const data = mkdtempSync(join(tmpdir(), "mosaik-doctor-"));
@@ -204,8 +204,8 @@ describe("problems are reported", () => {
     const first = await node();
     const key = createGroupKey();
     const other = startMember({ network: "ward", seed: at(first), key });
-    const group = { machine: noMachine, founders: 2, timings: lanTimings };
-    const one = await first.groups.join({ ...group, key, storage: memoryStorage() });
+    const group = { founders: 2, timings: lanTimings };
+    const one = await first.groups.join(noMachine, { ...group, key, storage: memoryStorage() });
     await one.when.online();
     other.kill("SIGKILL"); // one that closes gives its vote back
     await one.when.offline();

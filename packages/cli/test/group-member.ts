@@ -9,9 +9,8 @@ import { Counter } from "./counter.ts";
 const [network = "", seed = "", groupKey = "", folder = ""] = process.argv.slice(2);
 
 const node = await createNode({ network, seeds: [seed], listen: ["127.0.0.1:0"] });
-await node.groups.join({
+await node.groups.join(folder === "" ? noMachine : Counter, {
   key: parseGroupKey(groupKey),
-  machine: (folder === "" ? noMachine : Counter) as typeof Counter, // no command is executed here
   storage: folder === "" ? memoryStorage() : fileStorage(folder),
   founders: folder === "" ? 2 : 3,
   timings: lanTimings, // as the other member has them

@@ -244,9 +244,9 @@ describe("groups", () => {
       { args: [...snapshot, "again.state", "--json"], cwd },
     );
     expect(readdirSync(cwd)).toEqual(["again.state", "counter.state"]);
-    const { head, machine } = await readSnapshot(Counter, [readFileSync(join(cwd, "again.state"))]);
-    expect(head).toMatchObject({ machine: "counter", position: 4 });
-    expect(machine.query("total")).toBe(3);
+    const backup = await readSnapshot(Counter, [readFileSync(join(cwd, "again.state"))]);
+    expect(backup.head).toMatchObject({ machine: "counter", position: 4 });
+    expect(backup.query("total")).toBe(3);
   });
 });
 

@@ -134,9 +134,12 @@ test("a member of a group is not ready once the group has lost its majority", as
   await using first = await createNode({ network: "field", listen });
   const seeds = first.addresses;
   const second = await createNode({ network: "field", listen, seeds });
-  const joined = { key: createGroupKey(), machine: noMachine, founders: 2, timings: lanTimings };
+  const joined = { key: createGroupKey(), founders: 2, timings: lanTimings };
   const disk = () => ({ ...joined, storage: memoryStorage({ disk: new MemoryDisk() }) });
-  const [group] = await Promise.all([first.groups.join(disk()), second.groups.join(disk())]);
+  const [group] = await Promise.all([
+    first.groups.join(noMachine, disk()),
+    second.groups.join(noMachine, disk()),
+  ]);
   await group.when.settled();
   expect(await probe(first, "/readyz")).toEqual(ready);
   await second.close();

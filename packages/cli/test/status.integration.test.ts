@@ -24,8 +24,8 @@ test("status is one line and an exit code, before and after a member was killed"
   const other = startMember({ network, seed, key });
   // A member that outlived a failed test would keep the output of the whole run open.
   onTestFinished(() => void other.kill("SIGKILL"));
-  const init = { machine: noMachine, founders: 2, timings: lanTimings };
-  const group = await node.groups.join({ ...init, key, storage: memoryStorage() });
+  const init = { founders: 2, timings: lanTimings };
+  const group = await node.groups.join(noMachine, { ...init, key, storage: memoryStorage() });
   await group.when.online();
   const join = ["--network", network, "--seed", seed];
   const elsewhere = ["status", "--network", "other", "--seed", seed];

@@ -43,13 +43,10 @@ test("no callback runs in the context of a request, and each request keeps its o
     reduce: (count) => count + Number(note("reducer")),
   });
   const Tally = defineMachine("tally", {
-    command: z.string(),
-    create: () => ({
-      apply: () => note("apply"),
-      query: (_: "anything") => note("query"),
-      snapshot: () => [],
-      restore: () => {},
-    }),
+    commands: { count: z.string() },
+    create: () => ({ snapshot: () => [], restore: () => {} }),
+    apply: { count: () => note("apply") },
+    query: { anything: () => note("query") },
   });
 
   // The first request creates the nodes and registers all callbacks, as lazy initialisation does.
@@ -99,7 +96,7 @@ test("no callback runs in the context of a request, and each request keeps its o
     await node.functions.call(Local, name);
     await node.functions.call(Remote, name, { prefer, peers });
     await mails.waitFor(await mails.add(name));
-    await tally.execute(name);
+    await tally.execute("count", name);
     await tally.query("anything");
     await sales.send(name);
     return tenant.getStore();

@@ -139,7 +139,7 @@ test("a group on disk is refused to a node with another identity, and is there f
     const identity = secretKey && { secretKey };
     const node = await createNode({ network: "data", listen: ["127.0.0.1:0"], ...identity });
     const options = { key, storage: fileStorage(dir), founders: [node.peer], timings: lanTimings };
-    const group = node.groups.join(noMachine, { ...options });
+    const group = node.groups.join(noMachine, options);
     group.catch(() => {}); // the test awaits it later
     return { node, group };
   };

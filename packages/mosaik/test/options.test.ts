@@ -41,9 +41,10 @@ const Sum = defineView("sum", sum);
 const OtherSum = defineView("other-sum", sum);
 const Counts = defineMap("counts", values);
 const Everyone = defineZone("everyone", { join: () => true });
-const machine = { initial: () => ({}), apply: () => {}, query: () => {} };
+const machine = { initial: () => ({}), apply: {} };
 const handWritten = {
-  create: () => ({ apply: () => {}, query: () => {}, snapshot: () => [], restore: () => {} }),
+  create: () => ({ snapshot: () => [], restore: () => {} }),
+  apply: {},
 };
 
 const services = () => ({
@@ -278,7 +279,7 @@ describe("a rule of the wrong shape never means everyone", () => {
       const rejecting: Calls = [
         (peers) => node.functions.call(Double, 1, { peers }),
         (peers) => node.functions.callAll(Double, 1, { peers }),
-        (allow) => node.groups.join({ key, machine: defineMachine("a", machine), allow }),
+        (allow) => node.groups.join(defineMachine("a", machine), { key, allow }),
       ];
       for (const shape of shapes) {
         await expectRefusals({ throwing, rejecting }, shape, /allow|peers|call/);

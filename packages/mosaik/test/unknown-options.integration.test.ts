@@ -21,12 +21,11 @@ import {
   groups,
   libp2pTransport,
   memoryStorage,
-  noMachine,
   type Service,
   type ServiceContext,
   type ServiceFactory,
 } from "../src/advanced.ts";
-import { createGroupKey, createNode } from "../src/index.ts";
+import { createGroupKey, createNode, defineMachine } from "../src/index.ts";
 
 /** Hands out the context that services get. */
 const probe: ServiceFactory<Service & { context: ServiceContext }> = {
@@ -38,8 +37,13 @@ const network = "options";
 const memory = createMemoryNetwork({ clock, random });
 const transport = memory.transport();
 const node = await createNode({ network, transport, services: { probe } });
-const joining = { key: createGroupKey(), machine: noMachine, storage: "memory" as const };
-const group = await node.groups.join(joining);
+const Idle = defineMachine("idle", {
+  initial: () => ({}),
+  apply: { wait: () => {} },
+  query: { nothing: () => {} },
+});
+const joining = { key: createGroupKey(), storage: "memory" as const };
+const group = await node.groups.join(Idle, joining);
 const client = await node.diagnostics.inspect(node.peer);
 const { context } = node.probe;
 afterAll(() => node.close());
@@ -75,14 +79,14 @@ test.each<[owner: string, call: () => Promise<unknown>]>([
   ["follow()", () => first(client.follow(ConnectionsSection, bad))],
   ["find()", () => node.discovery.find(node.peer, bad)],
   ["sync()", () => node.discovery.sync(node.peer, bad)],
-  ["join()", () => node.groups.join(and(joining))],
-  ["timings", () => node.groups.join({ ...joining, timings: bad })],
-  ["the tuning of a group", () => node.groups.join({ ...joining, tuning: bad })],
-  ["execute()", () => group.execute(none, bad)],
-  ["executeMany()", () => group.executeMany([none], bad)],
-  ["feed()", () => group.feed(none, bad)],
-  ["feedMany()", () => group.feedMany([none], bad)],
-  ["query()", () => group.query(none, bad)],
+  ["join()", () => node.groups.join(Idle, and(joining))],
+  ["timings", () => node.groups.join(Idle, { ...joining, timings: bad })],
+  ["the tuning of a group", () => node.groups.join(Idle, { ...joining, tuning: bad })],
+  ["execute()", () => group.execute("wait", none, bad)],
+  ["executeMany()", () => group.executeMany([["wait"]], bad)],
+  ["feed()", () => group.feed("wait", none, bad)],
+  ["feedMany()", () => group.feedMany([["wait"]], bad)],
+  ["query()", () => group.query("nothing", none, bad)],
   ["a group", () => group.configure(bad)],
   ["configure()", () => group.configure({}, bad)],
   ["elect()", () => node.elect("job", () => {}, bad)],
@@ -133,19 +137,19 @@ test("a misspelt secret is refused with the right name, and opens no network", a
 });
 
 test("a misspelt value that would weaken a guarantee is refused", async () => {
-  await expect(group.query(none, { consistency: "Strong" as never })).rejects.toThrow(
+  await expect(group.query("nothing", none, { consistency: "Strong" as never })).rejects.toThrow(
     'unknown consistency "Strong"',
   );
   await expect(
-    node.groups.join({ ...joining, acceptChangedResults: true as never }),
+    node.groups.join(Idle, { ...joining, acceptChangedResults: true as never }),
   ).rejects.toThrow("the code from the error of `join`");
-  await expect(node.groups.join({ ...joining, preference: "observe" as never })).rejects.toThrow(
-    'unknown preference "observe"',
-  );
+  await expect(
+    node.groups.join(Idle, { ...joining, preference: "observe" as never }),
+  ).rejects.toThrow('unknown preference "observe"');
 });
 
 test("a tuning that is undefined keeps its default", async () => {
   const tuning = { snapshotEntries: undefined, minVoters: undefined } as never;
-  await using other = await node.groups.join({ ...joining, key: createGroupKey(), tuning });
+  await using other = await node.groups.join(Idle, { ...joining, key: createGroupKey(), tuning });
   expect(other.status.value.state).toBe("running");
 });

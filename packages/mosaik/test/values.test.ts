@@ -164,16 +164,12 @@ it("items and calls in a zone are normalized", () =>
 it("a machine gets commands that are normalized", () =>
   withTwoNodes(async (shop) => {
     const machine = defineMachine("till", {
-      command: Price,
-      create: () => ({
-        apply: ({ price }) => price,
-        query: () => undefined,
-        snapshot: () => [],
-        restore: () => {},
-      }),
+      initial: () => ({}),
+      commands: { sell: Price },
+      apply: { sell: (_state, { price }) => price },
     });
     const till = await shop.groups.join(machine, { key: createGroupKey(), founders: 1 });
-    expect(await till.execute({ price: "5" })).toBe(500);
+    expect(await till.execute("sell", { price: "5" })).toBe(500);
   }));
 
 it("values of collections are normalized, and compareAndSet expects what was read", () =>

@@ -24,19 +24,17 @@ const Words = defineStream("words", { schema: z.object({ word: z.string() }) });
 const Stock = defineMap("stock", { schema: z.number() });
 const Doubles = defineQueue("doubles", { schema: z.number() });
 
-const answering = (answer: number) => () => ({
-  apply: (_: null) => answer,
-  query: (_: null) => answer,
-  snapshot: () => [],
-  restore: () => {},
+const answering = (answer: number) => ({
+  create: () => ({ snapshot: () => [], restore: () => {} }),
+  apply: { ask: () => answer },
+  query: { answer: () => answer },
 });
-const First = defineMachine("answer", { command: z.null(), create: answering(1) });
+const First = defineMachine("answer", answering(1));
 const Second = defineMachine("answer", {
+  ...answering(2),
   version: 2,
   previous: First,
   migrate: () => [],
-  command: z.null(),
-  create: answering(2),
 });
 
 /** Starts three nodes, uses them, and describes what arrived. */
@@ -83,11 +81,11 @@ export async function runScenario(): Promise<string> {
     // The member of a group is loaded on first use, and must understand the versions of a machine.
     const key = createGroupKey();
     const old = await server.groups.join(First, { key, founders: 1 });
-    await old.execute(null);
+    await old.execute("ask");
     await old.close();
     const group = await server.groups.join(Second, { key, founders: 1 });
     const giveUpAt = Date.now() + 60_000;
-    while ((await group.query(null)).value !== 2) {
+    while ((await group.query("answer")).value !== 2) {
       if (Date.now() > giveUpAt)
         throw new Error("the group has not switched to the second version");
       await new Promise((resolve) => setTimeout(resolve, 50));

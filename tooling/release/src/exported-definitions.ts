@@ -49,18 +49,24 @@ export const Search = defineFunction("search", {
 });
 export const Double = defineFunction<number, number>("double");
 export const Counter = defineMachine("counter", {
-  command: z.object({ add: z.number() }),
+  commands: { add: z.number() },
   initial: () => ({ total: 0 }),
-  apply: (state, { add }) => (state.total += add),
-  query: (state, _: "total") => state.total,
+  apply: { add: (state, amount) => (state.total += amount) },
+  query: { total: (state) => state.total },
 });
+export const CounterWithReset = defineMachine("counter", {
+  version: 2,
+  previous: Counter,
+  initial: Counter.initial,
+  commands: Counter.commands,
+  apply: { ...Counter.apply, reset: (state, _input, { position }) => (state.total = position) },
+  query: Counter.query,
+});
+export const Idle = defineMachine("idle", { initial: () => ({}), apply: {} });
 export const Echo = defineMachine("echo", {
-  create: () => ({
-    apply: (command: number) => command,
-    query: (query: string) => query,
-    snapshot: () => [],
-    restore: () => {},
-  }),
+  create: () => ({ snapshot: () => [], restore: () => {} }),
+  apply: { echo: (_state, input: number) => input },
+  query: { echo: (_state, input: string) => input },
 });
 export const staff = jwtTickets({ issuer: "0".repeat(64), class: "staff" });
 export const Office = defineZone("office", { join: staff });
@@ -89,7 +95,8 @@ export async function start() {
     served: node.functions.serve(Double, (number) => 2 * number),
     call: node.functions.call,
     group,
-    answer: await group.query("?"),
+    answer: await group.query("echo", "?"),
+    results: await group.executeMany([["echo", 1]]),
     prices,
     orders: await node.open(Orders),
     orderEvents: (await node.open(Orders)).read(),

@@ -51,18 +51,19 @@ const Log = defineList("list", { schema: value });
 const Ranking = definePriorityQueue("queue", { schema: z.number() });
 const Last = defineCell("cell", { schema: z.record(z.string(), z.number()) });
 const Written = defineMachine("written", {
-  command: value,
+  commands: { write: value },
   create: () => {
     const written = new Set<string>();
     return {
-      apply: (item) => void written.add(item),
-      query: (_: "all") => [...written],
+      written,
       snapshot: () => [new TextEncoder().encode(JSON.stringify([...written]))],
-      restore: (chunk) => {
+      restore: (chunk: Uint8Array) => {
         for (const item of JSON.parse(new TextDecoder().decode(chunk))) written.add(item);
       },
     };
   },
+  apply: { write: ({ written }, item) => void written.add(item) },
+  query: { all: ({ written }) => [...written] },
 });
 const Tick = defineStream("tick", {
   schema: z.object({ from: z.string(), number: z.number() }),
@@ -121,7 +122,7 @@ const write: Record<string, (item: string, number: number) => Promise<unknown>> 
       const last = tx.open(Last);
       await last.set({ ...(await last.get()), [name]: number });
     }),
-  machine: (item) => written.execute(item),
+  machine: (item) => written.execute("write", item),
 };
 const writing = [...Object.keys(write).map(writeTo), tick()];
 void receive();

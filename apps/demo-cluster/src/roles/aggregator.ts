@@ -118,7 +118,7 @@ class Bookkeeper {
     this.#readings = 0;
     this.#underWay += 1;
     try {
-      await group.execute({ writer: this.#writer, number, readings });
+      await group.execute("record", { writer: this.#writer, number, readings });
       this.#acknowledged = add(this.#acknowledged, number) ?? this.#acknowledged;
     } catch (error) {
       if (!isMosaikError(error)) throw error;

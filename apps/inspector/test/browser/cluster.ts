@@ -6,7 +6,6 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isMosaikError } from "@mosaik/primitives";
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import type { CollectionDefinition } from "@mosaik/store";
 import {
@@ -36,18 +35,10 @@ const Forecast = defineFunction("weather.forecast", {
 });
 const Repairs = defineQueue("repairs", { schema: z.string(), retry: { attempts: 1 } });
 const Ledger = defineMachine("ledger", {
-  command: z.object({ add: z.number() }),
-  create: () => {
-    let total = 0;
-    return {
-      apply: ({ add }): number => (total += add),
-      query: (_: "total"): number => total,
-      snapshot: () => [encodeUtf8(String(total))],
-      restore: (chunk) => {
-        total = Number(decodeUtf8(chunk));
-      },
-    };
-  },
+  commands: { add: z.number() },
+  initial: () => ({ total: 0 }),
+  apply: { add: (state, amount) => (state.total += amount) },
+  query: { total: (state) => state.total },
 });
 
 const network = process.argv[2] ?? "weather";

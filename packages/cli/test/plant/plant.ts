@@ -19,15 +19,8 @@ type Node = SimulatedNode<ReturnType<typeof services>>;
 
 export const Reading = defineStream<number>("telemetry");
 const Ledger = defineMachine("ledger", {
-  create: () => {
-    let sum = 0;
-    return {
-      apply: (value: number) => (sum += value),
-      query: (_: "sum") => sum,
-      snapshot: () => [],
-      restore: () => {},
-    };
-  },
+  initial: () => ({ sum: 0 }),
+  apply: { add: (state, value: number) => (state.sum += value) },
 });
 const key = GroupKey.of(new Uint8Array(16).fill(7));
 
@@ -161,10 +154,10 @@ export class Plant extends SimulatedNetwork {
       timings: groupTimings,
       preference: "normal",
     } as const;
-    const group = await node.groups.join(Ledger, { ...init });
+    const group = await node.groups.join(Ledger, init);
     this.ledger = group.id;
     const write = (): void => {
-      group.execute(1).then(
+      group.execute("add", 1).then(
         () => this.recorded++,
         () => {},
       );

@@ -32,10 +32,10 @@ export const resign = "the leader goes";
 
 /** A sum that everybody may add to. */
 export const Sum = defineMachine("sum", {
-  command: z.object({ add: z.number() }),
+  commands: { add: z.number() },
   initial: () => ({ total: 0 }),
-  apply: (state, { add }) => (state.total += add),
-  query: (state, _: "total") => state.total,
+  apply: { add: (state, amount) => (state.total += amount) },
+  query: { total: (state) => state.total },
 });
 
 /** Blocks of bytes that pages send to each other. */

@@ -13,7 +13,8 @@ import {
 const Greetings = defineStream<string>("greetings");
 const Greet = defineFunction("greet", { input: z.string(), output: z.string() });
 const machine = defineMachine("nothing", {
-  create: () => ({ apply: () => {}, query: () => {}, snapshot: () => [], restore: () => {} }),
+  create: () => ({ snapshot: () => [], restore: () => {} }),
+  apply: {},
 });
 
 const [role = "seed", ...seeds] = process.argv.slice(2);

@@ -98,14 +98,8 @@ test("the secret does not open what a rule or a group key protects", async () =>
     node.streams.consume(Consumed);
     const key = GroupKey.of(new Uint8Array(32).fill(3));
     // The grant of the data nodes does not make the key of a group public.
-    const joining = {
-      key,
-      machine: noMachine,
-      founders: 1,
-      storage: "memory",
-      grant: "keep:data",
-    } as const;
-    const { id: group } = await node.groups.join(joining);
+    const joining = { key, founders: 1, storage: "memory", grant: "keep:data" } as const;
+    const { id: group } = await node.groups.join(noMachine, joining);
 
     const client = await inspect();
     const item = { json: "1" };

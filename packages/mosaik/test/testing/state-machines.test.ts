@@ -10,12 +10,11 @@ import {
 import { createTestCluster, createTestNode, type TestNode } from "../../src/testing.ts";
 import { nextUnhandled } from "./unhandled.ts";
 
-type AnyGroup = Group<unknown, unknown, unknown, unknown>;
-
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 const decode = (chunk: Uint8Array) => JSON.parse(new TextDecoder().decode(chunk));
 const range = (length: number) => Array.from({ length }, (_, at) => at);
-const read = async (group: AnyGroup) => (await group.query("", { consistency: "strong" })).value;
+const read = async (group: Group) =>
+  (await group.query("read", undefined, { consistency: "strong" })).value;
 
 async function startGroup(machine: MachineDefinition, { founders = 1, hasDisk = true } = {}) {
   const cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
@@ -44,16 +43,17 @@ async function startAlone(machine: MachineDefinition) {
 describe("a snapshot that loses the state", () => {
   const Users = defineMachine("users", {
     create: () => {
-      let users = new Map<string, unknown>();
+      const users = new Map<string, unknown>();
       return {
-        apply: (name: string) => users.set(name, true).size,
-        query: () => users.size,
+        users,
         snapshot: () => [encode(users)], // JSON writes a Map as {}
-        restore: (chunk) => {
-          users = new Map(Object.entries(decode(chunk)));
+        restore: (chunk: Uint8Array) => {
+          for (const [name, user] of Object.entries(decode(chunk))) users.set(name, user);
         },
       };
     },
+    apply: { add: ({ users }, name: string) => users.set(name, true).size },
+    query: { read: ({ users }) => users.size },
   });
 
   test.each([
@@ -64,8 +64,8 @@ describe("a snapshot that loses the state", () => {
     { how: "crash", hasDisk: false, founders: 3, idleMs: 0 },
   ] as const)("shows after a $how (disk: $hasDisk, members: $founders)", async (row) => {
     await using scene = await startGroup(Users, row);
-    await scene.group.execute("ann");
-    await scene.group.execute("bob");
+    await scene.group.execute("add", "ann");
+    await scene.group.execute("add", "bob");
     await scene.cluster.advance(row.idleMs);
     expect(await read(scene.group)).toBe(2);
     expect(await read(await scene.restart(row.how))).toBe(0);
@@ -73,7 +73,7 @@ describe("a snapshot that loses the state", () => {
 
   test("shows on a member that is added later", async () => {
     await using scene = await startGroup(Users);
-    await scene.group.execute("ann");
+    await scene.group.execute("add", "ann");
     const later = await scene.join(await scene.cluster.addNode({ hasDisk: true }));
     expect([await read(scene.group), await read(later)]).toEqual([1, 0]);
   });
@@ -82,9 +82,10 @@ describe("a snapshot that loses the state", () => {
 test("a snapshot that throws fails the test of a restart", async () => {
   const failure = nextUnhandled();
   const snapshot = () => [encode(1n)];
-  const create = () => ({ apply: () => {}, query: () => {}, snapshot, restore: () => {} });
-  const scene = await startGroup(defineMachine("totals", { create }));
-  await scene.group.execute(1);
+  const create = () => ({ snapshot, restore: () => {} });
+  const rules = { create, apply: { add: () => {} }, query: { read: () => {} } };
+  const scene = await startGroup(defineMachine("totals", rules));
+  await scene.group.execute("add", 1);
   await read(await scene.restart("close"));
   expect(String(await failure)).toMatch(/"totals" cannot be restored .*BigInt/);
   await expect(scene.cluster.close()).rejects.toBe(await failure);
@@ -94,24 +95,26 @@ describe("a release that changes a rule without a new version", () => {
   const release = (limit: number) =>
     defineMachine("account", {
       initial: () => ({ balance: 1_000 }),
-      apply: (state, amount: number) => {
-        if (amount > limit) throw new Rejection("over the limit");
-        state.balance -= amount;
+      apply: {
+        withdraw: (state, amount: number) => {
+          if (amount > limit) throw new Rejection("over the limit");
+          state.balance -= amount;
+        },
       },
-      query: (state) => state.balance,
+      query: { read: (state) => state.balance },
     });
 
   test("keeps an old withdrawal after a deploy", async () => {
     await using scene = await startGroup(release(1_000));
-    await scene.group.execute(800);
+    await scene.group.execute("withdraw", 800);
     const group = await scene.restart("close", release(500));
-    await expect(group.execute(800)).rejects.toThrow("over the limit");
+    await expect(group.execute("withdraw", 800)).rejects.toThrow("over the limit");
     expect(await read(group)).toBe(200);
   });
 
   test("is refused after a crash, and the old release runs again", async () => {
     await using scene = await startGroup(release(1_000));
-    await scene.group.execute(800);
+    await scene.group.execute("withdraw", 800);
     await scene.cluster.advance(2_000);
     const refusal = { code: "INCOMPATIBLE" };
     await expect(scene.restart("crash", release(500))).rejects.toMatchObject(refusal);
@@ -122,8 +125,7 @@ describe("a release that changes a rule without a new version", () => {
 test("concurrent commands that return the state get their own results", async () => {
   const Invoices = defineMachine("invoices", {
     initial: () => ({ number: -1 }),
-    apply: (state) => Object.assign(state, { number: state.number + 1 }),
-    query: (state) => state.number,
+    apply: { next: (state) => Object.assign(state, { number: state.number + 1 }) },
   });
   await using scene = await startGroup(Invoices);
   const results = await Promise.all(range(50).map(() => scene.group.execute("next")));
@@ -132,10 +134,10 @@ test("concurrent commands that return the state get their own results", async ()
 
 test.each(["results", "states"])("differing %s are a problem within a minute", async (subject) => {
   let lastId = 0;
-  const apply = (ids: number[]) => (subject === "results" ? ++lastId : ids.push(++lastId));
-  const rules = { initial: (): number[] => [], apply, query: () => {} };
+  const order = (ids: number[]) => (subject === "results" ? ++lastId : ids.push(++lastId));
+  const rules = { initial: (): number[] => [], apply: { order } };
   await using scene = await startGroup(defineMachine("orders", rules), { founders: 3 });
-  await scene.group.execute("a book");
+  await scene.group.execute("order", "a book");
   await scene.cluster.advance(60_000);
   for (const node of scene.nodes)
     expect(JSON.stringify(node.status.value.problems)).toContain(
@@ -149,57 +151,64 @@ test("a snapshot from a generator does not include the commands that follow it",
     create: () => {
       const payments: string[] = [];
       return {
-        apply: (payment: string) => void payments.push(payment),
-        query: () => payments.length,
+        payments,
         *snapshot() {
           snapshots++;
           // The snapshot is so large that writing it takes several turns.
           for (const payment of payments) yield encode(payment.padEnd(100_000));
         },
-        restore: (chunk) => void payments.push(decode(chunk)),
+        restore: (chunk: Uint8Array) => void payments.push(decode(chunk)),
       };
     },
+    apply: { pay: ({ payments }, payment: string) => void payments.push(payment) },
+    query: { read: ({ payments }) => payments.length },
   });
   await using cluster = await createTestCluster({ dataNodes: 1 });
   const node = await cluster.addNode({ hasDisk: true });
-  const options = { key: createGroupKey(), machine, founders: 1, tuning: { snapshotEntries: 30 } };
-  const group = await node.groups.join(options);
+  const options = { key: createGroupKey(), founders: 1, tuning: { snapshotEntries: 30 } };
+  const group = await node.groups.join(machine, options);
   await group.when.online();
-  for (const number of range(40)) await group.execute(`payment ${number}`);
+  for (const number of range(40)) await group.execute("pay", `payment ${number}`);
   await cluster.advance(2_000);
   expect(snapshots).toBe(1);
   cluster.crash(node);
   await cluster.restart(node);
-  expect(await read(await node.groups.join(options))).toBe(40);
+  expect(await read(await node.groups.join(machine, options))).toBe(40);
 });
 
 describe("the checks of a plain state", () => {
   class Money {}
   const Shop = defineMachine("shop", {
     initial: () => ({ items: new Map<unknown, unknown>(), prices: [2, 1] }),
-    apply: (state, command: string | number) => {
-      state.items.set(command, command === "class" ? new Money() : { count: 1 });
-      if (command === "reject") throw new Rejection("sold out");
-      if (command === "throw") throw new Error("a bug");
-      return command === "function" ? () => {} : undefined;
+    apply: {
+      add: (state, item: string | number) => {
+        state.items.set(item, item === "class" ? new Money() : { count: 1 });
+        if (item === "reject") throw new Rejection("sold out");
+        if (item === "throw") throw new Error("a bug");
+        return item === "function" ? () => {} : undefined;
+      },
     },
-    query: (state, query: string) => (query === "sort" ? state.prices.sort() : state.items.size),
+    query: { sort: (state) => state.prices.sort() },
   });
-  const fill = async (group: AnyGroup, thousands: number) => {
+  const call = {
+    execute: (group: Group, item: string) => group.execute("add", item),
+    query: (group: Group, name: string) => group.query(name),
+  };
+  const fill = async (group: Group, thousands: number) => {
     for (const batch of range(thousands * 4))
-      await group.executeMany(range(250).map((at) => batch * 250 + at));
+      await group.executeMany(range(250).map((at) => ["add", batch * 250 + at]));
   };
 
   test.each([
-    ["execute", "class", `command 'class': state.items.get("class") is an instance of Money`],
-    ["execute", "reject", `command 'reject' after changing state.items.get("reject")`],
-    ["execute", "throw", `command 'throw' after changing state.items.get("throw")`],
-    ["execute", "function", `command 'function' after changing state.items.get("function")`],
-    ["query", "sort", `"shop" has changed state.prices[0] in the query 'sort'`],
+    ["execute", "class", `command add('class'): state.items.get("class") is an instance of Money`],
+    ["execute", "reject", `command add('reject') after changing state.items.get("reject")`],
+    ["execute", "throw", `command add('throw') after changing state.items.get("throw")`],
+    ["execute", "function", `command add('function') after changing state.items.get("function")`],
+    ["query", "sort", `"shop" has changed state.prices[0] in the query sort()`],
   ] as const)("fail a test that catches the errors of %s(%j)", async (method, given, message) => {
     const failure = nextUnhandled();
     const { node, group } = await startAlone(Shop);
-    await group[method](given).catch(() => {});
+    await call[method](group, given).catch(() => {});
     expect(String(await failure)).toContain(message);
     await expect(node.close()).rejects.toBe(await failure);
   });
@@ -207,22 +216,22 @@ describe("the checks of a plain state", () => {
   test("cover every command while the state is small", async () => {
     const failure = nextUnhandled();
     const { node, group } = await startAlone(Shop);
-    for (const _ of range(8)) await group.executeMany(range(250).map((at) => at % 30));
-    await expect(group.execute("reject")).rejects.toThrow("sold out");
-    await expect(node.close()).rejects.toThrow("command 'reject' after changing");
+    for (const _ of range(8)) await group.executeMany(range(250).map((at) => ["add", at % 30]));
+    await expect(group.execute("add", "reject")).rejects.toThrow("sold out");
+    await expect(node.close()).rejects.toThrow("command add('reject') after changing");
     await failure;
   });
 
   test.each([
-    ["execute", "class", 11, `'class' or an earlier command: state.items.get("class") is`],
-    ["query", "sort", 1, "state.prices[0] in the query 'sort'"],
+    ["execute", "class", 11, `add('class') or an earlier command: state.items.get("class") is`],
+    ["query", "sort", 1, "state.prices[0] in the query sort()"],
   ] as const)("find %s(%j) after %i,000 commands", async (method, given, thousands, message) => {
     const failure = nextUnhandled();
     const { node, group } = await startAlone(Shop);
     using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
     await fill(group, thousands);
     expect(warn.mock.calls).toEqual([[expect.stringContaining('"shop" is too large to check')]]);
-    await group[method](given);
+    await call[method](group, given);
     await expect(node.close()).rejects.toThrow(message);
     await failure;
   });
@@ -233,13 +242,13 @@ describe("the checks of a plain state", () => {
       previous: Shop,
       initial: () => ({ till: {} }),
       migrate: () => ({ till }),
-      apply: () => {},
-      query: (state) => state.till,
+      apply: {},
+      query: { read: (state) => state.till },
     });
 
   test("accept a migration, which survives a crash", async () => {
     await using scene = await startGroup(Shop);
-    await scene.group.execute("nail");
+    await scene.group.execute("add", "nail");
     const next = nextShop({ cents: 5 });
     await scene.restart("close", next);
     await scene.cluster.advance(10_000);
@@ -249,7 +258,7 @@ describe("the checks of a plain state", () => {
   test("fail a migration to a state that cannot be encoded", async () => {
     const failure = nextUnhandled();
     const { cluster, group, restart } = await startGroup(Shop);
-    await group.execute("nail");
+    await group.execute("add", "nail");
     await restart("close", nextShop(new Money()));
     await cluster.advanceUntil(failure, { withinMs: 10_000 });
     await expect(cluster.close()).rejects.toThrow(

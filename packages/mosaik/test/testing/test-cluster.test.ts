@@ -169,7 +169,8 @@ test("only a node with a disk joins groups as a durable member", async () => {
   await using cluster = await createTestCluster({ dataNodes: 1 });
   const [plain, durable] = [await cluster.addNode(), await cluster.addNode({ hasDisk: true })];
   const machine = defineMachine("idle", {
-    create: () => ({ apply: () => {}, query: () => {}, snapshot: () => [], restore: () => {} }),
+    create: () => ({ snapshot: () => [], restore: () => {} }),
+    apply: {},
   });
   await plain.groups.join(machine, { key: createGroupKey() });
   await expect(durable.groups.join(machine, { key: createGroupKey() })).rejects.toThrow(

@@ -3,10 +3,10 @@ import { z } from "zod";
 import type { Context } from "../context.ts";
 
 const Counter = defineMachine("counter", {
-  command: z.object({ add: z.number() }),
+  commands: { add: z.number() },
   initial: () => ({ total: 0 }),
-  apply: (state, { add }) => (state.total += add),
-  query: (state, _: "total") => state.total,
+  apply: { add: (state, amount) => (state.total += amount) },
+  query: { total: (state) => state.total },
 });
 
 async function joinAlone(node: Node) {

@@ -12,28 +12,19 @@ const key = GroupKey.of(new Uint8Array(16).fill(1));
 function counter(allow?: GroupPolicy) {
   return defineMachine("counter", {
     ...(allow && { allow }),
-    create: () => {
-      let total = 0;
-      return {
-        apply: (_: null) => ++total,
-        query: (_: null) => total,
-        snapshot: () => [Uint8Array.of(total)],
-        restore: ([stored = 0]: Uint8Array) => {
-          total = stored;
-        },
-      };
-    },
+    initial: () => ({ total: 0 }),
+    apply: { increment: (state) => ++state.total },
   });
 }
 
 async function startGroup(scene: Scene, allow: GroupPolicy) {
   const owner = await scene.start();
-  const group = await owner.groups.join({ key, machine: counter(allow), storage: "memory" });
+  const group = await owner.groups.join(counter(allow), { key, storage: "memory" });
   await group.when.online();
   return { owner, group };
 }
 
-const observing = { key, machine: counter(), preference: "observer" } as const;
+const observing = { key, preference: "observer" } as const;
 
 export const rows: readonly Row[] = [
   {
@@ -43,9 +34,9 @@ export const rows: readonly Row[] = [
     async setUp(scene) {
       const { group } = await startGroup(scene, { read: insiders });
       return async ({ groups }) => {
-        const copy = await groups.join(observing);
+        const copy = await groups.join(counter(), observing);
         return async () => {
-          await group.execute(null);
+          await group.execute("increment");
           const { commit } = group.status.value;
           return scene.comesTrue(() => copy.status.value.applied >= commit);
         };
@@ -59,8 +50,8 @@ export const rows: readonly Row[] = [
     async setUp(scene) {
       await startGroup(scene, { write: insiders });
       return async ({ groups }) => {
-        const copy = await groups.join(observing);
-        return async () => (await copy.execute(null)) > 0;
+        const copy = await groups.join(counter(), observing);
+        return async () => (await copy.execute("increment")) > 0;
       };
     },
   },
@@ -71,7 +62,7 @@ export const rows: readonly Row[] = [
     needsCatalog: true,
     async setUp(scene) {
       const { owner, group } = await startGroup(scene, { write: insiders });
-      const machine = counter();
+      const machine = counter()["~raw"];
       const identity = groupIdentity({ key, name: machine.name });
       return ({ raw }) =>
         async () => {

@@ -189,9 +189,8 @@ export const rows: readonly Row[] = [
   {
     ...row("replicates the key space", ["keep:data"], async (visitor, db, scene) => {
       const key = keyspaceGroupKey(visitor.raw.network, false);
-      const copy = await visitor.groups.join({
+      const copy = await visitor.groups.join(keyspaceMachine("default"), {
         key,
-        machine: keyspaceMachine("default"),
         preference: "observer",
       });
       return async () => {

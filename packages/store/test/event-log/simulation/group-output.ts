@@ -147,11 +147,11 @@ class Builders implements WorkloadRun {
     await Promise.all([
       repeat(async (nonce) => {
         if (!this.#sim.isStormy) return;
-        await chain.execute({ kind: "submit", order: { account, nonce, amount: 1, fee: 1 } });
+        await chain.execute("submit", { account, nonce, amount: 1, fee: 1 });
         this.#committed.add(`${account}:${nonce}`);
       }),
       repeat(async () => {
-        if (chain.when.isLeader().met) await chain.execute({ kind: "seal" });
+        if (chain.when.isLeader().met) await chain.execute("seal");
       }),
       repeat(async () => {
         if (this.#plan.allPublish || chain.when.isLeader().met) await publish(node, chain);
