@@ -1,8 +1,9 @@
 import type { PeerId } from "@mosaik/primitives";
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
-import { defineMachine, type PreviousMachine } from "./define-machine.ts";
+import { defineMachine } from "./define-machine.ts";
 import type { GroupMember, GroupStatus } from "./groups.ts";
+import type { MachineDefinition } from "./machine-definition.ts";
 import {
   MachineUpgrade,
   UnknownVersion,
@@ -15,18 +16,18 @@ import { Rejection } from "./state-machine.ts";
 /** A version that answers with its number. */
 function versionOf(
   version: number,
-  previous?: PreviousMachine,
+  previous?: MachineDefinition,
   migrate = (chunks: Iterable<Uint8Array>) => chunks,
 ) {
   return defineMachine("number", {
     version,
     ...(previous && { previous }),
     migrate,
+    apply: {},
+    query: { version: () => version },
     create: () => ({
-      apply: () => version,
-      query: (_: "version") => version,
       snapshot: () => [encodeUtf8("state")],
-      restore: (chunk) => expect(decodeUtf8(chunk)).toBe("state"),
+      restore: (chunk: Uint8Array) => expect(decodeUtf8(chunk)).toBe("state"),
     }),
   });
 }
@@ -35,10 +36,8 @@ const at = { position: 1, term: 1 };
 const First = versionOf(1);
 const me = "a" as MemberId;
 
-function createMachine(definition: {
-  readonly versions: ConstructorParameters<typeof VersionedMachine>[0];
-}) {
-  const machine = new VersionedMachine<unknown, unknown, "version", unknown>(definition.versions);
+function createMachine(definition: MachineDefinition) {
+  const machine = new VersionedMachine(definition["~raw"].versions);
   machine.beginWith(1);
   const switchTo = (version: number) => () =>
     machine.apply(new VersionCommand("switch", version, "a"), at);
@@ -56,8 +55,8 @@ function leaderWith(...bonds: readonly string[]): GroupStatus {
 }
 
 it("a command that only begins like one about versions is refused, not thrown", () => {
-  const { codec } = First.command;
-  const bytes = codec.encode(new VersionCommand("knows", 2, "a") as never);
+  const { codec } = First["~raw"].command;
+  const bytes = codec.encode(new VersionCommand("knows", 2, "a"));
   expect(codec.decode(bytes).ok).toBe(true);
   expect(codec.decode(bytes.subarray(0, -1)).ok).toBe(false);
 });
@@ -65,10 +64,10 @@ it("a command that only begins like one about versions is refused, not thrown", 
 it("a member that skipped a version stops, and does not apply the rules of another one", () => {
   const { machine, switchTo } = createMachine(versionOf(3, First));
   expect(switchTo(2)).toThrow(UnknownVersion);
-  expect(machine.query("version")).toBe(1);
+  expect(machine.query({ name: "version" })).toBe(1);
   expect(switchTo(3)).toThrow(Rejection);
   expect(switchTo(2)).toThrow(Rejection); // it was late
-  expect(machine.query("version")).toBe(3);
+  expect(machine.query({ name: "version" })).toBe(3);
 });
 
 it("a switch is not tried again after the state could not be migrated", () => {
@@ -85,22 +84,22 @@ it("a switch is not tried again after the state could not be migrated", () => {
   expect(switchTo(2)).toThrow("meant");
   upgrade.ended(true);
   expect(upgrade.next(machine, me, status)).toBeUndefined();
-  expect(machine.query("version")).toBe(1);
+  expect(machine.query({ name: "version" })).toBe(1);
 });
 
 it("a migration keeps the state of a machine that reuses one Buffer for its chunks", () => {
   const restored: Uint8Array[] = [];
   const create = () => ({
-    apply: () => {},
-    query: () => {},
     *snapshot() {
       const buffer = Buffer.alloc(1);
       for (const byte of [1, 2, 3]) yield buffer.fill(byte);
     },
     restore: (chunk: Uint8Array) => void restored.push(chunk),
   });
-  const previous = defineMachine("bytes", { create });
-  const { switchTo } = createMachine(defineMachine("bytes", { version: 2, previous, create }));
+  const previous = defineMachine("bytes", { create, apply: {} });
+  const { switchTo } = createMachine(
+    defineMachine("bytes", { version: 2, previous, create, apply: {} }),
+  );
   expect(switchTo(2)).toThrow(Rejection);
   expect(restored.map(([byte]) => byte)).toEqual([1, 2, 3]);
 });

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
+import { defineMachine } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
-import { Counter, followersOf, inCluster, leaderOf } from "./cluster.ts";
+import { counterRules, followersOf, inCluster, leaderOf, type Tally } from "./cluster.ts";
 
 it("a lone node leads and applies its commands", () =>
   inCluster(async (cluster) => {
@@ -40,10 +41,11 @@ it("a node can join again after its machine could not be created", () =>
   inCluster(async (cluster) => {
     const node = await cluster.node();
     const storage = memoryStorage();
-    const create = () => {
+    const create = (): Tally => {
       throw new Error("not ready");
     };
-    const failing = cluster.join(node, { storage, machine: { ...Counter, create } });
+    const machine = defineMachine("counter", { ...counterRules, create });
+    const failing = cluster.join(node, { storage, machine });
     await expect(failing).rejects.toThrow("not ready");
     const group = await cluster.join(node, { storage });
     await cluster.within(11_000, group.when.isLeader());

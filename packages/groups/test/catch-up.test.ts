@@ -19,14 +19,17 @@ const Pages = defineMachine("pages", {
   create: () => {
     const pages: string[] = [];
     return {
-      apply: ([number, text]: [number, string]) => {
-        pages[number] = text;
-      },
-      query: (_: "all") => pages.map((text) => text.slice(0, 8)),
+      pages,
       snapshot: () => pages.map((text) => encodeUtf8(text)),
-      restore: (chunk) => void pages.push(decodeUtf8(chunk)),
+      restore: (chunk: Uint8Array) => void pages.push(decodeUtf8(chunk)),
     };
   },
+  apply: {
+    write: ({ pages }, [number, text]: [number, string]) => {
+      pages[number] = text;
+    },
+  },
+  query: { all: ({ pages }) => pages.map((text) => text.slice(0, 8)) },
 });
 
 /** The limits in bytes, scaled down by about 500. Nothing is held beyond what the size of the state allows. */
@@ -42,14 +45,14 @@ async function join(cluster: Cluster, isDurable: boolean, preference: Preference
   const disk = new MemoryDisk();
   const node = await cluster.node();
   const storage = memoryStorage(isDurable ? { disk } : {});
-  const options = { key: testKey(), machine: Pages, timings: lanTimings, founders: 1 };
-  const group = await node.groups.join({ ...options, storage, preference, tuning });
+  const options = { key: testKey(), timings: lanTimings, founders: 1 };
+  const group = await node.groups.join(Pages, { ...options, storage, preference, tuning });
   let written = 0;
   return {
     group,
     /** Overwrites the next of a number of pages with 10 KiB. */
     write: (pages: number) =>
-      group.execute([written % pages, `${written++}`.padEnd(10 * kibibyte)]),
+      group.execute("write", [written % pages, `${written++}`.padEnd(10 * kibibyte)]),
     logBytesOnDisk: (): number =>
       disk
         .files(group.id)
@@ -153,7 +156,7 @@ describe("a new member that applies more slowly than the group writes", () => {
     const writers = Array.from({ length: 4 }, async (_, writer) => {
       await cluster.sleep(25 * writer);
       for (; !writes.isOver; writes.count++)
-        await Promise.all([first.group.execute("note"), cluster.sleep(100)]);
+        await Promise.all([first.group.execute("add", "note"), cluster.sleep(100)]);
     });
     await cluster.sleep(2_000);
     const slow = new NotesMember(cluster, 2, {

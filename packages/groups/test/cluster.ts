@@ -53,9 +53,19 @@ export const Counter = defineMachine("counter", {
   query: { total: (tally) => tally.total },
 });
 
+/** The options of {@link Counter}, for tests that define a variant of it. */
+export const counterRules = {
+  create: () => new Tally(),
+  commands: Counter.commands,
+  apply: Counter.apply,
+  query: Counter.query,
+};
+
 /** A handle to a group of counters. */
 export type CounterGroup = Group<typeof Counter>;
-type CounterOptions = JoinOptions & { readonly machine: typeof Counter };
+type CounterOptions = JoinOptions & {
+  readonly machine: Omit<typeof Counter, "previous"> & { readonly previous: unknown };
+};
 
 /** A key for tests, which repeats one byte. */
 export function testKey(byte = 1): GroupKey {
@@ -96,7 +106,8 @@ export class Cluster extends SimulatedNetwork {
     node: Node,
     { machine = Counter, ...options }: Partial<CounterOptions> = {},
   ): Promise<CounterGroup> {
-    return node.groups.join(machine, {
+    // Earlier versions of a counter have the same types.
+    return node.groups.join(machine as typeof Counter, {
       key: testKey(),
       storage: memoryStorage(),
       timings: lanTimings,

@@ -34,13 +34,12 @@ test("an inspector sees members, positions, log and events, and can make the lea
     const key = testKey();
     const options = {
       key,
-      machine: Counter,
       founders: 3,
       timings: lanTimings,
       preference: "normal" as const,
     };
     const members = await Promise.all(
-      nodes.map((node) => node.groups.join({ ...options, storage: memoryStorage() })),
+      nodes.map((node) => node.groups.join(Counter, { ...options, storage: memoryStorage() })),
     );
     await Promise.all(members.map(({ when }) => world.within(20_000, when.online())));
     const [first] = members;
@@ -91,8 +90,8 @@ test("an inspector sees members, positions, log and events, and can make the lea
     const query = { group: led.id, from: commit - 1 };
     const log = await inspection.read(GroupLogSection, { query });
     expect(log.entries.map(({ kind, commands }) => [kind, commands])).toEqual([
-      ["command", ['{"add":299}']],
-      ["command", ['{"add":300}']],
+      ["command", ['{"name":"add","input":299}']],
+      ["command", ['{"name":"add","input":300}']],
     ]);
     await expect(
       inspection.read(GroupLogSection, { query: { group: "none", from: 1 } }),

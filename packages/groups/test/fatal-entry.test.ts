@@ -1,12 +1,7 @@
 import { systemSha256 } from "@mosaik/primitives/system";
 import { expect, test } from "vitest";
 import { snapshotOfStopped } from "../src/backup/stopped-member.ts";
-import {
-  downloadSnapshot,
-  type MachineDefinition,
-  readSnapshot,
-  uploadSnapshot,
-} from "../src/index.ts";
+import { downloadSnapshot, readSnapshot, uploadSnapshot } from "../src/index.ts";
 import { RecoverAction } from "../src/internal.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, inCluster, peersOf } from "./cluster.ts";
@@ -29,7 +24,7 @@ async function poison(
   author = at(victims, 0),
 ) {
   for (const victim of victims) victim.fatalNote = "fatal";
-  author.group.execute("fatal").catch(() => {});
+  author.group.execute("add", "fatal").catch(() => {});
   const isOver = () => victims.filter(isHalted).length >= halts;
   for (let restarts = 0; restarts < 20; restarts++) {
     await cluster.until(() => isOver() || victims.some(({ isKilled }) => isKilled), 20_000);
@@ -44,17 +39,17 @@ async function notesInFolder({ network, group, disk, machine }: NotesMember) {
   const opening = {
     group: group.id,
     peer: at(peersOf([group]), 0),
-    signature: machine.signature,
+    signature: machine["~raw"].signature,
     freshIncarnation: "new",
   };
   const file = snapshotOfStopped({
     group: group.id,
-    definition: machine as MachineDefinition,
+    definition: machine["~raw"],
     openLog: () => memoryStorage({ disk }).open(opening),
     clock: network.world.clock(),
     hash: systemSha256,
   });
-  return (await readSnapshot(machine, file)).machine.query("all");
+  return (await readSnapshot(machine, file)).query("all");
 }
 
 test("a member halts before an entry that keeps killing it, and tries it again after a shutdown", () =>
@@ -66,7 +61,7 @@ test("a member halts before an entry that keeps killing it, and tries it again a
     const named = `entry ${position} of the log, which peer ${member.group.me.slice(0, 16)} wrote`;
     expect(member.group.status.value.reason).toContain(named);
     expect(member.lines.join()).toContain(named);
-    await expect(member.group.execute("more")).rejects.toMatchObject({ code: "HALTED" });
+    await expect(member.group.execute("add", "more")).rejects.toMatchObject({ code: "HALTED" });
     await expect(member.notes()).rejects.toThrow(named);
     expect(await member.notes("weak")).toEqual(["kept"]);
     const recovering = (await member.inspect()).act(RecoverAction, { group: member.group.id });

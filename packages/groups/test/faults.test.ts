@@ -83,15 +83,8 @@ describe("a machine that is not deterministic", () => {
       const nodes = await cluster.nodes(3);
       let made = 0;
       const Drifting = defineMachine("drifting", {
-        create: () => {
-          const isOff = ++made === 1;
-          return {
-            apply: (value: number) => (isOff ? value + 1 : value),
-            query: (_: "nothing") => 0,
-            snapshot: () => [],
-            restore: () => {},
-          };
-        },
+        create: () => ({ isOff: ++made === 1, snapshot: () => [], restore: () => {} }),
+        apply: { echo: ({ isOff }, value: number) => (isOff ? value + 1 : value) },
       });
       const members = await Promise.all(
         nodes.map((node) =>
@@ -106,11 +99,11 @@ describe("a machine that is not deterministic", () => {
       );
       await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
       const sound = at(members, 1);
-      for (let count = 0; count < 300; count++) await sound.execute(count);
+      for (let count = 0; count < 300; count++) await sound.execute("echo", count);
       await cluster.until(() => at(members, 0).status.value.state === "halted");
       expect(at(members, 0).status.value.reason).toMatch(/the majority disagrees with its results/);
       await cluster.until(() => sound.status.value.online, 10_000);
-      expect(await sound.execute(5)).toBe(5);
+      expect(await sound.execute("echo", 5)).toBe(5);
     }));
 });
 
@@ -184,8 +177,8 @@ describe("two instances of one group", () => {
       const start = async (preference: "normal" | "observer", knows?: Node) => {
         const node = await cluster.node({ seededWith: "none" });
         if (knows) node.discovery.addEntry(knows.discovery.signedEntry);
-        const options = { key: testKey(), machine: Registers, storage: memoryStorage() };
-        const group = await node.groups.join({
+        const options = { key: testKey(), storage: memoryStorage() };
+        const group = await node.groups.join(Registers, {
           ...options,
           preference,
           timings: lanTimings,
@@ -194,19 +187,18 @@ describe("two instances of one group", () => {
         await cluster.within(11_000, group.when.online());
         return { node, group };
       };
-      const write = (value: number) => ({ kind: "write", value, expected: 0 }) as const;
       const older = await start("normal");
       const younger = await start("normal");
       const observer = await start("observer", younger.node);
-      await observer.group.execute(write(1));
+      await observer.group.execute("write", { value: 1 });
       const cut = cluster.memory.partition([younger.node.peer]);
       observer.node.discovery.addEntry(older.node.discovery.signedEntry);
       const instanceOf = ({ group }: typeof older): string => group.status.value.instance;
       await cluster.until(() => instanceOf(observer) === instanceOf(older), 60_000);
-      await observer.group.execute(write(2));
+      await observer.group.execute("write", { value: 2 });
       cut[Symbol.dispose]();
       await cluster.until(() => older.group.status.value.members.length === 2, 60_000);
-      await younger.group.execute({ kind: "swap", value: 0, expected: -1 }); // after what it brings
+      await younger.group.execute("swap", { value: 0, expected: -1 }); // after what it brings
       const { value } = await older.group.query("read", undefined, { consistency: "strong" });
       expect(value).toBe(2);
     }));
@@ -229,23 +221,35 @@ describe("two instances of one group", () => {
     }));
 });
 
+class Register {
+  value = 0;
+
+  write(value: number): number {
+    this.value = value;
+    return 1;
+  }
+
+  snapshot(): Uint8Array[] {
+    return [encodeUtf8(String(this.value))];
+  }
+
+  restore(chunk: Uint8Array): void {
+    this.value = Number(decodeUtf8(chunk));
+  }
+}
+
 const Registers = defineMachine("registers", {
-  command: z.object({ kind: z.enum(["write", "swap"]), value: z.number(), expected: z.number() }),
-  create: () => {
-    let register = 0;
-    return {
-      apply: ({ kind, value, expected }) => {
-        if (kind === "swap" && register !== expected) return 0;
-        register = value;
-        return 1;
-      },
-      query: (_: "read") => register,
-      snapshot: () => [encodeUtf8(String(register))],
-      restore: (chunk: Uint8Array) => {
-        register = Number(decodeUtf8(chunk));
-      },
-    };
+  create: () => new Register(),
+  commands: {
+    write: z.object({ value: z.number() }),
+    swap: z.object({ value: z.number(), expected: z.number() }),
   },
+  apply: {
+    write: (register, { value }) => register.write(value),
+    swap: (register, { value, expected }) =>
+      register.value === expected ? register.write(value) : 0,
+  },
+  query: { read: ({ value }) => value },
 });
 
 describe("under partitions, stalls, lost connections and slow links", () => {
@@ -289,7 +293,7 @@ describe("under partitions, stalls, lost connections and slow links", () => {
                 const output =
                   input.kind === "read"
                     ? (await member.query("read", undefined, { consistency: "strong" })).value
-                    : await member.execute({ expected: 0, ...input });
+                    : await member.execute(input.kind, input);
                 if (input.kind === "read") seen = output;
                 history.push({
                   client,

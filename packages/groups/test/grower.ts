@@ -26,21 +26,24 @@ const Grower = defineMachine("grower", {
   create: () => {
     const records: Uint8Array[] = [];
     return {
-      apply: (count: number) => {
-        for (let left = count; left > 0; left--) {
-          const at = records.length;
-          records.push(new Uint8Array(recordBytes).fill(at, at % 1_000));
-        }
-        return records.length;
-      },
-      query: (_: "records") => records,
+      records,
       snapshot: () => firstOf(records, records.length),
-      restore: (chunk) => void records.push(chunk),
+      restore: (chunk: Uint8Array) => void records.push(chunk),
     };
   },
+  apply: {
+    grow: ({ records }, count: number) => {
+      for (let left = count; left > 0; left--) {
+        const at = records.length;
+        records.push(new Uint8Array(recordBytes).fill(at, at % 1_000));
+      }
+      return records.length;
+    },
+  },
+  query: { records: ({ records }) => records },
 });
 /** A handle to a group of growers. */
-export type GrowerGroup = Group<number, number, "records", readonly Uint8Array[]>;
+export type GrowerGroup = Group<typeof Grower>;
 
 /** Options of a member in a test's group. */
 export interface GrowerInit {

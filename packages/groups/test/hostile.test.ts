@@ -4,6 +4,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";
 import { bondLimits } from "../src/config.ts";
 import { groupIdentity } from "../src/group-key.ts";
+import { defineMachine } from "../src/index.ts";
 import { encodeFrame, type Frame } from "../src/peers/frames.ts";
 import type { InstanceId } from "../src/raft/membership.ts";
 import { noInstance } from "../src/raft/membership.ts";
@@ -13,6 +14,7 @@ import {
   type Cluster,
   Counter,
   type CounterGroup,
+  counterRules,
   inCluster,
   leaderOf,
   testKey,
@@ -23,7 +25,7 @@ const identity = groupIdentity({
   key: testKey(),
   name: Counter.name,
 });
-const insider = { identity, machine: Counter };
+const insider = { identity, machine: Counter["~raw"] };
 const hello: BondMessage = {
   kind: "hello",
   announced: encodeId(identity.announced),
@@ -226,7 +228,10 @@ describe("a malicious member", () => {
 describe("a peer that may only read", () => {
   const readOnly = async (cluster: Cluster) => {
     const node = await cluster.node();
-    const machine = { ...Counter, allow: { write: ({ peer }: PeerInfo) => peer === node.peer } };
+    const machine = defineMachine("counter", {
+      ...counterRules,
+      allow: { write: ({ peer }: PeerInfo) => peer === node.peer },
+    });
     const group = await node.groups.join(machine, { key: testKey() });
     await group.execute("add", 3);
     const { context } = await cluster.manual();

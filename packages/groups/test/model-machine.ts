@@ -2,7 +2,8 @@ import { MosaikError } from "@mosaik/primitives";
 import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
 import type { OpenFile } from "@mosaik/primitives/storage";
 import { systemSha256 } from "@mosaik/primitives/system";
-import type { ApplyContext, MachineFiles, PersistentMachine, StateMachine } from "../src/index.ts";
+import type { ApplyContext, MachineFiles } from "../src/index.ts";
+import type { PersistentMachine, StateMachine } from "../src/internal.ts";
 import { framed, RecordJoiner } from "../src/snapshots/snapshot-file.ts";
 
 /** Options of {@link openModel}. */

@@ -311,8 +311,11 @@ test.each([
       const place = members.findIndex(({ status }) => status.value.role === role);
       const [node, restoring] = [at(nodes, place), at(members, place)];
       const screen = await network.start(4, ["/memory/1"]);
-      const observer = { key: testKey(), machine: Counter, preference: "observer" } as const;
-      const all = [...members, await screen.groups.join({ ...observer, timings: lanTimings })];
+      const observer = { key: testKey(), preference: "observer" } as const;
+      const all = [
+        ...members,
+        await screen.groups.join(Counter, { ...observer, timings: lanTimings }),
+      ];
       await network.settled(all);
       await restoring.execute("add", 7);
       const file = await fileOf(node, restoring);

@@ -11,8 +11,8 @@ import {
   groups,
   lanTimings,
   Rejection,
-  type StateMachine,
 } from "../src/index.ts";
+import type { StateMachine } from "../src/internal.ts";
 import {
   type DiskCall,
   type DiskCallResult,
@@ -32,7 +32,7 @@ const services = () => ({
 export const dayMs = 20_000;
 
 /** A handle to a group whose state is a list of notes. */
-export type NotesGroup = Group<string, number, "all", string[]>;
+export type NotesGroup = Group<NotesMember["machine"]>;
 
 /** Options of a {@link NotesMember}. */
 export interface NotesOptions extends Pick<ModelOptions, "bytesPerChange"> {
@@ -86,9 +86,8 @@ export class NotesMember {
     this.calls = { apply: 0, snapshot: 0, restore: 0 };
     const { founders = 1, tuning = {} } = this.options;
     try {
-      const group = await node.groups.join({
+      const group = await node.groups.join(this.machine, {
         key: testKey(),
-        machine: this.machine,
         storage: memoryStorage({ disk: this.disk, tuning: { segmentBytesMax: 1_024 } }),
         timings: lanTimings,
         founders,
@@ -141,8 +140,10 @@ export class NotesMember {
       this.nextFault = undefined;
       return fault;
     };
-    return defineMachine<string, number, "all", string[]>("notes", {
+    return defineMachine("notes", {
       create: notesInMemory,
+      apply: { add: (notes, note: string, context) => notes.apply(note, context) },
+      query: { all: (notes) => notes.query("all") },
       ...(!isInMemory && {
         open: async (files) => {
           const options = { bytesPerChange, readFault };
@@ -207,5 +208,5 @@ export function numbered(count: number): string[] {
 
 /** Executes commands, one after the other. */
 export async function write({ group }: NotesMember, notes: readonly string[]): Promise<void> {
-  for (const note of notes) await group.execute(note);
+  for (const note of notes) await group.execute("add", note);
 }

@@ -16,7 +16,7 @@ import {
 } from "../src/index.ts";
 import { GroupsSection } from "../src/internal.ts";
 import type { CrashOutcome, DiskCall, MemoryDisk } from "../src/storage/memory/index.ts";
-import { at, type Cluster, inCluster } from "./cluster.ts";
+import { at, type Cluster, counterRules, inCluster } from "./cluster.ts";
 import {
   dayMs,
   type NotesMember,
@@ -86,7 +86,7 @@ describe("a persistent machine", () => {
       const [firstSegment] = member.files("log-");
       const notes = numbered(40).map((note) => note.padEnd(200));
       await write(member, notes.slice(0, 20));
-      const rest = Promise.all(notes.slice(20).map((note) => member.group.execute(note)));
+      const rest = Promise.all(notes.slice(20).map((note) => member.group.execute("add", note)));
       await cluster.sleep(1_000);
       expect(member.calls.apply).toBe(20); // ten are being written, and ten fill the buffer again
       expect(member.files("log-")).toContain(firstSegment);
@@ -133,11 +133,11 @@ describe("a persistent machine", () => {
     }));
 
   test("cannot have a previous version", () => {
-    const { create, name } = noMachine;
+    const { name } = noMachine;
     const open = () => Promise.reject(new Error("not opened"));
-    expect(() => defineMachine(name, { version: 2, previous: noMachine, create, open })).toThrow(
-      "a state in files cannot be migrated",
-    );
+    expect(() =>
+      defineMachine(name, { version: 2, previous: noMachine, ...counterRules, open }),
+    ).toThrow("a state in files cannot be migrated");
   });
 });
 
@@ -147,7 +147,9 @@ describe("a failure of a persistent machine's files", () => {
       const members = await startNotes(cluster, 3);
       const member = followerOf(members);
       member.nextFault = Object.assign(new Error("the disk failed"), { code: "EIO" });
-      await expect(member.group.execute("kept")).rejects.toMatchObject({ code: "STORAGE_FAILED" });
+      await expect(member.group.execute("add", "kept")).rejects.toMatchObject({
+        code: "STORAGE_FAILED",
+      });
       expect(member.lines).toContain("the storage failed; the member stops");
       await cluster.sleep(100);
       await whenSettled(cluster, members);
@@ -177,7 +179,7 @@ describe("a failure of a persistent machine's files", () => {
         const member = at(await startNotes(cluster, 1, { bytesPerChange: checkpointBytes }), 0);
         member.onCall = (call) =>
           call.kind === "write" && call.file?.startsWith("state-") ? fault : "done";
-        await member.group.feed("kept").catch(() => {});
+        await member.group.feed("add", "kept").catch(() => {});
         await cluster.sleep(9_500);
         const stops = member.lines.filter(
           (line) => line === "the storage failed; the member stops",
@@ -318,7 +320,7 @@ describe("a power failure at any call to the disk", () => {
       const notes = numbered(5).map((note) => note.padEnd(400));
       let acknowledged = 0;
       const crashes = recordCrashes(member, () => acknowledged);
-      for (const note of notes) acknowledged = await member.group.execute(note);
+      for (const note of notes) acknowledged = await member.group.execute("add", note);
       await member.stop();
       expect(crashes.filter(({ at }) => at.startsWith("sync state-")).length).toBeGreaterThan(2);
       for (const crash of crashes) {

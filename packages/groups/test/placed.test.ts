@@ -15,9 +15,9 @@ import {
 function joinPlaced({ groups }: Node, exists = false): Promise<CounterGroup> {
   const storage = memoryStorage({ disk: new MemoryDisk() });
   return groups.join(
+    Counter,
     {
       key: testKey(),
-      machine: Counter,
       storage,
       timings: lanTimings,
       founders: 3,

@@ -11,7 +11,11 @@ describe("proposals", () => {
       const { status } = leaderOf(members);
       for (const member of members) {
         const before = status.value.commit;
-        const commands = [{ add: 2 }, { fail: "x" }, { add: -2 }];
+        const commands = [
+          { name: "add", input: 2 },
+          { name: "fail", input: "x" },
+          { name: "add", input: -2 },
+        ];
         const outcomes = await Promise.allSettled(commands.map((one) => member.propose(one)));
         expect(outcomes).toMatchObject([
           { value: 2 },

@@ -93,8 +93,8 @@ describe("executing", () => {
     inCluster(async (cluster) => {
       const { members } = await cluster.group(1, { tuning: { minVoters: 1 } });
       const group = leaderOf(members);
-      const wrong = { add: "1" } as unknown as { add: number };
-      await expect(group.execute(wrong)).rejects.toMatchObject({ code: "INVALID_VALUE" });
+      const wrong = "1" as unknown as number;
+      await expect(group.execute("add", wrong)).rejects.toMatchObject({ code: "INVALID_VALUE" });
       await expect(group.execute("fail", "x".repeat(600_000))).rejects.toMatchObject({
         code: "TOO_LARGE",
       });

@@ -145,9 +145,8 @@ describe("a member that cannot take snapshots", () => {
     inCluster(async (cluster) => {
       let fails = true;
       const Fragile = defineMachine("fragile", {
+        apply: { echo: (_, value: number) => value },
         create: () => ({
-          apply: (command: number) => command,
-          query: (_: "nothing") => 0,
           snapshot: () => {
             if (fails) throw new Error("no state to be had");
             return [];
@@ -165,7 +164,7 @@ describe("a member that cannot take snapshots", () => {
       });
       await cluster.within(20_000, member.when.online());
       const write = async (): Promise<void> => {
-        for (let count = 0; count < 30; count++) await member.execute(count);
+        for (let count = 0; count < 30; count++) await member.execute("echo", count);
       };
       await write();
       const reason = "taking snapshots fails";

@@ -2,20 +2,19 @@ import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { expect, it } from "vitest";
 import { defineMachine, renewGroupKey } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
-import { Counter, inCluster, type Node, testKey } from "./cluster.ts";
+import { Counter, counterRules, inCluster, type Node, testKey } from "./cluster.ts";
 
-const { create } = Counter;
-const Unchained = defineMachine("counter", { version: 2, create });
+const Unchained = defineMachine("counter", { version: 2, ...counterRules });
 const incompatible = {
   "a version without `previous`": Unchained,
   "a chain without the first version": defineMachine("counter", {
     version: 3,
     previous: Unchained,
-    create,
+    ...counterRules,
   }),
   "another codec": defineMachine("counter", {
-    create,
-    resultCodec: { ...Counter.result.codec, id: "other" },
+    ...counterRules,
+    resultCodec: { ...Counter["~raw"].result.codec, id: "other" },
   }),
 };
 const refusal = {
@@ -128,5 +127,5 @@ it("the copy of an observer stops no member", () =>
   }));
 
 it("the signature is the one that groups on disk have", () => {
-  expect(Counter.signature).toBe('version 1 (codecs "superjson/1" and "superjson/1")');
+  expect(Counter["~raw"].signature).toBe('version 1 (codecs "superjson/1" and "superjson/1")');
 });

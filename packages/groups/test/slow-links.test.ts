@@ -11,12 +11,13 @@ const Blobs = defineMachine("blobs", {
   create: () => {
     const blobs: Uint8Array[] = [];
     return {
-      apply: (blob: Uint8Array) => blobs.push(blob.slice()),
-      query: (_: "count") => blobs.length,
+      blobs,
       snapshot: () => [...blobs],
-      restore: (chunk) => void blobs.push(chunk),
+      restore: (chunk: Uint8Array) => void blobs.push(chunk),
     };
   },
+  apply: { add: ({ blobs }, blob: Uint8Array) => blobs.push(blob.slice()) },
+  query: { count: ({ blobs }) => blobs.length },
 });
 
 /** Joins with the default timings, and records each leader that the member sees from its first leader on. */
@@ -62,8 +63,8 @@ describe("a group on slow links", () => {
       inCluster(async (cluster) => {
         const { group } = await join(cluster, tuning);
         await cluster.until(() => group.status.value.online, 20_000);
-        for (let count = 0; count < 6; count++) await group.execute(new Uint8Array(500_000));
-        for (let count = 0; count < 12; count++) await group.execute(new Uint8Array(1));
+        for (let count = 0; count < 6; count++) await group.execute("add", new Uint8Array(500_000));
+        for (let count = 0; count < 12; count++) await group.execute("add", new Uint8Array(1));
         cluster.memory.change({ bytesPerSecond: rate });
 
         const late = await join(cluster, tuning, preference);
@@ -77,7 +78,7 @@ describe("a group on slow links", () => {
           late.group.when.committed(group.status.value.commit),
         );
         // Anything that was sent twice would still be in the way.
-        await cluster.within(1_000, late.group.execute(new Uint8Array(1)));
+        await cluster.within(1_000, late.group.execute("add", new Uint8Array(1)));
         expect(hasDownloaded).toBe(what === "a snapshot");
         expect(late.leaders.size).toBe(1);
       }),
@@ -89,7 +90,7 @@ describe("a group on slow links", () => {
       const other = { key: testKey(2), timings: {}, tuning: { minVoters: 1 } };
       await cluster.join(node, other);
       await cluster.until(() => group.status.value.online, 20_000);
-      for (let count = 0; count < 18; count++) await group.execute(new Uint8Array(100_000));
+      for (let count = 0; count < 18; count++) await group.execute("add", new Uint8Array(100_000));
       cluster.memory.change({ bytesPerSecond });
 
       const late = await join(cluster, snapshot);
@@ -104,7 +105,7 @@ describe("a group on slow links", () => {
   it("replaces a leader in the usual time if it stops in the middle of a large append", () =>
     inCluster(async (cluster) => {
       const [first, ...others] = await slowVoters(cluster);
-      void first.group.execute(new Uint8Array(500_000)).catch(() => {});
+      void first.group.execute("add", new Uint8Array(500_000)).catch(() => {});
       await cluster.sleep(1_000);
       cluster.pause(first.node);
       await cluster.until(
@@ -127,7 +128,10 @@ describe("a group on slow links", () => {
             // A follower's command crosses the link twice within its time limit.
             const [{ group }, bytesMax] =
               random.next() < 0.5 ? [leader, 500_000] : [follower, 250_000];
-            const writing = group.execute(new Uint8Array(Math.ceil(random.next() * bytesMax)));
+            const writing = group.execute(
+              "add",
+              new Uint8Array(Math.ceil(random.next() * bytesMax)),
+            );
             await cluster.sleep(100);
             await Promise.all([
               writing,

@@ -16,16 +16,17 @@ const Notes = defineMachine("notes", {
   create: () => {
     const notes: string[] = [];
     return {
-      apply: (note: string) => notes.push(note),
-      query: (_: "all") => [...notes],
+      notes,
       snapshot: () => notes.map(encodeUtf8),
-      restore: (chunk) => void notes.push(decodeUtf8(chunk)),
+      restore: (chunk: Uint8Array) => void notes.push(decodeUtf8(chunk)),
     };
   },
+  apply: { add: ({ notes }, note: string) => notes.push(note) },
+  query: { all: ({ notes }) => [...notes] },
 });
 const notes = ["a", "b", "c", "d"].map((letter) => letter.repeat(150_000));
 
-type NotesGroup = Group<string, number, "all", string[]>;
+type NotesGroup = Group<typeof Notes>;
 
 /** Runs a test with a node that leads its own group, and an inspection of it. */
 async function withGroup(
@@ -41,8 +42,8 @@ async function withGroup(
       services: { discovery: discovery(), groups: groups(), diagnostics: diagnostics() },
       tuning: { system: { clock: world.clock(), random: world.random("node") } },
     });
-    const init = { key: testKey(), machine: Notes, founders: 1, storage: memoryStorage() };
-    const group = await node.groups.join(init);
+    const init = { key: testKey(), founders: 1, storage: memoryStorage() };
+    const group = await node.groups.join(Notes, init);
     await world.within(20_000, group.when.online());
     await script(world, group, await node.diagnostics.inspect(node.peer));
     await node.close();
@@ -58,25 +59,25 @@ async function collect(parts: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
 
 test("a snapshot file has the state at the time of the request, and restores a machine", () =>
   withGroup(async (_, group, inspection) => {
-    for (const note of notes) await group.execute(note);
+    for (const note of notes) await group.execute("add", note);
     const download = downloadSnapshot(inspection, group.id);
     const first = await download.next();
     if (first.done) throw new Error("there is more");
-    await group.execute("too late"); // while it is read
+    await group.execute("add", "too late"); // while it is read
     const file = concatBytes(first.value, await collect(download));
     for (const size of [1_000, file.byteLength]) {
       const parts = Array.from({ length: Math.ceil(file.byteLength / size) }, (_, at) =>
         file.subarray(at * size, (at + 1) * size),
       );
-      const { head, machine } = await readSnapshot(Notes, parts);
+      const { head, query } = await readSnapshot(Notes, parts);
       expect(head).toMatchObject({ group: group.id, machine: "notes" });
-      expect(machine.query("all")).toEqual(notes);
+      expect(query("all")).toEqual(notes);
     }
   }));
 
 test("a file in a later format is refused with both formats", () =>
   withGroup(async (_, group, inspection) => {
-    await group.execute("a note");
+    await group.execute("add", "a note");
     const file = Buffer.from(await collect(downloadSnapshot(inspection, group.id)));
     file.write("mosaik/snapshot/2", file.indexOf("mosaik/snapshot/1"));
     await expect(readSnapshot(Notes, [file])).rejects.toMatchObject({
@@ -88,7 +89,7 @@ test("a file in a later format is refused with both formats", () =>
 
 test("a file that is truncated, changed, from another machine or not a snapshot is rejected", () =>
   withGroup(async (_, group, inspection) => {
-    for (const note of notes) await group.execute(note);
+    for (const note of notes) await group.execute("add", note);
     const file = await collect(downloadSnapshot(inspection, group.id));
     const changed = Uint8Array.from(file);
     changed[200_000] = 0;

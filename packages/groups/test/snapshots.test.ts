@@ -24,8 +24,8 @@ async function scene(cluster: Cluster, records: number, tuning = {}): Promise<Sc
   await Promise.all(members.map((member) => member.join(3, { tuning })));
   await cluster.until(() => members.every(({ group }) => group.status.value.online), 20_000);
   const [any] = members;
-  await any?.group.execute(records);
-  for (let count = 0; count < 40; count++) await any?.group.execute(0);
+  await any?.group.execute("grow", records);
+  for (let count = 0; count < 40; count++) await any?.group.execute("grow", 0);
   await cluster.sleep(2_000);
   const leads = ({ group }: Member): boolean => group.status.value.role === "leader";
   const leader = members.find(leads);
@@ -121,7 +121,7 @@ describe("a member that joins a group with a large state", () => {
       let isOver = false;
       const writing = (async () => {
         while (!isOver) {
-          await leader.group.execute(0);
+          await leader.group.execute("grow", 0);
           await cluster.sleep(10);
         }
       })();

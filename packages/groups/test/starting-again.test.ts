@@ -6,7 +6,7 @@ interface Process {
   readonly node: Node;
   readonly group: CounterGroup;
 }
-type Founders = NonNullable<JoinOptions<never, never, never, never>["founders"]>;
+type Founders = NonNullable<JoinOptions["founders"]>;
 
 /** Long enough for the catalog to forget a node, and for a group to start again after that. */
 const patienceMs = 40_000;

@@ -1,11 +1,13 @@
-import type { PeerId } from "@mosaik/primitives";
+import { type Codec, type PeerId, superjsonCodec } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
-import { defineMachine } from "../define-machine.ts";
+import { defineRawMachine } from "../raw-machine.ts";
 import { Replica } from "../replica/replica.ts";
 import { type ClientSession, ClientSessions } from "./client-sessions.ts";
 
-const Texts = defineMachine("texts", {
+const { "~raw": Texts } = defineRawMachine("texts", {
+  commandCodec: superjsonCodec,
+  resultCodec: superjsonCodec as Codec<void>,
   create: () => {
     let texts = "";
     return {

@@ -1,23 +1,24 @@
-import { jsonCodec } from "@mosaik/primitives";
+import { jsonCodec, superjsonCodec } from "@mosaik/primitives";
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { z } from "zod";
-import { defineMachine } from "../define-machine.ts";
 import { encodeCommandFrames } from "../peers/frames.ts";
 import type { RaftEntry } from "../raft/log.ts";
+import { defineRawMachine } from "../raw-machine.ts";
 import { Replica } from "./replica.ts";
 
 // A bundler may give the application another copy of this class than the node has.
 const secondCopy = new URL("../state-machine.ts?copy", import.meta.url).href;
 const { Rejection }: typeof import("../state-machine.ts") = await import(secondCopy);
 
-const Register = defineMachine("register", {
-  command: z.union([z.number(), z.string()]),
+const codecs = { commandCodec: superjsonCodec, resultCodec: superjsonCodec };
+
+const { "~raw": Register } = defineRawMachine("register", {
+  ...codecs,
   create: () => {
     const values: (number | string)[] = [];
     return {
-      apply: (value, { position }) => {
+      apply: (value: number | string, { position }) => {
         if (value === "refuse") throw new Rejection("no");
         if (value === "throw") throw new TypeError(`${position}`);
         if (value === "revoked") {
@@ -180,7 +181,8 @@ describe("a replica", () => {
   });
 
   it("reads a generator of chunks before it applies the next command", () => {
-    const Lazy = defineMachine("lazy", {
+    const { "~raw": Lazy } = defineRawMachine("lazy", {
+      ...codecs,
       create: () => {
         const values: number[] = [];
         return {
@@ -202,7 +204,8 @@ describe("a replica", () => {
   });
 
   it("takes a snapshot of a machine that reuses one Buffer for its chunks", () => {
-    const Thrifty = defineMachine("thrifty", {
+    const { "~raw": Thrifty } = defineRawMachine("thrifty", {
+      ...codecs,
       create: () => ({
         apply: () => {},
         query: () => {},

@@ -1,5 +1,11 @@
 import { encodeUtf8 } from "@mosaik/primitives/internal";
-import { defineMachine, type MachineDefinition, Rejection } from "../../src/index.ts";
+import {
+  type ApplyContext,
+  defineMachine,
+  type MachineDefinition,
+  Rejection,
+} from "../../src/index.ts";
+import type { StateMachine } from "../../src/internal.ts";
 import { openModel } from "../model-machine.ts";
 
 /** The ways to define a machine, by the option that marks each. */
@@ -13,21 +19,33 @@ interface Release {
   readonly refusal?: string;
 }
 
+type State = StateMachine<number, number, "all", number>;
+type Account = MachineDefinition<
+  object,
+  { withdraw(state: never, amount: number, context: ApplyContext): number },
+  { all(state: never): number },
+  undefined
+>;
+
 /** A release of an account that starts with 100. A command withdraws an amount, and returns the balance. */
-export function account(release: Release = {}): MachineDefinition<number, number, "all", number> {
+export function account(release: Release = {}): Account {
   const { form = "initial", fee = 0, refusal = "overdrawn" } = release;
   const initial = () => ({ balance: 100 });
-  const apply = (state: { balance: number }, amount: number): number => {
+  const withdraw = (state: { balance: number }, amount: number): number => {
     if (amount > state.balance) throw new Rejection(refusal);
     state.balance -= amount + fee;
     return state.balance;
   };
   if (form === "initial")
-    return defineMachine("account", { initial, apply, query: (state, _: "all") => state.balance });
-  const create = () => {
+    return defineMachine("account", {
+      initial,
+      apply: { withdraw },
+      query: { all: (state) => state.balance },
+    });
+  const create = (): State => {
     const state = initial();
     return {
-      apply: (amount: number) => apply(state, amount),
+      apply: (amount: number) => withdraw(state, amount),
       query: (_: "all") => state.balance,
       snapshot: () => [encodeUtf8(String(state.balance))],
       restore: (chunk: Uint8Array) => {
@@ -35,6 +53,17 @@ export function account(release: Release = {}): MachineDefinition<number, number
       },
     };
   };
-  if (form === "create") return defineMachine("account", { create });
-  return defineMachine("account", { create, open: (files) => openModel(files, create()) });
+  const rules = {
+    apply: {
+      withdraw: (state: State, amount: number, context: ApplyContext) =>
+        state.apply(amount, context),
+    },
+    query: { all: (state: State) => state.query("all") },
+  };
+  if (form === "create") return defineMachine("account", { ...rules, create });
+  return defineMachine("account", {
+    ...rules,
+    create,
+    open: (files) => openModel(files, create()),
+  });
 }

@@ -18,20 +18,14 @@ function add(orders: Order[], command: Order): Order[] {
 
 const Plain = defineMachine("orders", {
   initial: (): Order[] => [],
-  apply: add,
-  query: (orders, _: "all") => orders,
+  apply: { add },
+  query: { all: (orders) => orders },
 });
 
 const HandWritten = defineMachine("orders", {
-  create: () => {
-    const orders: Order[] = [];
-    return {
-      apply: (command: Order) => add(orders, command),
-      query: (_: "all") => orders,
-      snapshot: () => [],
-      restore: () => {},
-    };
-  },
+  create: () => ({ orders: [] as Order[], snapshot: () => [], restore: () => {} }),
+  apply: { add: ({ orders }, command: Order) => add(orders, command) },
+  query: { all: ({ orders }) => orders },
 });
 
 describe.each([
@@ -42,9 +36,12 @@ describe.each([
     withHosts(async ({ host }) => {
       const member = await host.start(machine);
       const numbers = Array.from({ length: 50 }, (_item, at) => at + 1);
-      const results = await Promise.all(numbers.map(() => member.execute(order())));
+      const results = await Promise.all(numbers.map(() => member.execute("add", order())));
       expect(results.map(({ length }) => length)).toEqual(numbers);
-      const batch = await member.executeMany([order(), order()]);
+      const batch = await member.executeMany([
+        ["add", order()],
+        ["add", order()],
+      ]);
       expect(batch.map(({ length }) => length)).toEqual([51, 52]);
     }));
 
@@ -58,7 +55,7 @@ describe.each([
       };
       const member = await host.start(machine);
       const command = order();
-      const result = member.execute(command);
+      const result = member.execute("add", command);
       spoil([command]);
       spoil(await result);
       spoil(await read(member));
@@ -72,15 +69,17 @@ it("with a raw codec, the caller, the log and the state share no bytes", () =>
       commandCodec: rawCodec,
       resultCodec: rawCodec,
       initial: (): Uint8Array[] => [],
-      apply: (blobs, bytes) => {
-        blobs.push(bytes.reverse());
-        return bytes;
+      apply: {
+        add: (blobs, bytes: Uint8Array) => {
+          blobs.push(bytes.reverse());
+          return bytes;
+        },
       },
-      query: (blobs, _: "all") => blobs,
+      query: { all: (blobs) => blobs },
     });
     const member = await network.host.start(Blobs);
     const command = Uint8Array.of(1, 2);
-    const result = member.execute(command);
+    const result = member.execute("add", command);
     command.fill(7);
     (await result).fill(8);
     (await read(member))[0]?.fill(9);
@@ -88,20 +87,18 @@ it("with a raw codec, the caller, the log and the state share no bytes", () =>
     for (const one of [member, late]) expect(await read(one)).toEqual([Uint8Array.of(2, 1)]);
   }));
 
-it("an async apply is refused before it has run", () =>
-  withHosts(async ({ host }) => {
-    const rules = { apply: async () => 1, query: () => 1 };
-    expect(() => defineMachine("late", { ...rules, initial: () => ({}) })).toThrow(/synchronous/);
-    const create = () => ({ ...rules, snapshot: () => [], restore: () => {} });
-    await expect(host.start(defineMachine("late", { create }))).rejects.toThrow(/synchronous/);
-  }));
+it("an async apply is refused before it has run", () => {
+  const rules = { apply: { go: async () => 1 } };
+  expect(() => defineMachine("late", { ...rules, initial: () => ({}) })).toThrow(/synchronous/);
+  const create = () => ({ snapshot: () => [], restore: () => {} });
+  expect(() => defineMachine("late", { ...rules, create })).toThrow(/synchronous/);
+});
 
 it("a command is rejected if an ordinary function returns a promise for it", () =>
   withHosts(async ({ host }) => {
     const Late = defineMachine("late", {
       initial: () => ({}),
-      apply: (_state, _: "go") => Promise.reject(new Error("nobody handles this")),
-      query: () => 1,
+      apply: { go: () => Promise.reject(new Error("nobody handles this")) },
     });
     await expect((await host.start(Late)).execute("go")).rejects.toMatchObject({
       code: "REJECTED",

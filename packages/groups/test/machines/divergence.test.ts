@@ -6,14 +6,16 @@ import { Host, read, withHosts } from "./hosts.ts";
 const [halted, diverged] = [["group.halted"], ["group.diverged"]];
 
 /** A machine whose results do not show what it has stored. */
-const secretive = (factor: number) =>
+const secretive = (factor: number): ReturnType<typeof account> =>
   defineMachine("secretive", {
     initial: () => ({ total: 0 }),
-    apply: (state, amount: number) => {
-      state.total += factor * amount;
-      return 0;
+    apply: {
+      withdraw: (state, amount: number) => {
+        state.total -= factor * amount;
+        return 0;
+      },
     },
-    query: (state, _: "all") => state.total,
+    query: { all: (state) => state.total },
   });
 
 describe.each([
@@ -35,13 +37,13 @@ describe.each([
         const endMs = network.world.elapsedMs + 60_000;
         for (let dueMs = 0; !isReported() && network.world.elapsedMs < endMs; ) {
           if (network.world.elapsedMs >= dueMs) {
-            await member.execute(-10);
+            await member.execute("withdraw", -10);
             dueMs = network.world.elapsedMs + pauseMs;
           }
           await network.sleep(20);
         }
         expect(network.problems).toEqual(expected);
-        await member.execute(-10);
+        await member.execute("withdraw", -10);
       }),
     );
   });
@@ -49,7 +51,7 @@ describe.each([
   it("halt an observer that joins an idle group", () =>
     withHosts(async (network) => {
       const [member] = await network.startAll(() => release(0));
-      await member.execute(10);
+      await member.execute("withdraw", 10);
       await network.sleep(5_000);
       const observer = await new Host(network, 3).start(release(1), { preference: "observer" });
       await network.until(() => observer.status.value.state === "halted", 60_000);
@@ -60,7 +62,7 @@ describe.each([
     withHosts(async (network) => {
       const members = await network.startAll(release);
       const [chosen] = members;
-      await chosen.execute(10);
+      await chosen.execute("withdraw", 10);
       const state = await read(chosen);
       await network.until(() => network.problems.flat().length === 3, 60_000);
       const { node } = network.hosts[0];
@@ -81,15 +83,17 @@ it.each(["state", "results"])(
       const free = { name: "free", features: ["mail"] };
       const Users = defineMachine("users", {
         initial: () => ({ plans: [] as (typeof free)[] }),
-        apply: ({ plans }, _: "sign up") => {
-          plans.push(free);
-          return place === "results" ? plans : [];
+        apply: {
+          signUp: ({ plans }) => {
+            plans.push(free);
+            return place === "results" ? plans : [];
+          },
         },
-        query: ({ plans }, _: "all") => plans,
+        query: { all: ({ plans }) => plans },
       });
       const [member] = await network.startAll(() => Users);
-      await member.execute("sign up");
-      await (await network.hosts[2].start(Users)).execute("sign up");
+      await member.execute("signUp");
+      await (await network.hosts[2].start(Users)).execute("signUp");
       await network.sleep(10_000);
       expect(network.problems).toEqual([[], [], []]);
     }),

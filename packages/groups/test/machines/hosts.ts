@@ -10,7 +10,7 @@ import {
   groups,
   type JoinOptions,
   type MachineDefinition,
-  type QueryOptions,
+  type QueryOutput,
 } from "../../src/index.ts";
 import {
   type DiskCall,
@@ -105,9 +105,12 @@ class HostNetwork extends SimulatedNetwork {
 /** Runs a test with hosts in virtual time. */
 export const withHosts = runnerFor(HostNetwork);
 
-/** Reads the latest state of a machine whose only query is "all". */
-export async function read(member: {
-  query(name: "all", input: undefined, options: QueryOptions): Promise<{ value: unknown }>;
-}): Promise<unknown> {
-  return (await member.query("all", undefined, { consistency: "strong" })).value;
+/** Reads the latest state of a machine that has the query "all". */
+export async function read<Machine extends MachineDefinition & { query: { all: unknown } }>(
+  member: Group<Machine>,
+): Promise<QueryOutput<Machine, "all">> {
+  const { value } = await (member as unknown as Group).query("all", undefined, {
+    consistency: "strong",
+  });
+  return value as QueryOutput<Machine, "all">;
 }

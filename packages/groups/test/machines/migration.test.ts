@@ -6,28 +6,32 @@ import { read, withHosts } from "./hosts.ts";
 const plain = (version: number) => ({
   version,
   initial: () => ({ total: 0 }),
-  apply: (state: { total: number }, add: number) => {
-    state.total += add;
+  apply: {
+    add: (state: { total: number }, add: number) => {
+      state.total += add;
+    },
   },
-  query: ({ total }: { total: number }, _: "all") => ({ version, total }),
+  query: { all: ({ total }: { total: number }) => ({ version, total }) },
 });
+
+class Sum {
+  total = 0;
+
+  snapshot(): Uint8Array[] {
+    return [Uint8Array.of(this.total)];
+  }
+
+  restore(chunk: Uint8Array): void {
+    this.total = totalOf([chunk]);
+  }
+}
 
 /** The same rules with a snapshot of one byte. */
 const handWritten = (version: number) => ({
   version,
-  create: () => {
-    let total = 0;
-    return {
-      apply: (add: number) => {
-        total += add;
-      },
-      query: (_: "all") => ({ version, total }),
-      snapshot: () => [Uint8Array.of(total)],
-      restore: (chunk: Uint8Array) => {
-        total = totalOf([chunk]);
-      },
-    };
-  },
+  create: () => new Sum(),
+  apply: plain(version).apply,
+  query: plain(version).query,
 });
 
 const totalOf = ([chunk]: Iterable<Uint8Array>): number => chunk?.[0] ?? Number.NaN;
@@ -63,7 +67,7 @@ it.each(["close", "crash"] as const)(
   (end) =>
     withHosts(async (network) => {
       const { host } = network;
-      await (await host.start(First)).execute(1);
+      await (await host.start(First)).execute("add", 1);
       for (const [at, release] of [Second, Third, Fourth, Fifth].entries()) {
         const member = await host.start(release);
         await member.when.online();
@@ -81,7 +85,7 @@ it("migrate is demanded if the state gains a field or the form changes", () => {
   const wider = { ...plain(2), initial: () => ({ total: 0, count: 0 }), previous: First };
   defineMachine("sum", { ...wider, migrate: (old) => ({ ...old, count: 0 }) });
   // @ts-expect-error: the old state has no count
-  defineMachine("sum", wider);
+  expect(() => defineMachine("sum", wider)).toThrow("`migrate`");
   // @ts-expect-error: the migrated state has no count either
   defineMachine("sum", { ...wider, migrate: (old) => old });
   // @ts-expect-error: chunks are not a state
@@ -101,7 +105,7 @@ it("a migrate that throws half-way leaves the old state and the old rules", () =
         throw new Error("a bug");
       },
     });
-    await (await network.host.start(First)).execute(7);
+    await (await network.host.start(First)).execute("add", 7);
     const member = await network.host.start(Broken);
     await network.until(() => hasRun, 10_000);
     expect(await read(member)).toEqual({ version: 1, total: 7 });
@@ -113,7 +117,7 @@ it("a member that was rolled back holds up the switch, although the log has its 
     const [canary, late] = network.hosts;
     const [, , steady] = await network.startAll((host) => (host === 2 ? Second : First));
     await late.close();
-    await (await canary.start(Second)).execute(1);
+    await (await canary.start(Second)).execute("add", 1);
     await network.sleep(1_000);
     const rolledBack = await canary.start(First);
     await rolledBack.when.online();

@@ -5,10 +5,14 @@ import {
   type CommandInput,
   defineMachine,
   type Group,
+  type MachineFiles,
   type QueryInput,
   type QueryName,
 } from "../../src/index.ts";
-import { withHosts } from "./hosts.ts";
+import type { StateMachine } from "../../src/internal.ts";
+import { Tally } from "../cluster.ts";
+import { openModel } from "../model-machine.ts";
+import { read, withHosts } from "./hosts.ts";
 
 const Seats = defineMachine("seats", {
   initial: () => ({ guests: new Map<string, string>() }),
@@ -113,6 +117,48 @@ test("until the switch, new names are refused and old names give the old types",
     await network.sleep(5_000);
     expect(await ask()).toEqual([{ wasBooked: false }, ["1A"]]);
     expect((await seats.execute("tip", 5)) satisfies number).toBe(5);
+  }));
+
+test("a member with `open` halts at a command that it lacks, and the next release continues from its files", () =>
+  withHosts(async (network) => {
+    const applied: number[] = [];
+    const create = (): StateMachine<number, number, "all", number> => {
+      const tally = new Tally();
+      const apply = (amount: number) => {
+        applied.push(amount);
+        tally.total += amount;
+        return tally.total;
+      };
+      return Object.assign(tally, { apply, query: () => tally.total });
+    };
+    const form = { create, open: (files: MachineFiles) => openModel(files, create()) };
+    const Old = defineMachine("sum", {
+      ...form,
+      apply: { add: (sum, amount: number, context) => sum.apply(amount, context) },
+      query: { all: (sum) => sum.query("all") },
+    });
+    const New = defineMachine("sum", {
+      ...form,
+      apply: { ...Old.apply, double: (sum, _, context) => sum.apply(sum.query("all"), context) },
+      query: Old.query,
+    });
+    const [first, , last] = network.hosts;
+    await (await network.startAll((host) => (host === 2 ? Old : New)))[2].execute("add", 5);
+    const outdated = await last.start(Old); // closing has made a checkpoint
+    const member = await first.start(New);
+    await Promise.all([outdated.when.settled(), member.when.settled()]);
+
+    // It halts in the middle of an entry, whose first command must not be applied twice.
+    expect(await member.executeMany([["add", 1], ["double"]])).toEqual([6, 12]);
+    await network.until(() => outdated.status.value.state === "halted");
+    expect(outdated.status.value.reason).toContain('"double", which this release lacks');
+    await network.sleep(10_000);
+
+    applied.length = 0;
+    const upgraded = await last.start(New);
+    expect([await read(upgraded), upgraded.me, applied]).toEqual([12, outdated.me, [1, 6]]);
+    await network.sleep(10_000);
+    expect(network.problems).toEqual([[], [], []]);
   }));
 
 test("an input must also suit the earlier handlers that have no schema", () => {

@@ -17,17 +17,17 @@ describe.each(forms)("with `%s`", (form) => {
 
   it("changed rules apply only to new commands after a member has closed", () =>
     withHosts(async ({ host }) => {
-      await (await host.start(old)).execute(10);
+      await (await host.start(old)).execute("withdraw", 10);
       const member = await host.start(changed);
       expect((await member.query("all")).value).toBe(90);
-      expect(await member.execute(10)).toBe(79);
+      expect(await member.execute("withdraw", 10)).toBe(79);
     }));
 
   it("changed rules are refused after a crash, as often as they are tried, and the old release runs again", () =>
     withHosts(async (network) => {
       const { host } = network;
       const member = await host.start(old);
-      for (let count = 0; count < 10; count++) await member.execute(1);
+      for (let count = 0; count < 10; count++) await member.execute("withdraw", 1);
       await network.sleep(1_000);
       host.crash();
       // A snapshot is due in the middle of the replay.
@@ -41,18 +41,18 @@ describe.each(forms)("with `%s`", (form) => {
     withHosts(async (network) => {
       const { host } = network;
       const member = await host.start(old);
-      await member.execute(10);
+      await member.execute("withdraw", 10);
       await network.sleep(1_000);
       const opening = {
         group: member.id,
         peer: host.node.peer,
-        signature: old.signature,
+        signature: old["~raw"].signature,
         freshIncarnation: "unused",
       };
       host.crash();
       const backup = snapshotOfStopped({
         group: member.id,
-        definition: changed,
+        definition: changed["~raw"],
         openLog: () => memoryStorage({ disk: host.disk }).open(opening),
         clock: network.world.clock(),
         hash: systemSha256,
@@ -63,7 +63,7 @@ describe.each(forms)("with `%s`", (form) => {
   it("acceptChangedResults accepts the difference that it names, and no later one", () =>
     withHosts(async (network) => {
       const { host } = network;
-      await (await host.start(old)).execute(10);
+      await (await host.start(old)).execute("withdraw", 10);
       await network.sleep(1_000);
       host.crash();
       const error = await host.start(changed, { acceptChangedResults: "yes" }).catch((e) => e);
@@ -80,7 +80,7 @@ describe.each(forms)("with `%s`", (form) => {
     withHosts(async (network) => {
       const [right, , wrong] = await network.startAll((host) => (host === 2 ? changed : old));
       await network.sleep(6_000); // a checkpoint that was due after the start must not save the wrong state
-      await right.execute(10);
+      await right.execute("withdraw", 10);
       await network.until(() => wrong.status.value.state === "halted");
       expect(await read(await network.hosts[2].start(old))).toBe(90);
       await network.sleep(10_000);
@@ -94,7 +94,7 @@ it.each([
   ["create", "initial"],
 ] as const)("a change from `%s` to `%s` without a version is refused", (from, to) =>
   withHosts(async ({ host }) => {
-    await (await host.start(account({ form: from }))).execute(10);
+    await (await host.start(account({ form: from }))).execute("withdraw", 10);
     await expect(host.start(account({ form: to }))).rejects.toMatchObject(refusal);
     expect(await read(await host.start(account({ form: from })))).toBe(90);
   }),
@@ -103,8 +103,8 @@ it.each([
 it("the next write records the results, without a second of idleness", () =>
   withHosts(async ({ host }) => {
     const member = await host.start(account());
-    await member.execute(10);
-    await member.execute(10);
+    await member.execute("withdraw", 10);
+    await member.execute("withdraw", 10);
     host.crash();
     await expect(host.start(account({ fee: 1 }))).rejects.toMatchObject(refusal);
   }));
@@ -112,21 +112,23 @@ it("the next write records the results, without a second of idleness", () =>
 it("an acknowledgement waits for the sync of its command, but not for that of its result", () =>
   withHosts(async (network) => {
     const member = await network.host.start(account());
-    await member.execute(1);
+    await member.execute("withdraw", 1);
     await network.sleep(1_000);
     network.host.onCall = async ({ kind }) => {
       if (kind === "sync") await network.sleep(100);
       return "done" as const;
     };
     const beforeMs = network.world.elapsedMs;
-    await member.execute(1);
+    await member.execute("withdraw", 1);
     expect(network.world.elapsedMs - beforeMs).toBeCloseTo(100);
   }));
 
 it("a reworded rejection is a difference neither in a replay nor between members", () =>
   withHosts(async (network) => {
     const [member] = await network.startAll((host) => account({ refusal: `wording ${host}` }));
-    await expect(member.execute(500)).rejects.toMatchObject({ data: { reason: "wording 0" } });
+    await expect(member.execute("withdraw", 500)).rejects.toMatchObject({
+      data: { reason: "wording 0" },
+    });
     await network.sleep(1_000);
     network.hosts[0].crash();
     await network.hosts[0].start(account({ refusal: "not enough money" }));
@@ -139,7 +141,7 @@ it.each([0, 1, 2])(
   (caller) =>
     withHosts(
       async (network) => {
-        await at(await network.startAll(() => account()), caller).execute(10);
+        await at(await network.startAll(() => account()), caller).execute("withdraw", 10);
         await Promise.all(network.hosts.map((host) => host.close()));
         const members = await network.startAll(() => account({ fee: 1 }));
         expect(await Promise.all(members.map(read))).toEqual([90, 90, 90]);
@@ -162,7 +164,7 @@ it("a follower with a slow disk that closes with its leader learns the last comm
       slow.node.peer,
       at(network.hosts, (leader + 2) % 3).node.peer,
     );
-    await at(before, leader).execute(10);
+    await at(before, leader).execute("withdraw", 10);
     await Promise.all([at(network.hosts, leader).close(), slow.close()]);
     stall[Symbol.dispose]();
     expect(await read(await slow.start(account({ fee: 1 })))).toBe(90);
@@ -171,7 +173,7 @@ it("a follower with a slow disk that closes with its leader learns the last comm
 it("a member that is known to differ takes no snapshot when it closes", () =>
   withHosts(async (network) => {
     const [member] = await network.startAll((fee) => account({ fee }));
-    await member.execute(10);
+    await member.execute("withdraw", 10);
     await network.until(() => network.hosts[1].problems.length > 0, 60_000);
     // With a snapshot, there would be no replay to refuse.
     await expect(network.hosts[1].start(account())).rejects.toMatchObject(refusal);
@@ -180,7 +182,7 @@ it("a member that is known to differ takes no snapshot when it closes", () =>
 it("a full disk neither blocks closing nor loses the log", () =>
   withHosts(async (network) => {
     const { host } = network;
-    await (await host.start(account())).execute(10);
+    await (await host.start(account())).execute("withdraw", 10);
     await network.sleep(1_000);
     host.onCall = ({ kind }) => (kind === "write" ? "full" : "done");
     await network.within(1_000, host.close());

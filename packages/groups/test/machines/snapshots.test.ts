@@ -20,18 +20,20 @@ it("a generator may read the live state, reuse its buffer and yield chunks above
         let count = 0;
         const restored: { bytes: number; number: number | undefined; count: number }[] = [];
         return {
-          apply: (_: "add") => ++count,
-          query: (_: "all") => ({ count, restored }),
+          add: () => ++count,
+          all: () => ({ count, restored }),
           *snapshot() {
             const buffer = new Uint8Array(chunkBytes);
             for (const number of [0, 1]) yield buffer.fill(number).fill(count, -1);
           },
-          restore: (chunk) => {
+          restore: (chunk: Uint8Array) => {
             count = chunk.at(-1) ?? 0;
             restored.push({ bytes: chunk.length, number: chunk[0], count });
           },
         };
       },
+      apply: { add: (state) => state.add() },
+      query: { all: (state) => state.all() },
     });
     const member = await network.host.start(Counter, { tuning });
     slowDown(network.host);
@@ -49,12 +51,14 @@ it("a command that arrives during a sliced snapshot or hash gets into neither", 
     let applied = 0;
     const Wide = defineMachine("wide", {
       initial: () => ({ first: { count: 0 }, wide: new Uint8Array(1_200_000), last: { count: 0 } }),
-      apply: ({ first, last }, _: "add") => {
-        applied++;
-        first.count++;
-        last.count++;
+      apply: {
+        add: ({ first, last }) => {
+          applied++;
+          first.count++;
+          last.count++;
+        },
       },
-      query: ({ first, last }, _: "all") => [first.count, last.count],
+      query: { all: ({ first, last }) => [first.count, last.count] },
     });
     const [member] = await network.startAll(() => Wide, { tuning });
     const slow = network.hosts[2];

@@ -6,33 +6,33 @@ import { account } from "./account.ts";
 import { read, withHosts } from "./hosts.ts";
 
 const First = defineMachine("sum", {
-  command: z.object({ add: z.number() }),
+  commands: { add: z.object({ add: z.number() }) },
   initial: () => ({ total: 0 }),
-  apply: (state, { add }) => (state.total += add),
-  query: (state, _: "all") => state,
+  apply: { add: (state, { add }) => (state.total += add) },
+  query: { all: (state) => state },
 });
 
 const Second = defineMachine("sum", {
   version: 2,
   previous: First,
   migrate: (old) => ({ ...old, origin: "migrated" }),
-  command: z.object({ add: z.number().max(100), times: z.number().default(1) }),
+  commands: { add: z.object({ add: z.number().max(100), times: z.number().default(1) }) },
   initial: (): { total: number; origin: "new" | "migrated" } => ({ total: 50, origin: "new" }),
-  apply: (state, { add, times }) => (state.total += add * times),
-  query: (state, _: "all") => state,
+  apply: { add: (state, { add, times }) => (state.total += add * times) },
+  query: { all: (state) => state },
 });
 
 it("a command that is in flight at the switch gets the defaults and the limits of the version that applies it", () =>
   withHosts(async (network) => {
     const [member] = await network.startAll((host) => (host === 2 ? First : Second));
-    await member.execute("add", 0);
+    await member.execute("add", { add: 0 });
     await network.hosts[2].start(Second);
     const small: Promise<unknown>[] = [];
     const large: Promise<string>[] = [];
     while (!("origin" in (await member.query("all")).value)) {
-      small.push(member.execute("add", 1));
+      small.push(member.execute("add", { add: 1 }));
       large.push(
-        member.execute("add", 1_000).then(
+        member.execute("add", { add: 1_000 }).then(
           () => "applied",
           ({ code }) => code,
         ),
@@ -50,25 +50,29 @@ it("a field that the version in force would strip is refused", () =>
   withHosts(async (network) => {
     await network.startAll(() => First);
     const member = await network.hosts[0].start(Second);
-    await expect(member.execute({ add: 5, times: 0 })).rejects.toMatchObject({
+    await expect(member.execute("add", { add: 5, times: 0 })).rejects.toMatchObject({
       code: "INVALID_VALUE",
-      message: expect.stringContaining("it would ignore command.times"),
+      message: expect.stringContaining("it would ignore input.times"),
     });
     await member.when.online();
     await network.sleep(10_000); // the members have different initial states, which is no divergence
-    expect(await member.execute("add", 5)).toBe(5);
+    expect(await member.execute("add", { add: 5 })).toBe(5);
     await network.sleep(10_000);
     expect(network.problems).toEqual([[], [], []]);
   }));
 
 it("a new group, and a machine outside any group, begin with the latest version", () =>
   withHosts(async (network) => {
-    expect(Second.create().apply({ add: 2, times: 3 }, { position: 1, term: 1 })).toBe(56);
+    expect(
+      Second["~raw"]
+        .create()
+        .apply({ name: "add", input: { add: 2, times: 3 } }, { position: 1, term: 1 }),
+    ).toBe(56);
     const [member] = await network.startAll(() => Second, { tuning: { snapshotEntries: 1 } });
     // This member restores a snapshot from before the first command.
     const restarted = await network.hosts[1].start(Second);
     await restarted.when.settled();
-    expect(await member.execute({ add: 2, times: 3 })).toBe(56);
+    expect(await member.execute("add", { add: 2, times: 3 })).toBe(56);
     expect(await read(restarted)).toEqual({ total: 56, origin: "new" });
     expect(await read(await network.hosts[2].start(Second))).toEqual({ total: 56, origin: "new" });
   }));
@@ -77,18 +81,18 @@ it("migrate can replace an instance of a class that the previous version has sto
   withHosts(async (network) => {
     const Faulty = defineMachine("links", {
       initial: (): URL[] => [],
-      apply: (links, link: string) => links.push(new URL(link)),
-      query: (links, _: "all") => links.length,
+      apply: { add: (links, link: string) => links.push(new URL(link)) },
+      query: { all: (links) => links.length },
     });
     const Repaired = defineMachine("links", {
       version: 2,
       previous: Faulty,
       migrate: (links) => links.map(String),
       initial: (): string[] => [],
-      apply: (links, link: string) => links.push(link),
-      query: (links, _: "all") => links,
+      apply: { add: (links, link: string) => links.push(link) },
+      query: { all: (links) => links },
     });
-    await (await network.host.start(Faulty)).execute("https://example.com/");
+    await (await network.host.start(Faulty)).execute("add", "https://example.com/");
     const member = await network.host.start(Repaired);
     await network.sleep(10_000);
     expect([await read(member), network.host.problems]).toEqual([["https://example.com/"], []]);
@@ -102,9 +106,9 @@ it("a leader whose results are disputed does not win by giving its state to a me
     for (const member of members) member.transferLeadership(wrong.me);
     await wrong.when.isLeader();
     await network.hosts[2].close();
-    await right.execute(1);
+    await right.execute("withdraw", 1);
     await network.until(() => network.hosts[0].problems.length > 0, 60_000);
-    for (let count = 0; count < 44; count++) await right.execute(1);
+    for (let count = 0; count < 44; count++) await right.execute("withdraw", 1);
     const returned = await network.hosts[2].start(account(), options);
     await network.sleep(20_000);
     const states = [wrong, right, returned].map(({ status }) => status.value.state);
@@ -116,8 +120,8 @@ it("a command whose result cannot be encoded is not reported as rejected", () =>
     const member = await host.start(
       defineMachine("ring", {
         initial: (): unknown[] => [],
-        apply: (ring, _: "close") => ring[ring.push(ring) - 1],
-        query: (ring, _: "all") => ring.length,
+        apply: { close: (ring) => ring[ring.push(ring) - 1] },
+        query: { all: (ring) => ring.length },
       }),
     );
     await expect(member.execute("close")).rejects.toMatchObject({
@@ -135,7 +139,7 @@ it.each([
   ({ others, total }) =>
     withHosts(async ({ hosts }) => {
       const member = await hosts[0].start(Second);
-      const results = [1, 2].map((add) => member.execute("add", add));
+      const results = [1, 2].map((add) => member.execute("add", { add }));
       for (const host of hosts.slice(1)) await host.start(others);
       expect(await Promise.all(results)).toEqual([total + 1, total + 3]);
     }),
@@ -144,21 +148,19 @@ it.each([
 it("the largest commands still fit while two versions would encode them differently", () =>
   withHosts(async (network) => {
     const Old = defineMachine("length", {
-      command: z.object({ text: z.string() }),
+      commands: { measure: z.object({ text: z.string() }) },
       initial: () => ({}),
-      apply: (_, { text }) => text.length,
-      query: () => {},
+      apply: { measure: (_, { text }) => text.length },
     });
     const New = defineMachine("length", {
       version: 2,
       previous: Old,
-      command: z.object({ text: z.string(), unit: z.string().default("characters") }),
+      commands: { measure: z.object({ text: z.string(), unit: z.string().default("characters") }) },
       initial: () => ({}),
-      apply: (_, { text }) => -text.length,
-      query: () => {},
+      apply: { measure: (_, { text }) => -text.length },
     });
     await network.startAll(() => Old);
     const member = await network.hosts[0].start(New);
     const length = raftLimits.commandBytesMax - 1_000;
-    expect(await member.execute({ text: "x".repeat(length) })).toBe(length);
+    expect(await member.execute("measure", { text: "x".repeat(length) })).toBe(length);
   }));

@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { defineMachine, type Group } from "../../src/index.ts";
+import { type CommandInput, defineMachine, type Group, type QueryName } from "../../src/index.ts";
 import { read, withHosts } from "./hosts.ts";
 
 class Money {
@@ -10,26 +10,32 @@ class Money {
 it("the types of the state, commands, results, queries and answers are inferred", () =>
   withHosts(async ({ host }) => {
     const Counter = defineMachine("counter", {
-      command: z.object({ add: z.number().default(2) }),
+      commands: { add: z.object({ add: z.number().default(2) }) },
       initial: () => ({ total: 0 }),
-      apply: (state, command) => {
-        expectTypeOf(state).toEqualTypeOf<{ total: number }>();
-        expectTypeOf(command).toEqualTypeOf<{ add: number }>();
-        state.total += command.add;
-        return state.total;
+      apply: {
+        add: (state, command) => {
+          expectTypeOf(state).toEqualTypeOf<{ total: number }>();
+          expectTypeOf(command).toEqualTypeOf<{ add: number }>();
+          state.total += command.add;
+          return state.total;
+        },
       },
-      query: (state, _: "all") => BigInt(state.total),
+      query: { all: (state) => BigInt(state.total) },
     });
     const member = await host.start(Counter);
-    expectTypeOf(member).toEqualTypeOf<
-      Group<{ add?: number | undefined }, number, "all", bigint>
-    >();
-    expect([await member.execute({}), await read(member)]).toEqual([2, 2n]);
+    expectTypeOf(member).toEqualTypeOf<Group<typeof Counter>>();
+    expectTypeOf<CommandInput<typeof Counter, "add">>().toEqualTypeOf<{
+      add?: number | undefined;
+    }>();
+    expectTypeOf<QueryName<typeof Counter>>().toEqualTypeOf<"all">();
+    const results = [await member.execute("add", {}), await read(member)] as const;
+    expectTypeOf(results).toEqualTypeOf<readonly [number, bigint]>();
+    expect(results).toEqual([2, 2n]);
   }));
 
 it("join fails if the initial state is no object, or contains an instance of a class", () =>
   withHosts(async ({ host }) => {
-    const rules = { apply: () => 1, query: () => 1 };
+    const rules = { apply: {} };
     // @ts-expect-error: a number cannot be changed in place
     const Primitive = defineMachine("till", { ...rules, initial: () => 0 });
     await expect(host.start(Primitive)).rejects.toThrow(/an object.*in place/);
@@ -44,18 +50,23 @@ it("a restored state keeps its values, its orders of iteration and its shared ob
     let applied = 0;
     const Book = defineMachine("book", {
       initial: () => ({ byId: new Map<number, Order>(), open: new Set<Order>() }),
-      apply: ({ byId, open }, id: number) => {
-        applied++;
-        const entry = byId.get(id) ?? order(id);
-        entry.left--;
-        byId.set(id, entry);
-        open.add(entry);
+      apply: {
+        fill: ({ byId, open }, id: number) => {
+          applied++;
+          const entry = byId.get(id) ?? order(id);
+          entry.left--;
+          byId.set(id, entry);
+          open.add(entry);
+        },
       },
-      query: ({ byId, open }, _: "all") => [[...byId.values()], [...open]],
+      query: { all: ({ byId, open }) => [[...byId.values()], [...open]] },
     });
-    await (await host.start(Book)).executeMany([9, 3]);
+    await (await host.start(Book)).executeMany([
+      ["fill", 9],
+      ["fill", 3],
+    ]);
     const restored = await host.start(Book);
-    await restored.execute(9);
+    await restored.execute("fill", 9);
     const orders = [
       { ...order(9), left: 3n },
       { ...order(3), left: 4n },
@@ -69,9 +80,11 @@ it("an instance of a class that a command stores is a problem with its path, and
     const { host } = network;
     const Till = defineMachine("till", {
       initial: () => ({ cash: [] as Money[] }),
-      apply: ({ cash }, command: "add" | "empty") =>
-        command === "add" ? cash.push(new Money()) : cash.splice(0).length,
-      query: ({ cash }, _: "all") => cash.length,
+      apply: {
+        add: ({ cash }) => cash.push(new Money()),
+        empty: ({ cash }) => cash.splice(0).length,
+      },
+      query: { all: ({ cash }) => cash.length },
     });
     const member = await host.start(Till, { tuning: { snapshotEntries: 4, snapshotTrailing: 1 } });
     for (let count = 0; count < 10; count++) await member.execute("add");

@@ -48,7 +48,7 @@ async function scene(members: Member[]): Promise<readonly [Member, Member, Membe
   if (!newcomer || !leader || !one || !two) throw new Error("no such group");
   // All save one snapshot, at the same position: the next is far away, as the state is large.
   for (let next = records; ; next = 0) {
-    await leader.group.execute(next);
+    await leader.group.execute("grow", next);
     if (leader.group.status.value.commit % snapshotEntries === 0) break;
   }
   await eventually(() => old.every(({ saved }) => saved > 0));
@@ -76,7 +76,7 @@ it("a newcomer gets a large state over sockets in chunks from several members, w
     let isOver = false;
     let written = 0;
     const writing = (async () => {
-      for (; !isOver; written++) await leader.group.execute(written % 50 === 0 ? 1 : 0);
+      for (; !isOver; written++) await leader.group.execute("grow", written % 50 === 0 ? 1 : 0);
     })();
     await newcomer.join(3, { timings });
     await eventually(() => newcomer.group.status.value.applied > 0);

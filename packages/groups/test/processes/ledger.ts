@@ -18,9 +18,6 @@ export interface Book {
   readonly registers: readonly (readonly [key: number, value: number])[];
 }
 
-/** A query: one register, or everything. */
-export type Question = { readonly key: number } | "everything";
-
 /**
  * Registers, and the list of every operation that changed them: one that is lost or applied twice
  * shows. A change answers what the register held before.
@@ -82,14 +79,7 @@ function cut(kind: number, words: readonly number[]): Uint8Array[] {
 
 /** The machine that the members replicate. */
 export const Ledger = defineMachine("ledger", {
-  create: () => {
-    const registers = new Registers();
-    return {
-      apply: (change: Change) => registers.apply(change),
-      query: (question: Question): number | Book =>
-        question === "everything" ? registers.book : registers.at(question.key),
-      snapshot: () => registers.snapshot(),
-      restore: (chunk) => registers.restore(chunk),
-    };
-  },
+  create: () => new Registers(),
+  apply: { change: (registers, change: Change) => registers.apply(change) },
+  query: { at: (registers, key: number) => registers.at(key), book: ({ book }) => book },
 });

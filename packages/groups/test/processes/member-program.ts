@@ -55,11 +55,11 @@ process.on("message", ({ call, ask }: Call) => {
 async function answer(ask: Ask) {
   switch (ask.kind) {
     case "change":
-      return group.execute(ask.change satisfies Change);
+      return group.execute("change", ask.change satisfies Change);
     case "read":
-      return (await group.query({ key: ask.key }, { consistency: "strong" })).value;
+      return (await group.query("at", ask.key, { consistency: "strong" })).value;
     case "book":
-      return (await group.query("everything", undefined, { consistency: "strong" })).value;
+      return (await group.query("book", undefined, { consistency: "strong" })).value;
     default:
       return ask satisfies never;
   }

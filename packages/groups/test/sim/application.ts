@@ -1,12 +1,12 @@
 import { isMosaikError, type Random } from "@mosaik/primitives";
 import { randomInteger } from "@mosaik/primitives/internal";
 import type { Group } from "../../src/index.ts";
-import type { Command, Reading } from "./history.ts";
+import type { Command, RegistersMachine } from "./history.ts";
 import type { Process } from "./process.ts";
 import type { Simulation } from "./simulation.ts";
 
 /** A handle to the simulated group. */
-export type RegistersGroup = Group<Command, number, number, Reading>;
+export type RegistersGroup = Group<RegistersMachine>;
 
 /** Errors after which a command has not taken effect, and never will. */
 const refusals = new Set(["NO_QUORUM", "OVERLOADED", "CLOSED"]);
@@ -82,7 +82,7 @@ export class Application {
     const command = this.#nextCommand(key, kind);
     const operation = ledger.begin(key, command);
     try {
-      const output = await this.#group.execute(command);
+      const output = await this.#group.execute("change", command);
       const { instance, commit } = this.#group.status.value;
       ledger.acknowledge(command, { instance, index: commit });
       ledger.finish(operation, { output });
@@ -99,7 +99,7 @@ export class Application {
     const command = this.#nextCommand(key, "write");
     const operation = this.#sim.ledger.begin(key, command);
     try {
-      await this.#group.feed(command);
+      await this.#group.feed("change", command);
     } catch (error) {
       if (this.#isRefused(error)) this.#sim.ledger.refuse(operation, command.id);
     }
@@ -109,7 +109,7 @@ export class Application {
     const operation = isStrong ? this.#sim.ledger.begin(key) : undefined;
     try {
       const consistency = isStrong ? "strong" : "weak";
-      const { value, position } = await this.#group.query(key, { consistency });
+      const { value, position } = await this.#group.query("read", key, { consistency });
       const { instance } = this.#group.status.value;
       if (instance === this.#instance && position < this.#position) {
         this.#sim.fail("a query sees an older state than the one before");

@@ -1,6 +1,7 @@
 import { fail, MosaikError, ok } from "@mosaik/primitives";
-import { defineMachine, type MachineDefinition, type StateMachine } from "../../src/index.ts";
+import { type ApplyContext, defineMachine, type MachineDefinition } from "../../src/index.ts";
 import type { MachineFiles } from "../../src/persistent-machine.ts";
+import type { StateMachine } from "../../src/state-machine.ts";
 import { type ModelOptions, openModel } from "../model-machine.ts";
 
 /** A command to the replicated registers. */
@@ -37,7 +38,11 @@ export interface Reading {
 }
 
 /** A state machine whose state is a version of the history. */
-export type RegistersMachine = MachineDefinition<Command, number, number, Reading>;
+export type RegistersMachine = MachineDefinition<
+  object,
+  { change(state: never, command: Command, context: ApplyContext): number },
+  { read(state: never, key: number): Reading }
+>;
 
 const commandBytes = 14;
 
@@ -118,8 +123,10 @@ export class History {
     const padding = new Uint8Array(ballastBytes);
     return defineMachine("registers", {
       commandCodec: { id: "command", encode: encodeCommand, decode: decodeCommand },
-      resultCodec: { id: "bit", encode: (bit) => Uint8Array.of(bit), decode: decodeBit },
+      resultCodec: { id: "bit", encode: (bit: number) => Uint8Array.of(bit), decode: decodeBit },
       create: () => this.#create([padding]),
+      apply: { change: (state, command: Command, context) => state.apply(command, context) },
+      query: { read: (state, key: number) => state.query(key) },
       ...(model && {
         open: (files: MachineFiles) => openModel(files, this.#create([]), { ...model, padding }),
       }),

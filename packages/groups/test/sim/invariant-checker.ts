@@ -302,7 +302,7 @@ export class InvariantChecker {
   async checkFinalState(): Promise<void> {
     const { history, nodes } = this.#sim;
     const groups = nodes.flatMap(({ group }) => group ?? []);
-    const answers = await Promise.all(groups.map((group) => group.query(0)));
+    const answers = await Promise.all(groups.map((group) => group.query("read", 0)));
     const versions = new Set(answers.map(({ value }) => value.version));
     if (versions.size !== 1) return this.#sim.fail("members of one group have different states");
     const [last = 0] = versions;

@@ -284,8 +284,8 @@ export class SimNode {
         const names = Array.from({ length: founders }, (_, number) => tagOf(number));
         const isOther = swarm.faults.has("configure") && this.number % 2 === 1;
         const heartbeatMs = timings.heartbeatMs / (isOther ? 2 : 1); // the group's settings replace it
-        const own = { key, machine, storage, preference, tuning: limits };
-        return await service.join({
+        const own = { key, storage, preference, tuning: limits };
+        return await service.join(machine, {
           ...own,
           timings: { ...timings, heartbeatMs },
           founders: isNamed ? names : founders,

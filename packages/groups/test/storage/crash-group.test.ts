@@ -18,16 +18,18 @@ const Numbers = defineMachine("numbers", {
   create: () => {
     const numbers: number[] = [];
     return {
-      apply: (number: number) => numbers.push(number),
-      query: (_: "all") => [...numbers],
+      numbers,
       snapshot: () => [encodeUtf8(JSON.stringify(numbers))],
-      restore: (chunk) => void numbers.push(...JSON.parse(new TextDecoder().decode(chunk))),
+      restore: (chunk: Uint8Array) =>
+        void numbers.push(...JSON.parse(new TextDecoder().decode(chunk))),
       fingerprint: () => encodeUtf8(String(numbers.length)),
     };
   },
+  apply: { add: ({ numbers }, number: number) => numbers.push(number) },
+  query: { all: ({ numbers }) => [...numbers] },
 });
 
-type NumbersGroup = Group<number, number, "all", number[]>;
+type NumbersGroup = Group<typeof Numbers>;
 
 /** A member, and the disk with which it restarts. */
 interface Member {
@@ -44,9 +46,8 @@ interface Crash {
 }
 
 function join(node: Node, disk: MemoryDisk): Promise<NumbersGroup> {
-  return node.groups.join({
+  return node.groups.join(Numbers, {
     key: testKey(),
-    machine: Numbers,
     storage: memoryStorage({ disk, tuning: { segmentBytesMax: 2_048 } }),
     founders: 3,
     timings: lanTimings,
@@ -107,7 +108,7 @@ async function work(group: NumbersGroup): Promise<number[]> {
   const worker = async (): Promise<void> => {
     while (next < commands) {
       const number = next++;
-      await group.execute(number).then(
+      await group.execute("add", number).then(
         () => acknowledged.push(number),
         () => {}, // not acknowledged, so it may be applied or not
       );

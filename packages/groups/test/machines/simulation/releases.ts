@@ -30,6 +30,13 @@ export interface Paid {
   firstTerms: typeof terms | undefined;
 }
 
+/** What all releases have in common. */
+export type BankMachine = MachineDefinition<
+  object,
+  { pay(books: Books, payment: Payment): Paid },
+  { books(books: Books): Books }
+>;
+
 /** A constant in the state and in the results. A restored member has a copy of it beside the original. */
 const terms = { currency: "EUR" };
 
@@ -37,26 +44,28 @@ const terms = { currency: "EUR" };
 export function defineBank(
   release: Release,
   witness: (payment: Payment, paid: Paid | undefined) => void,
-): MachineDefinition<Payment, Paid, "books", Books> {
+): BankMachine {
   const rules = (fee: number) => ({
     initial: (): Books => {
       const account = { balance: 0 };
       return { version: 1, account, accounts: new Set([account]), receipts: new Map() };
     },
-    apply: ({ account, accounts, receipts }: Books, payment: Payment): Paid => {
-      const change = payment.amounts.reduce((sum, amount) => sum + amount, -fee);
-      if (account.balance + change < 0) {
-        witness(payment, undefined);
-        throw new Rejection(`the ${release} release allows no overdraft`);
-      }
-      for (const same of accounts) same.balance += change;
-      const receipt = { payment, number: receipts.size, balance: account.balance, terms };
-      receipts.set(payment.id, receipt);
-      const paid = { receipt, account, firstTerms: receipts.values().next().value?.terms };
-      witness(payment, paid);
-      return paid;
+    apply: {
+      pay: ({ account, accounts, receipts }: Books, payment: Payment): Paid => {
+        const change = payment.amounts.reduce((sum, amount) => sum + amount, -fee);
+        if (account.balance + change < 0) {
+          witness(payment, undefined);
+          throw new Rejection(`the ${release} release allows no overdraft`);
+        }
+        for (const same of accounts) same.balance += change;
+        const receipt = { payment, number: receipts.size, balance: account.balance, terms };
+        receipts.set(payment.id, receipt);
+        const paid = { receipt, account, firstTerms: receipts.values().next().value?.terms };
+        witness(payment, paid);
+        return paid;
+      },
     },
-    query: (books: Books, _: "books") => books,
+    query: { books: (books: Books) => books },
   });
   const previous = defineMachine("bank", rules(release === "careless" ? 1 : 0));
   if (release !== "versioned") return previous;

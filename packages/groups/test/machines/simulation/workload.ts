@@ -14,9 +14,15 @@ import type {
 import { BankModel } from "./model.ts";
 import { drawPlan, type Plan } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
-import { type Books, defineBank, type Paid, type Payment, type Release } from "./releases.ts";
+import {
+  type BankMachine,
+  type Books,
+  defineBank,
+  type Paid,
+  type Release,
+} from "./releases.ts";
 
-type Bank = Group<Payment, Paid, "books", Books>;
+type Bank = Group<BankMachine>;
 
 /** Three members keep the books of a bank, while an operator deploys releases and callers change all that they touch. */
 export const machines: Workload<Plan> = {
@@ -184,11 +190,11 @@ class Banks implements WorkloadRun {
     const release = this.#installed.get(machine) ?? "first";
     this.#sim.trace(`${machine.name} runs the ${release} release`);
     try {
-      const bank = await node.groups.join({
+      const definition = defineBank(release, (payment, paid) => {
+        if (process.isAlive) this.#model.applied(process, payment, paid);
+      });
+      const bank = await node.groups.join(definition, {
         key: GroupKey.of(new Uint8Array(16).fill(1)),
-        machine: defineBank(release, (payment, paid) => {
-          if (process.isAlive) this.#model.applied(process, payment, paid);
-        }),
         founders: 3,
         tuning: { snapshotEntries: this.#plan.snapshotEntries, snapshotTrailing: 10 },
       });
@@ -229,7 +235,7 @@ class Banks implements WorkloadRun {
     const id = String(this.#sim.counts["calls"]);
     const payment = { id, amounts: [process.dice.between(-50, 50)] };
     this.#model.sent(payment);
-    const call = bank.execute(payment);
+    const call = bank.execute("pay", payment);
     spoil(payment);
     let paid: Paid | undefined;
     try {
