@@ -90,8 +90,8 @@ test("an inspector sees members, positions, log and events, and can make the lea
     const query = { group: led.id, from: commit - 1 };
     const log = await inspection.read(GroupLogSection, { query });
     expect(log.entries.map(({ kind, commands }) => [kind, commands])).toEqual([
-      ["command", ['{"name":"add","input":299}']],
-      ["command", ['{"name":"add","input":300}']],
+      ["command", ["add(299)"]],
+      ["command", ["add(300)"]],
     ]);
     await expect(
       inspection.read(GroupLogSection, { query: { group: "none", from: 1 } }),
