@@ -153,7 +153,9 @@ export function defineMachine(name: string, given: object): MachineDefinition {
   if (earlier) checkContinues(raw, earlier);
   const before = earlier?.versions.at(-1);
   if (before) checkUpgrade(name, before, own, options);
-  return { name, commands, apply, query, previous, ...(initial && { initial }), "~raw": raw };
+  const tables = { name, commands, apply, query, previous, ...(initial && { initial }) };
+  // A copy such as `{ ...Seats, allow }` would run the rules of the original. Without `~raw`, it is refused.
+  return Object.defineProperty({ ...tables, "~raw": raw }, "~raw", { enumerable: false });
 }
 
 /** A table without entries. It is not exported, so the declarations of an application spell it out. */

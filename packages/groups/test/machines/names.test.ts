@@ -182,6 +182,11 @@ test("a version with other fields needs `migrate`, even if the compiler is conte
   );
 });
 
+test("a changed copy of a definition is refused, because its changes would be ignored", () =>
+  withHosts(async ({ host }) => {
+    await expect(host.start({ ...Seats, query: {} })).rejects.toThrow("made by defineMachine()");
+  }));
+
 test("a schema without a handler is refused", () => {
   const options = { initial: Seats.initial, commands: Seats.commands, apply: {} };
   // @ts-expect-error: the handlers are missing
