@@ -400,3 +400,5 @@ export const bondLimits = {
 export const offlineReportMs = 60_000;
 /** The same before the group has begun: a person who starts its members for the first time waits for it. */
 export const notBegunReportMs = 8_000;
+/** How long a new version of a machine waits for a member before that is reported, in milliseconds. Most rollouts end sooner. */
+export const switchReportMs = 300_000;

@@ -57,6 +57,8 @@ const membership = v.object({
   members: v.record(text, member),
   /** The feature level that all members have agreed on; 0 until the group has had a leader. */
   version: count,
+  /** As `GroupStatus.machineVersion`. */
+  machineVersion: v.optional(count),
   /** The settings that all members use, once they have agreed on them. */
   settings: v.optional(settings),
   lastIndex: count,
@@ -305,6 +307,7 @@ function describeMembership(
     alarms,
     conflicts,
     settings,
+    machineVersion,
     ...status
   } = member.status.value;
   const { checkpoint } = member.replica;
@@ -321,6 +324,7 @@ function describeMembership(
     members: Object.fromEntries(members.map((one) => describeMember(one, names.find(one.peer)))),
     ...(diskWrites === undefined ? {} : { diskWrites }),
     ...(host.id === undefined ? {} : { host: host.id }),
+    ...(machineVersion === undefined ? {} : { machineVersion }),
     ...(catchUp === undefined ? {} : { catchUp }),
     ...(settings === undefined ? {} : { settings }),
     ...(reason === undefined ? {} : { reason: reason.slice(0, textLengthMax) }),

@@ -313,6 +313,12 @@ export interface GroupStatus {
    */
   readonly version: number;
   /**
+   * The version of the state machine that is in force on this member. During a rollout it stays the previous version
+   * until the group switches. Before the first command, it is the version with which the group would begin. It is
+   * `undefined` while a member with several versions has seen neither a command nor a leader.
+   */
+  readonly machineVersion: number | undefined;
+  /**
    * The settings that all members use, regardless of their own options. {@link Group.configure}
    * changes them. They are `undefined` until the first leader has committed them, and each member
    * uses its own options until then.

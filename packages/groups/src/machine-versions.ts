@@ -1,6 +1,6 @@
 import { type Codec, ok, superjsonCodec } from "@mosaik/primitives";
 import { checkType, concatBytes, equalBytes } from "@mosaik/primitives/internal";
-import type { GroupStatus } from "./groups.ts";
+import type { GroupMember, GroupStatus } from "./groups.ts";
 import type { MachineVersion } from "./machine-definition.ts";
 import { copyPlain } from "./plain-state/copy.ts";
 import type { MemberId } from "./raft/membership.ts";
@@ -283,6 +283,11 @@ function* inTurn(head: Uint8Array, chunks: Iterable<Uint8Array>): Generator<Uint
   yield* chunks;
 }
 
+/** True if the group does not switch to a version until this member knows it. */
+export function isNeededForSwitch({ voting, bonded }: GroupMember): boolean {
+  return voting || bonded;
+}
+
 /**
  * Announces which version this member knows. On the leader, it also switches the group once every
  * member knows a later version.
@@ -315,7 +320,7 @@ export class MachineUpgrade {
       return this.#begin("knows", latest, me);
     }
     if (role !== "leader") return undefined;
-    const needed = members.filter(({ voting, bonded }) => voting || bonded);
+    const needed = members.filter(isNeededForSwitch);
     const common = Math.min(...needed.map(({ id }) => known.get(id)?.version ?? rules.version));
     if (common <= rules.version || common === failed) return undefined;
     return this.#begin("switch", common, me);

@@ -86,3 +86,15 @@ export const MigrationFailed = defineProblem<{ group: string; machine: string }>
       "close each member gracefully and start the old release, and only then release a corrected `migrate`",
   },
 );
+
+/** Other members have long had a later version of the machine, and wait for `peer`, whose name is `member`. */
+export const SwitchDelayed = defineProblem<{
+  group: string;
+  machine: string;
+  peer: string;
+  member: string;
+}>("group.switch-delayed", {
+  severity: "warning",
+  title: ({ machine, member }) => `${member} holds back the new version of ${machine}`,
+  remedy: "start the new release on that member, or roll the other members back",
+});

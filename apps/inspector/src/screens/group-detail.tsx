@@ -86,6 +86,10 @@ export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
           <dd data-testid="leader">{leader === undefined ? "none" : nameIn(snapshot, leader)}</dd>
         </div>
         <div>
+          <dt>Machine version</dt>
+          <dd>{best.machineVersion ?? "unknown"}</dd>
+        </div>
+        <div>
           <dt>Term</dt>
           <dd>{best.term}</dd>
         </div>

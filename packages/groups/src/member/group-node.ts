@@ -45,6 +45,7 @@ import { OperatorActions } from "./operator-actions.ts";
 import { createRaftNode, RaftDriver, type RaftNodeInit } from "./raft-driver.ts";
 import { commandTime, countStorageError, GroupStatusSource, logWriteTime } from "./status.ts";
 import { StorageWatch } from "./storage-watch.ts";
+import { SwitchWatch } from "./switch-watch.ts";
 
 const snapshotAlarm = "taking snapshots fails";
 const existsObstacle = "it exists on other nodes, and this node has not been given a copy";
@@ -127,6 +128,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       clock,
       positionOf,
       snapshotProgress: () => this.#snapshots.download ?? this.#queue.restoring,
+      machineVersion: ({ online, members }) =>
+        online || !this.#hasChoiceOfVersions ? this.#versionAmong(members) : undefined,
     });
     const { predecessor, stored, crashNote } = init;
     this.#started.promise.catch(() => {}); // nobody waits for a member that replaces another
@@ -343,7 +346,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         this.#suspend(error, mayContinue);
       },
     });
-    this.#watching.push(this.#duplicates, this.#checks);
+    const switchWatch = new SwitchWatch({
+      context,
+      facts: { group: identity.id, machine: definition.name },
+      status: this.overview,
+      latestVersionOf: (peer) => this.bonds.machineVersionOf(peer),
+    });
+    this.#watching.push(this.#duplicates, this.#checks, switchWatch);
     const [stop] = this.#earlyFailures ?? [];
     this.#earlyFailures = undefined;
     stop?.();
@@ -368,11 +377,14 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   /** The version that would apply a command now. A group begins with the latest one that all its voters are known to have. */
   get presentVersion(): number {
+    return this.#versionAmong(this.overview.value.members);
+  }
+
+  #versionAmong(members: GroupStatus["members"]): number {
     const machine = this.replica.versions;
     if (machine === undefined) return this.oldestVersion;
     if (machine.hasBegun) return machine.rules.version;
-    if (this.overview.value.members.some(({ voting, bonded }) => voting && !bonded))
-      return this.oldestVersion;
+    if (members.some(({ voting, bonded }) => voting && !bonded)) return this.oldestVersion;
     const common = Math.min(...this.bonds.machineVersions);
     return (
       this.definition.versions.findLast(({ version }) => version <= common)?.version ??
@@ -382,8 +394,11 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   /** False while the member has seen neither a command nor a leader, and so cannot tell which of its versions applies. */
   get knowsVersion(): boolean {
-    const hasChoice = this.definition.versions.length > 1 && !this.replica.versions?.hasBegun;
-    return !hasChoice || this.overview.value.online;
+    return !this.#hasChoiceOfVersions || this.overview.value.online;
+  }
+
+  get #hasChoiceOfVersions(): boolean {
+    return this.definition.versions.length > 1 && !this.replica.versions?.hasBegun;
   }
 
   /** True if the next release may find commands in this member's log, unless the member saves its state first. */

@@ -20,6 +20,7 @@ it("a member that continues the group is online, although it had not all that it
     clock,
     positionOf: () => undefined,
     snapshotProgress: () => undefined,
+    machineVersion: () => 1,
   });
   const bonds = { revision: 0, peers: [], bondsOf: () => [], versionOf: () => 0 };
   const isOnline = (): boolean => {
@@ -45,6 +46,7 @@ function setUp() {
     clock,
     positionOf: () => undefined,
     snapshotProgress: () => undefined,
+    machineVersion: () => 1,
   });
   const meter = new InMemoryMeter();
   const registry = new ProblemRegistry(clock);

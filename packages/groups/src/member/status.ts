@@ -36,6 +36,7 @@ const blankStatus: GroupStatus = {
   conflicts: [],
   members: [],
   version: 0,
+  machineVersion: undefined,
   settings: undefined,
   lastIndex: 0,
   commit: 0,
@@ -115,6 +116,7 @@ export interface GroupStatusSourceInit {
   /** The last position at which a member's log matches this leader's. */
   readonly positionOf: (member: MemberId) => number | undefined;
   readonly snapshotProgress: () => SnapshotProgress;
+  readonly machineVersion: (status: Pick<GroupStatus, "online" | "members">) => number | undefined;
 }
 
 /** A contact with a peer in another instance of the group. */
@@ -235,6 +237,7 @@ export class GroupStatusSource {
       now - reviewed.atMs < heartbeatMs &&
       reviewed.isCurrent === isCurrent &&
       reviewed.revision === bonds.revision &&
+      value.machineVersion === this.#init.machineVersion(value) &&
       differOnlyInPositions(reviewed.raft, raft);
     if (isSteady) {
       this.watch.setLater((before) => moved(before, raft, applied));
@@ -281,6 +284,7 @@ export class GroupStatusSource {
       conflicts: same([...this.#conflicts.keys()], before.conflicts),
       members,
       version: raft.configuration.level ?? 0,
+      machineVersion: this.#init.machineVersion({ online, members }),
       settings: raft.settings,
       lastIndex,
       commit,

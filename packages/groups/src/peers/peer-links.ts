@@ -358,6 +358,12 @@ export class PeerLinks {
     return members.map(({ machineVersion }) => machineVersion);
   }
 
+  /** The latest version of the machine on this node, or on a peer that it has a bond with. */
+  machineVersionOf(peer: PeerId): number | undefined {
+    const { context, machine } = this.#init;
+    return peer === context.peer ? machine.latestVersion : this.#bonds.get(peer)?.machineVersion;
+  }
+
   /** Handles a link whose other end is authenticated now. */
   established(bond: PeerLink, other: Introduction): void {
     const { peer } = bond.link;

@@ -19,6 +19,8 @@ interface GroupRow {
   readonly group: string;
   readonly name: string;
   readonly machine: string;
+  /** The version of the machine that is in force. */
+  readonly machineVersion: number | undefined;
   readonly members: number;
   readonly voters: number;
   readonly observers: number;
@@ -49,6 +51,7 @@ function groupRow(group: GroupView): GroupRow {
     group: id,
     name,
     machine: name,
+    machineVersion: best.machineVersion,
     members: memberCountOf(group),
     voters,
     observers,
@@ -70,6 +73,7 @@ const groupColumns: readonly Column<GroupRow>[] = [
     style: () => "cyan",
   },
   { title: "NAME", of: ({ name }) => name },
+  { title: "VERSION", of: ({ machineVersion }) => formatCount(machineVersion), align: "right" },
   { title: "MEMBERS", of: ({ members }) => String(members), align: "right" },
   { title: "VOTERS", of: ({ voters }) => String(voters), align: "right" },
   { title: "OBSERVERS", of: ({ observers }) => String(observers), align: "right" },
@@ -90,6 +94,7 @@ interface MemberRow extends CatchingUp {
   readonly trails?: number;
   /** Reported only by the member itself. */
   readonly term?: number;
+  readonly machineVersion?: number | undefined;
   readonly lastIndex?: number;
   readonly commit?: number;
   readonly applied?: number;
@@ -126,6 +131,7 @@ function memberRow(member: ObservedMember, leads: boolean): MemberRow {
   const role = kind === "observer" ? kind : (own?.role ?? (leads ? "leader" : "?"));
   const inside = own && {
     term: own.term,
+    machineVersion: own.machineVersion,
     lastIndex: own.lastIndex,
     commit: own.commit,
     applied: own.applied,
@@ -154,6 +160,7 @@ const memberColumns: readonly Column<MemberRow>[] = [
   { title: "ROLE", of: ({ role }) => role },
   { title: "VOTER", of: ({ voting }) => (voting ? "yes" : "no") },
   { title: "BOND", of: ({ bonded }) => (bonded ? "yes" : "no") },
+  { title: "VERSION", of: ({ machineVersion }) => formatCount(machineVersion), align: "right" },
   { title: "TERM", of: ({ term }) => formatCount(term), align: "right" },
   { title: "LAST", of: ({ lastIndex }) => formatCount(lastIndex), align: "right" },
   { title: "COMMIT", of: ({ commit }) => formatCount(commit), align: "right" },
