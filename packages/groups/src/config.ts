@@ -382,6 +382,8 @@ export const bondLimits = {
   peersMax: 1_024,
   /** How long a member with an incompatible machine is reported after the last handshake, ms. It spans several dials. */
   mismatchReportMs: 45_000,
+  /** How many of a machine's latest versions two members compare. Their digests must fit into one message. */
+  outlinesMax: 128,
   /** Members that an observer bonds with: one is its source, the other a standby. */
   sourcesMax: 2,
   /**

@@ -2,6 +2,7 @@ import { type Codec, ok, superjsonCodec } from "@mosaik/primitives";
 import { checkType, concatBytes, equalBytes } from "@mosaik/primitives/internal";
 import type { GroupMember, GroupStatus } from "./groups.ts";
 import type { MachineVersion } from "./machine-definition.ts";
+import { describeChanges, needsNewVersion } from "./outline.ts";
 import { copyPlain } from "./plain-state/copy.ts";
 import type { MemberId } from "./raft/membership.ts";
 import { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
@@ -89,7 +90,7 @@ export class UnknownVersion extends Error {
  * A state machine that changes its version while it runs. The group's first command decides the version with which
  * it begins. Those rules apply until a `switch` is committed, so all members change at the same position.
  *
- * A snapshot names its version and its form in its first chunk, unless it is of a hand-written first version.
+ * A snapshot names its version, its form and its fields in its first chunk, unless it is of a hand-written first version.
  */
 export class VersionedMachine<Command, Result, Query, Answer>
   implements StateMachine<Command, Result, Query, Answer>
@@ -181,8 +182,9 @@ export class VersionedMachine<Command, Result, Query, Answer>
 
   snapshot(): Iterable<Uint8Array> {
     const chunks = this.#machine.snapshot();
-    const { version, isPlain } = this.rules;
-    return this.#at === 0 && !isPlain ? chunks : inTurn(marked(version, isPlain), chunks);
+    const { version, isPlain, outline } = this.rules;
+    if (this.#at === 0 && !isPlain) return chunks;
+    return inTurn(marked(version, isPlain, outline?.fields ?? null), chunks);
   }
 
   restore(chunk: Uint8Array): void {
@@ -193,6 +195,7 @@ export class VersionedMachine<Command, Result, Query, Answer>
     this.#reset(head && Number(head[0]));
     if ((head?.[1] === true) !== this.rules.isPlain) throw otherForm();
     if (head === undefined) this.#machine.restore(chunk);
+    else checkFields(this.rules, head[2]);
   }
 
   begins(startsOver: boolean): void {
@@ -258,6 +261,17 @@ export class VersionedMachine<Command, Result, Query, Answer>
 /** Keeps a machine with `open`, which has one hand-written version, from reading any other. @throws UnknownVersion */
 export function checkFirstChunk(machine: object, chunk: Uint8Array): void {
   if (!(machine instanceof VersionedMachine) && unmarked(chunk)) throw otherForm();
+}
+
+/**
+ * A backup can reach a group whose folders and members never knew the release that wrote it. It has no commands, so
+ * only the fields matter. @throws UnknownVersion
+ */
+function checkFields({ version, outline }: MachineVersion, saved: unknown): void {
+  if (outline === undefined || !Array.isArray(saved)) return;
+  const changes = describeChanges("field", saved, outline.fields);
+  if (changes.length > 0)
+    throw new UnknownVersion(needsNewVersion("the saved state", version, changes).message);
 }
 
 function otherForm(): UnknownVersion {

@@ -32,13 +32,14 @@ export const GroupOffline = defineProblem<{ group: string; machine: string }>("g
   remedy: "start the other members, and check the connections between them",
 });
 
-/** The machine of the member `peer` has another first version or other codecs, and both or neither hold a state. */
+/** The machine of the member `peer` has another first version, codecs, fields or commands, and neither side must give way. */
 export const GroupMismatch = defineProblem<{ group: string; machine: string; peer: string }>(
   "group.mismatch",
   {
     severity: "error",
     title: ({ machine }, node) => `${node} has met an incompatible definition of ${machine}`,
-    remedy: "stop the members whose machine has the wrong `version`, `previous` or codecs",
+    remedy:
+      "stop the members whose machine has the wrong `version`, `previous`, codecs, fields or commands",
   },
 );
 

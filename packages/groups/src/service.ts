@@ -19,6 +19,7 @@ import type { Group, Groups, JoinOptions, MemberWiring, Preference } from "./gro
 import type { MachineDefinition, RawDefinition } from "./machine-definition.ts";
 import type { UntypedGroup } from "./member/group-handle.ts";
 import type { JoinedGroup } from "./member/joined-group.ts";
+import { checkOutlines, outlinesOf } from "./outline.ts";
 import { HelloAcceptor } from "./peers/hello-acceptor.ts";
 import { foundersMax, type RaftLimits, raftLimits, settingsProblem } from "./raft/limits.ts";
 import type { MemberKind } from "./raft/membership.ts";
@@ -180,8 +181,11 @@ class GroupsService implements Groups {
       this.#checkOpen();
       const present = this.#memberships.get(identity.id);
       if (present === undefined) break;
-      if (present.signature !== signature && !present.isEnding) {
-        throw cannotContinue(`this node's open member of '${name}'`, present.signature, signature);
+      if (!present.isEnding) {
+        const holder = `this node's open member of '${name}'`;
+        if (present.signature !== signature)
+          throw cannotContinue(holder, present.signature, signature);
+        checkOutlines(holder, present.outlines, outlinesOf(options.machine));
       }
       if (present.storage !== storage || present.preference !== preference) {
         const message = "this node has already joined the group with another storage or preference";
@@ -259,6 +263,7 @@ class GroupsService implements Groups {
       group: identity.id,
       machineName: definition.name,
       signature: definition.signature,
+      outlines: outlinesOf(definition),
       level: this.#protocol.version,
       openMachine: definition.open,
       givesWay,

@@ -23,6 +23,15 @@ const Challenge = v.object({ kind: v.literal("challenge"), nonce: bytes32 });
 /** The dialler's proof, then the acceptor's. */
 const Proof = v.object({ kind: v.literal("proof"), proof: bytes32 });
 
+/** Digests of the names in one version of a machine. The names themselves might not fit into a message. */
+const OutlineDigest = v.object({
+  version: v.number(),
+  fields: v.string(),
+  commands: v.string(),
+  /** True if the sender's state, if it has one, depends on this version. */
+  isUsed: v.boolean(),
+});
+
 /** Identity of the sender's process, sent once both have proved that they know the key. */
 const Introduction = v.object({
   kind: v.literal("introduction"),
@@ -30,6 +39,8 @@ const Introduction = v.object({
   memberKind: v.picklist(["data", "observer"]),
   /** The first version and the codecs of the sender's machine. A bond needs the same at both ends. */
   signature: v.string(),
+  /** A bond also needs the same outline of each version that both ends know. */
+  outlines: v.pipe(v.array(OutlineDigest), v.maxLength(bondLimits.outlinesMax)),
   /** True if the sender has founded or joined an instance of the group. */
   holdsState: v.boolean(),
   /** The latest version of the machine that the sender knows. */
@@ -72,7 +83,7 @@ export const GroupProtocol = defineProtocol("groups", {
     "not-allowed": 303,
     /** The member left the group, or stopped. */
     left: 304,
-    /** The machines of the two peers have different signatures. */
+    /** The machines of the two peers have different signatures or outlines. */
     "other-signature": 305,
   },
 });

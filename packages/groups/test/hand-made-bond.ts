@@ -56,6 +56,7 @@ export async function bondByHand(
     signature: machine.signature,
     holdsState: false,
     latestVersion: 1,
+    outlines: [],
   });
   const { promise, resolve } = Promise.withResolvers<void>();
   const talk = listen(link, (message) => {

@@ -36,6 +36,7 @@ export const layers: Layers = {
       "persistent-machine.ts",
       "plain-machine.ts",
       "signature.ts",
+      "outline.ts",
       "versioned-command.ts",
       "state-machine.ts",
       "version.ts",

@@ -16,8 +16,10 @@ import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
 import type { GroupPolicy, RawDefinition } from "../machine-definition.ts";
 import { UnknownVersion } from "../machine-versions.ts";
+import { outlinesOf, UsedOutlines } from "../outline.ts";
 import type { Frame } from "../peers/frames.ts";
 import { PeerLinks, type PeerLinksListener } from "../peers/peer-links.ts";
+import { digestOutlines } from "../peers/signature-check.ts";
 import type { RaftLimits } from "../raft/limits.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import {
@@ -84,6 +86,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #checks: MachineChecks;
   /** Present if the log outlives the process, and the application's next release may read it with other rules. */
   readonly #replay: ReplayCheck | undefined;
+  readonly #outlines: UsedOutlines;
   readonly #started = Promise.withResolvers<void>();
   /** The position at which the member has started, until it gets there. */
   #startPosition: number | undefined;
@@ -139,6 +142,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       this.#startPosition = Math.max(snapshotIndex, this.#replay.results.position);
     }
     if (!this.#startPosition) this.#started.resolve();
+    this.#outlines = new UsedOutlines(definition, storage.stored?.hard.outlines);
     this.replica = new Replica(
       definition,
       (error, position) => this.#log.warn("the machine threw", { position, error }),
@@ -259,6 +263,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       log: this.#log,
       listener: this,
       replay: this.#replay,
+      outlines: this.#outlines,
     });
     this.bonds = new PeerLinks({
       context,
@@ -268,6 +273,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       machine: {
         name: definition.name,
         signature: definition.signature,
+        outlines: digestOutlines(outlinesOf(definition), init.hash),
+        hasUsed: (version) => this.#outlines.has(version),
         latestVersion: definition.versions.at(-1)?.version ?? 0,
         holdsState: () => this.#driver.status.instance !== noInstance || this.bringsCommands,
         refuse: (error) => this.#refuse(error),
@@ -787,7 +794,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   reached(hasAppliedCommands: boolean): void {
     this.#checks.advanced(hasAppliedCommands);
-    if (hasAppliedCommands) this.#driver.resultsChanged();
+    const machine = this.replica.versions;
+    // A replay that may still be refused must leave no trace of its release.
+    const hasNewOutline =
+      machine?.hasBegun &&
+      !this.#replay?.isPending &&
+      this.#outlines.useUpTo(machine.rules.version);
+    if (hasAppliedCommands || hasNewOutline) this.#driver.resultsChanged();
     if (this.#startPosition === undefined || this.position < this.#startPosition) return;
     this.#startPosition = undefined;
     this.#started.resolve();

@@ -4,6 +4,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
 import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
+import type { VersionOutline } from "../raft/log.ts";
 import { hasReplaced, type InstanceId, mayJoin, noInstance } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
@@ -55,6 +56,7 @@ export interface JoinedGroupInit {
   readonly group: GroupId;
   readonly machineName: string;
   readonly signature: string;
+  readonly outlines: readonly VersionOutline[];
   /** The latest feature level that this node knows (R20). */
   readonly level: number;
   /** Opens the machine in files, if it is a persistent one. */
@@ -81,6 +83,7 @@ export class JoinedGroup {
   readonly preference: Preference;
   readonly machineName: string;
   readonly signature: string;
+  readonly outlines: readonly VersionOutline[];
   readonly answersProbes: boolean;
   /** The first member; resolves once the storage is open. */
   readonly opened: Promise<AnyMember>;
@@ -106,6 +109,7 @@ export class JoinedGroup {
     this.preference = init.preference;
     this.machineName = init.machineName;
     this.signature = init.signature;
+    this.outlines = init.outlines;
     this.answersProbes = init.answersProbes;
     this.#problems = new GroupProblems(init.context, init.group, init.machineName, !this.#hasState);
     this.opened = this.#open(undefined);
@@ -303,9 +307,15 @@ export class JoinedGroup {
   }
 
   async #openLog(): Promise<GroupLog> {
-    const { storage, context, group, signature, level: known } = this.#init;
+    const { storage, context, group, signature, outlines, level: known } = this.#init;
     const freshIncarnation = encodeHex(context.random.bytes(8));
-    const log = await storage.open({ group, peer: context.peer, signature, freshIncarnation });
+    const log = await storage.open({
+      group,
+      peer: context.peer,
+      signature,
+      outlines,
+      freshIncarnation,
+    });
     if (!this.#mayJoin(log.stored?.hard.instance ?? noInstance)) {
       await log.close();
       const message = `the storage holds an observer's copy of group ${group}, which lives in memory and takes no member with a disk: join as an observer, or delete the folder of that group`;

@@ -3,6 +3,7 @@ import { encodeHex } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { loopDelayMinMs, resultsWriteMs } from "../config.ts";
 import type { MemberWiring } from "../groups.ts";
+import type { UsedOutlines } from "../outline.ts";
 import { encodeFrame, encodeSharedFrame, isUrgent } from "../peers/frames.ts";
 import type { Company } from "../raft/bootstrap.ts";
 import type { RaftLimits } from "../raft/limits.ts";
@@ -12,6 +13,7 @@ import {
   instanceName,
   type MemberId,
   type MemberKind,
+  noInstance,
 } from "../raft/membership.ts";
 import type { Append, InstallSnapshot, Message } from "../raft/messages.ts";
 import {
@@ -66,6 +68,8 @@ export interface DriverInit {
   readonly listener: DriverListener;
   /** Has the hash of the results, if that is to be stored with each write. */
   readonly replay?: { readonly results: HashRecord } | undefined;
+  /** The outlines that are stored together with that hash. */
+  readonly outlines?: UsedOutlines;
 }
 
 /**
@@ -170,7 +174,7 @@ export class RaftDriver {
     this.#pacer?.expedite(member);
   }
 
-  /** Makes sure that new results are stored soon, even if no other write follows. */
+  /** Makes sure that new results and outlines are stored soon, even if no other write follows. */
   resultsChanged(): void {
     if (this.#init.replay === undefined || this.#mailbox.closed) return;
     this.#resultsTimer ??= this.#init.clock.after(resultsWriteMs, () => {
@@ -264,7 +268,9 @@ export class RaftDriver {
     // A leader that has to hear from others must be able to do so while it writes.
     const inBackground = this.#pacer !== undefined && this.#pacer.needed > 0;
     // A batch has all entries that the storage lacks, so the results are never ahead of the stored log.
-    const hard = replay ? { ...batch.hard, results: replay.results } : batch.hard;
+    const hard = replay
+      ? { ...batch.hard, results: replay.results, outlines: this.#outlinesFor(batch.hard) }
+      : batch.hard;
     this.#hard = hard;
     this.#written = storage.append({ ...batch, hard, inBackground }).then(
       () => {
@@ -277,14 +283,26 @@ export class RaftDriver {
     );
   }
 
+  /** A release that the other members refuse never has an instance, and must not lock out the right release. */
+  #outlinesFor({ instance }: HardState): HardState["outlines"] {
+    return instance === noInstance ? undefined : this.#init.outlines?.list;
+  }
+
   #storeResults(): void {
     const { storage, replay } = this.#init;
     const [before, results] = [this.#hard, replay?.results];
-    if (before === undefined || results === undefined || results === before.results) return;
+    if (before === undefined || results === undefined) return;
+    const outlines = this.#outlinesFor(before);
+    if (results === before.results && outlines === before.outlines) return;
     // During a write or after a halt, the storage may lack applied entries, but none up to the stored commit index.
     const hasAllEntries = this.#writingSinceMs === undefined && this.status.halted === undefined;
     if (!hasAllEntries && results.position > before.commit) return;
-    const hard = { ...before, commit: Math.max(before.commit, results.position), results };
+    const hard = {
+      ...before,
+      commit: Math.max(before.commit, results.position),
+      results,
+      outlines,
+    };
     this.#hard = hard;
     const unchanged = { snapshot: undefined, truncateFrom: undefined, compactTo: undefined };
     this.#written = storage

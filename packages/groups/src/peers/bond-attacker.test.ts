@@ -28,6 +28,7 @@ const shared = {
   signature: "first",
   holdsState: true,
   latestVersion: 1,
+  outlines: [],
 } as const satisfies Partial<PeerHandshakeInit>;
 
 function end(role: PeerHandshakeInit["role"], local: PeerId, remote: PeerId): PeerHandshakeInit {

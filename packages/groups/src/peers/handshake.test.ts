@@ -22,6 +22,7 @@ const dialler = (): PeerHandshakeInit => ({
   signature: "first",
   holdsState: true,
   latestVersion: 1,
+  outlines: [],
 });
 const acceptor = (): PeerHandshakeInit => ({
   ...dialler(),
@@ -33,6 +34,7 @@ const acceptor = (): PeerHandshakeInit => ({
   signature: "second",
   holdsState: false,
   latestVersion: 1,
+  outlines: [],
 });
 
 interface Run {
@@ -80,6 +82,7 @@ describe("a bond session", () => {
       signature: "second",
       holdsState: false,
       latestVersion: 1,
+      outlines: [],
     });
     expect(right.at(-1)?.established).toEqual({
       incarnation: "one",
@@ -87,6 +90,7 @@ describe("a bond session", () => {
       signature: "first",
       holdsState: true,
       latestVersion: 1,
+      outlines: [],
     });
     expect(said.map(({ kind }) => kind)).toEqual([
       "hello",

@@ -82,8 +82,7 @@ export class PeerHandshake {
       case "introduction": {
         if (this.#state !== "awaiting-introduction") return outOfOrder;
         this.#state = "established";
-        const { incarnation, memberKind, signature, holdsState, latestVersion } = message;
-        const established = { incarnation, memberKind, signature, holdsState, latestVersion };
+        const { kind: _, ...established } = message;
         return role === "acceptor" ? { send: [this.#introduction], established } : { established };
       }
       case "bonds":
@@ -108,8 +107,16 @@ export class PeerHandshake {
   }
 
   get #introduction(): BondMessage {
-    const { incarnation, memberKind, signature, holdsState, latestVersion } = this.#init;
-    return { kind: "introduction", incarnation, memberKind, signature, holdsState, latestVersion };
+    const { incarnation, memberKind, signature, outlines, holdsState, latestVersion } = this.#init;
+    return {
+      kind: "introduction",
+      incarnation,
+      memberKind,
+      signature,
+      outlines,
+      holdsState,
+      latestVersion,
+    };
   }
 
   #proof(prover: BondRole, key: Uint8Array = this.#init.keys[0]): Uint8Array {

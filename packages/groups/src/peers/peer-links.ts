@@ -375,9 +375,10 @@ export class PeerLinks {
     if (bond.memberKind !== "observer" && !this.#has(this.#toWrite, peer)) {
       return bond.link.close("not-allowed", "it may not write: let it be an observer");
     }
-    if (other.signature !== this.#init.machine.signature) {
+    const mismatch = this.#signatures.compare(other);
+    if (mismatch !== undefined) {
       bond.link.close("other-signature");
-      this.#signatures.mismatched(peer, other);
+      this.#signatures.mismatched(peer, other, mismatch);
       return this.#init.listener.candidatesChanged();
     }
     this.#signatures.forget(peer);
@@ -559,6 +560,7 @@ export class PeerLinks {
       incarnation,
       memberKind,
       signature: machine.signature,
+      outlines: machine.outlines.map((one) => ({ ...one, isUsed: machine.hasUsed(one.version) })),
       holdsState: machine.holdsState(),
       latestVersion: machine.latestVersion,
     });

@@ -266,6 +266,18 @@ export interface HardState {
   readonly mayHaveLostData?: boolean;
   /** The hash of the machine's results up to a committed entry of the log. Raft itself does not use it. */
   readonly results?: HashRecord | undefined;
+  /** The outlines of the machine's versions that have been in force. Raft does not use them either. */
+  readonly outlines?: readonly VersionOutline[] | undefined;
+}
+
+/** The names that one version of a state machine must keep in all releases. */
+export interface VersionOutline {
+  /** The version's number. */
+  readonly version: number;
+  /** The sorted top-level keys of `initial()`. */
+  readonly fields: readonly string[];
+  /** The sorted names of the commands. */
+  readonly commands: readonly string[];
 }
 
 /** A hash of 53 bits, and the position in the log at which it was taken. */
@@ -282,6 +294,7 @@ export function differOnlyInCommit(one: HardState, other: HardState): boolean {
     one.vote === other.vote &&
     one.joinsOnly === other.joinsOnly &&
     one.mayHaveLostData === other.mayHaveLostData &&
+    one.outlines === other.outlines &&
     one.acceptor === undefined &&
     other.acceptor === undefined
   );

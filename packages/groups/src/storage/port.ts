@@ -1,6 +1,6 @@
 import type { GroupId, PeerId } from "@mosaik/primitives";
 import type { Directory } from "@mosaik/primitives/storage";
-import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
+import type { RaftEntry, SnapshotMeta, VersionOutline } from "../raft/log.ts";
 import type { Persist, StoredState } from "../raft/node.ts";
 
 /** Stores the durable state of members, with one log for each group. */
@@ -17,7 +17,7 @@ export interface LogStorage {
    * @throws `STORAGE_FAILED` with the detail `foreign` if another node created the log, `corrupt`
    * if acknowledged data is missing or changed, or `full` or `io` if the disk fails.
    * @throws `INCOMPATIBLE` if the log has an unknown format, or holds a state of another
-   * {@link LogOpening.signature | signature}.
+   * {@link LogOpening.signature | signature} or other {@link LogOpening.outlines | outlines}.
    */
   open(init: LogOpening): Promise<GroupLog>;
   /**
@@ -62,6 +62,11 @@ export interface LogOpening {
    * snapshot or an instance refuses any other signature, and stays unchanged. An empty log adopts it.
    */
   readonly signature: string;
+  /**
+   * The fields and commands of the machine's versions. A log whose hard state has another outline for one of these
+   * versions refuses them, and stays unchanged. Default: none.
+   */
+  readonly outlines?: readonly VersionOutline[];
   /**
    * The incarnation to store if the log is new: a random string of 1 to 64 characters without `#`.
    */

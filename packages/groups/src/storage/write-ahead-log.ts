@@ -1,5 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { concatBytes, encodeUtf8, equalBytes } from "@mosaik/primitives/internal";
+import { checkOutlines } from "../outline.ts";
 import { differOnlyInCommit, type RaftEntry, type SnapshotMeta } from "../raft/log.ts";
 import { noInstance } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";
@@ -75,6 +76,8 @@ export async function openWriteAheadLog(init: WriteAheadLogInit): Promise<GroupL
       // A release that the other members refused leaves an empty log, which must not lock out the right release.
       manifest.signature = signature;
     }
+    if (found.kind === "log")
+      checkOutlines(place, found.manifest.hard?.outlines ?? [], init.outlines ?? []);
     const log = new WriteAheadLog(init, found);
     await log.begin(found);
     return log;

@@ -118,6 +118,22 @@ function closingTests(declare: StorageTest): void {
     expect((await open("second")).stored?.entries).toEqual(entriesOf(1, 1));
   });
 
+  declare(
+    "a log on disk refuses another outline of a version that it has stored",
+    async (fixture) => {
+      if (!fixture.storage.durable) return;
+      const outline = { version: 1, fields: ["sales"], commands: ["sell"] };
+      const open = (own: typeof outline) => fixture.open("a", nodeOf("a"), "first", [own]);
+      const log = await open(outline);
+      await log.append(batchOf({ hard: { ...hardOf(1), outlines: [outline] } }));
+      await log.close();
+      await expect(open({ ...outline, fields: [] })).rejects.toMatchObject({
+        code: "INCOMPATIBLE",
+      });
+      expect((await open(outline)).stored?.hard.outlines).toEqual([outline]);
+    },
+  );
+
   declare("a log is open once at a time", async (fixture) => {
     const log = await fixture.open();
     await expect(fixture.open()).rejects.toMatchObject(locked);

@@ -4,7 +4,13 @@ import { expect } from "vitest";
 import type { HardState, RaftEntry, SnapshotMeta } from "../../src/raft/log.ts";
 import { configuration, memberId } from "../../src/raft/membership.ts";
 import type { StoredState } from "../../src/raft/node.ts";
-import type { GroupLog, LogBatch, LogStorage, SnapshotSource } from "../../src/storage/port.ts";
+import type {
+  GroupLog,
+  LogBatch,
+  LogOpening,
+  LogStorage,
+  SnapshotSource,
+} from "../../src/storage/port.ts";
 
 /** Declares a test for every storage. */
 export type StorageTest = (
@@ -23,12 +29,18 @@ export class StorageFixture {
   }
 
   /** Opens the log of a group; each opening offers another incarnation. */
-  async open(name = "a", peer = nodeOf("a"), signature = "first"): Promise<GroupLog> {
+  async open(
+    name = "a",
+    peer = nodeOf("a"),
+    signature = "first",
+    outlines: LogOpening["outlines"] = [],
+  ): Promise<GroupLog> {
     const freshIncarnation = `incarnation-${++this.#incarnations}`;
     const log = await this.storage.open({
       group: groupOf(name),
       peer,
       signature,
+      outlines,
       freshIncarnation,
     });
     this.#open.add(log);

@@ -5,6 +5,7 @@ import { checkOptions, encodeHex } from "@mosaik/primitives/internal";
 import { systemClock, systemRandom, systemSha256 } from "@mosaik/primitives/system";
 import { type GroupKey, groupIdentity } from "../../group-key.ts";
 import type { MachineDefinition } from "../../machine-definition.ts";
+import { outlinesOf } from "../../outline.ts";
 import { fileStorage } from "../../storage/node/file-storage.ts";
 import { type StoredSnapshot, snapshotOfStopped } from "../stopped-member.ts";
 
@@ -47,7 +48,13 @@ export async function* snapshotFromFiles(
   // Opening the log would create it.
   if (!existsSync(join(directory, group)))
     throw new MosaikError("NOT_FOUND", `${directory} has no data of '${name}'`);
-  const opening = { group, peer, signature, freshIncarnation: encodeHex(systemRandom.bytes(8)) };
+  const opening = {
+    group,
+    peer,
+    signature,
+    outlines: outlinesOf(definition),
+    freshIncarnation: encodeHex(systemRandom.bytes(8)),
+  };
   return yield* snapshotOfStopped({
     group,
     definition,
